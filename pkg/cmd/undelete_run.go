@@ -212,7 +212,8 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		return fmt.Errorf("ask for the API's resources: %w", err)
 	}
 	u.notice("checking for %s that they stay; Ctrl-C ends only this check", render.Duration(u.wait))
-	last := false // what is deleted now was not deleted by the collector
+	waits := false // for the collector
+	last := false  // what is deleted now was not deleted by the collector
 	for end := time.Now().Add(u.wait); ; {
 		if garbage != nil {
 			gone, err := garbage.Gone(ctx)
@@ -226,6 +227,9 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		pause := look
 		if left := time.Until(end); left > 0 {
 			pause = min(left, look)
+		} else if !waits {
+			waits = true
+			u.notice("this takes longer, because Kubernetes' garbage collector is still busy")
 		}
 		select {
 		case <-time.After(pause):
