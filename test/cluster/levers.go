@@ -77,7 +77,10 @@ func (n *Node) Start(ctx context.Context, part Part) error {
 		if err := n.cluster.inLab(ctx, "ip link set "+n.port()+" up"); err != nil {
 			return err
 		}
-		return n.boot(ctx)
+		if err := n.boot(ctx); err != nil {
+			return err
+		}
+		return n.startSSHD(ctx)
 	case Kubelet:
 		if err := os.Remove(n.kubeletHeld()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("let kubelet of %s go: %w", n.Name, err)

@@ -23,7 +23,7 @@ func tools() map[string]string {
 		"ip":      "iproute2",
 		"nsenter": "util-linux", "unshare": "util-linux", "setsid": "util-linux",
 		"mount": "mount", "hostname": "hostname", "sysctl": "procps",
-		"gcc": "gcc libc6-dev",
+		"gcc": "gcc libc6-dev", "ssh": "openssh-client",
 	}
 }
 

@@ -48,6 +48,8 @@ const (
 	// Debian has containerd, runc, CNI plugins, busybox and libseccomp, unpacked as a root file
 	// system (usr/bin/containerd, …), not installed.
 	Debian Set = "debian"
+	// SSHD has OpenSSH's server, unpacked like Debian.
+	SSHD Set = "sshd"
 	// Pause has the program that keeps a pod's namespaces open.
 	Pause Set = "pause-" + PauseVersion
 )

@@ -38,6 +38,10 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return installAzurite, nil
 	case Debian:
 		return unpackDebian, nil
+	case SSHD:
+		return func(ctx context.Context, log io.Writer, dir string) error {
+			return unpack(ctx, log, dir, "openssh-server", "libwrap0", "libnsl2", "libtirpc3")
+		}, nil
 	case Pause:
 		return compilePause, nil
 	}
