@@ -78,18 +78,18 @@ func (h *helper) start(ctx context.Context, i *instance) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", errLate, startLimit))
 	defer cancel()
 	defer func() { err = h.undo(ctx, i, err) }()
-	if err := h.create(ctx, i, h.pod(i.name)); err != nil {
+	if err := h.create(ctx, i, idlePod(i.name, helperName, h.options.Place, h.options.Image, h.options.Pull, helperLife)); err != nil {
 		return err
 	}
 	return h.awaitRunning(ctx, i)
 }
 
-// pod returns a pod that runs cat, which waits for input for ever. So the image needs no other program.
-func (h *helper) pod(name string) *corev1.Pod {
-	pod := filesPod(name, helperName, h.options.Place, helperLife)
+// idlePod returns a pod that runs cat, which waits for input for ever. So the image needs no other program.
+func idlePod(name, kind string, place Place, image string, pull bool, life time.Duration) *corev1.Pod {
+	pod := filesPod(name, kind, place, life)
 	c := &pod.Spec.Containers[0]
-	c.Name, c.Image, c.ImagePullPolicy = helperName, h.options.Image, corev1.PullNever
-	if h.options.Pull {
+	c.Name, c.Image, c.ImagePullPolicy = kind, image, corev1.PullNever
+	if pull {
 		c.ImagePullPolicy = corev1.PullIfNotPresent
 	}
 	c.Command, c.Stdin = []string{"cat"}, true

@@ -31,7 +31,7 @@ const (
 	podName      = "kubectl-etcd-relay"
 	helperName   = "kubectl-etcd-helper"
 	managedBy    = "kubectl-etcd"
-	selector     = nameLabel + " in (" + podName + "," + helperName + ")," + managedLabel + "=" + managedBy
+	selector     = nameLabel + " in (" + podName + "," + helperName + "," + ShellName + ")," + managedLabel + "=" + managedBy
 )
 
 const (

@@ -1,0 +1,41 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+)
+
+// Shell returns a root shell on the node of an etcd pod. It creates nothing until the shell is used. If image is empty,
+// it takes one that the node already has.
+func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) (*relay.Shell, error) {
+	if pod.NodeFiles == nil { // it may be a worker
+		return nil, fmt.Errorf("%s: %w", pod.Node, ErrNodeFiles)
+	}
+	s := &relay.Shell{Namespace: pod.Namespace, Node: pod.Node, Image: image, Pull: image != "", Client: k.Client}
+	s.Exec = func(ctx context.Context, name string, argv []string, stdin io.Reader, stdout io.Writer) error {
+		return k.dialer.Pipe(ctx, tunnel.Pod{Namespace: pod.Namespace, Name: name}, relay.ShellName, argv, stdin, stdout)
+	}
+	if image != "" {
+		return s, nil
+	}
+	bounded, cancel := context.WithTimeout(ctx, APITimeout)
+	defer cancel()
+	node, err := k.Client.CoreV1().Nodes().Get(bounded, pod.Node, metav1.GetOptions{})
+	if err != nil {
+		return nil, apiError(ctx, k.Host, err)
+	}
+	if s.Image = imageWithCat(node.Status.Images); s.Image == "" { // all of these have nsenter too
+		s.Image, s.Pull = shellImage, true
+	}
+	return s, nil
+}
+
+// shellImage is pulled for a node that has no suitable image.
+const shellImage = "busybox:1.37"

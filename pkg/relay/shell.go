@@ -1,0 +1,87 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// ShellName is the beginning of the name of a Shell's pod.
+const ShellName = "kubectl-etcd-recover"
+
+// shellLife is the time after which the kubelet stops a shell's pod, even if its caller has died.
+const shellLife = time.Hour
+
+// Shell runs scripts as root on a node, through a privileged pod. It starts a pod when it needs one, and another one if
+// that is gone, as it is after a restore. It is not safe for concurrent use.
+type Shell struct {
+	Namespace, Node string
+	// Image must contain cat and nsenter. It is only pulled if Pull is set.
+	Image  string
+	Pull   bool
+	Client Client
+	// Exec runs argv in the only container of a pod.
+	Exec   func(ctx context.Context, pod string, argv []string, stdin io.Reader, stdout io.Writer) error
+	Logger *slog.Logger // optional
+
+	pods []*instance // the last one is in use
+}
+
+// Run runs a script with the node's own sh.
+func (s *Shell) Run(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+	i, err := s.start(ctx)
+	if err != nil {
+		return fmt.Errorf("%w on %s: %w", ErrNotStarted, s.Node, err)
+	}
+	return s.Exec(ctx, i.name, []string{"nsenter", "-t", "1", "-m", "-u", "-i", "--", "/bin/sh", "-c", script}, stdin, stdout)
+}
+
+// start returns a running pod.
+func (s *Shell) start(ctx context.Context) (*instance, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", errLate, startLimit))
+	defer cancel()
+	k := newPodClient(s.Client, s.Logger)
+	if len(s.pods) > 0 {
+		i := s.pods[len(s.pods)-1]
+		pod, err := k.get(ctx, i)
+		switch {
+		case podGone(err):
+		case err != nil:
+			return nil, err
+		case pod.DeletionTimestamp == nil && !describe(pod).final:
+			return i, k.awaitRunning(ctx, i)
+		}
+	}
+	place := Place{Namespace: s.Namespace, Node: s.Node}
+	i := newInstance(ShellName, place)
+	pod := idlePod(i.name, ShellName, place, s.Image, s.Pull, shellLife)
+	pod.Spec.HostPID, pod.Spec.HostNetwork, pod.Spec.Volumes = true, true, nil
+	c := &pod.Spec.Containers[0]
+	c.VolumeMounts, c.Resources = nil, corev1.ResourceRequirements{}
+	c.SecurityContext = &corev1.SecurityContext{Privileged: new(true), RunAsUser: new(int64)}
+	err := k.create(ctx, i, pod)
+	if !isRefusal(err) {
+		s.pods = append(s.pods, i)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := sweep(ctx, s.Client, s.Namespace, i.created); err != nil {
+		k.log.Warn("earlier pods are left", "error", err) // they have ended
+	}
+	return i, k.awaitRunning(ctx, i)
+}
+
+// Close deletes the pods, even if ctx has ended.
+func (s *Shell) Close(ctx context.Context) (err error) {
+	for _, i := range s.pods {
+		err = errors.Join(err, newPodClient(s.Client, s.Logger).remove(ctx, i))
+	}
+	s.pods = nil
+	return err
+}
