@@ -25,7 +25,7 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, look, relay, snapshot, archive or past")
+	only := flag.String("only", "", "one part: fitness, look, relay, snapshot, archive, past or recover")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
 	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
@@ -54,7 +54,13 @@ func main() {
 			os.Exit(1)
 		}
 	}
-	if *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" {
+	if *only == "" || *only == "recover" {
+		if err := benchRecover(ctx, *plugin); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: recover:", err)
+			os.Exit(1)
+		}
+	}
+	if *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" {
 		return
 	}
 	if err := run(ctx, *only, *plugin, *size, *rounds); err != nil {

@@ -177,7 +177,7 @@ func (b bench) fill(ctx context.Context, mib int) error {
 		group.Go(func() error {
 			value := make([]byte, 256<<10)
 			_, _ = rand.Read(value) // never fails
-			_, err := client.Put(ctx, fmt.Sprintf("/bench/%06d", i), string(value))
+			_, err := client.Put(ctx, fmt.Sprintf("/bench/%d/%06d", mib, i), string(value))
 			return err
 		})
 	}
