@@ -151,7 +151,8 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--from", "1", "--to", "2"})
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
-	values["inPlace"] = []string{"recover", "--on-node", dir + "/snapshot.db"}
+	values["sameWay"] = []string{"recover", "status"}
+	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	seen := map[string]bool{}
 	for _, file := range goFiles(t, "..") {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {
@@ -209,7 +210,7 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	args := shellWords(line)[2:]
 	s, _, errOut := testSession(nil)
 	root := newRootCommand(s)
-	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil {
+	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && c.Flags().Lookup("dry-run") != nil {
 		args = append(args, "--dry-run")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

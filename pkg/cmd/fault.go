@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -225,6 +226,13 @@ func plainHints(err error) []command.Text {
 		{recover.ErrQuorum, command.Textf("to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "snapshot.db"))},
 		{recover.ErrOther, command.Textf("see what this node takes part in: %s; to end that: %s",
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},
+		{recover.ErrPartial, command.Textf("use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "snapshot.db", "--live", "--etcd", "events"))},
+		{remote.ErrProgram, command.Textf("take it from the release for Linux, and pass it: %s", command.Again("--program", "FILE"))},
+		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
+		{remote.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
+		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},
+		{remote.ErrNodes, command.Textf("name each running control plane node once: %s", command.Again("--ssh", "root@NODE0,root@NODE1,root@NODE2").Without("--lost"))},
+		{remote.ErrUnknown, command.Textf("make sure that all nodes run, then go on with it: %s", sameAgain)},
 		{recover.ErrLate, command.Textf("to go back to the old data now, run the same command again, on every control plane node")},
 		{undelete.ErrGone, command.Textf("bring it back: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))},
 		{undelete.ErrOtherCluster, command.Textf("nothing was changed; to copy them into this cluster anyway: %s", throughAPI)},

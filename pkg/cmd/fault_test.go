@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -47,6 +48,8 @@ var sentinels = map[string]error{
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate,
+	"recover.ErrPartial": recover.ErrPartial, "remote.ErrProgram": remote.ErrProgram, "remote.ErrNoData": remote.ErrNoData,
+	"remote.ErrNoOldData": remote.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrNoKeys": registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,
 	"relay.ErrForeign": relay.ErrForeign, "relay.ErrTarget": relay.ErrTarget, "relay.ErrMember": relay.ErrMember,
 	"relay.ErrNotStarted": relay.ErrNotStarted, "relay.ErrClosed": relay.ErrClosed,

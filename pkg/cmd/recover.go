@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,24 +20,25 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-const recoverExample = `  # As root, on the control plane node that has the backup; on the others, leave out the backup
-  kubectl etcd recover --on-node snapshot.db
+const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
+  kubectl etcd recover snapshot.db
+  kubectl etcd recover --archive archive --identity archive-key.txt --to-time 15m
 
-  # Go back to an earlier moment of an archive
-  kubectl etcd recover --on-node --archive archive --identity archive-key.txt --to-time 15m
+  # Kubernetes is down: see what is left on the nodes, and start from the newest data
+  kubectl etcd recover --ssh root@node0,root@node1,root@node2
 
-  # After quorum was lost, on a node whose etcd still has its data
-  kubectl etcd recover --on-node --from-this-node`
+  # Without SSH: as root on the control plane node that has the backup; on the others, leave out the backup
+  kubectl etcd recover --on-node snapshot.db`
 
-const recoverLong = `Restores a running control plane in place, by one command on each of its nodes.
+const recoverLong = `Restores a control plane that kubeadm has set up, on all its nodes, with one command.
 
-The nodes wait for each other, and check the new data while Kubernetes still runs. Then they stop it, and
-start it with the new data. The old data is kept, and comes back by itself if Kubernetes doesn't start.
+It reaches the nodes through pods, or by SSH if Kubernetes is down. It shows what would be lost, and asks.
+The old data is kept, and comes back by itself if Kubernetes doesn't start.
 
-If the command is interrupted, run it again: it goes on where it was. kubectl etcd help recovery explains
-each situation. This works for clusters that kubeadm has set up.`
+If the command is interrupted, run it again. kubectl etcd help recovery explains each situation.`
 
 // recoverOptions are those of "kubectl etcd recover".
 type recoverOptions struct {
@@ -47,9 +48,16 @@ type recoverOptions struct {
 	onNode bool
 	yes    bool
 	dryRun bool
+
+	ssh     []string
+	image   string
+	program string
+	newest  bool           // the archive is restored only if no node has newer data
+	file    *snapshot.File // of --from-file
+	telling sync.Mutex
 }
 
-// newRecoverCommand builds "kubectl etcd recover". Without --on-node it shows the steps to do by hand.
+// newRecoverCommand builds "kubectl etcd recover".
 func newRecoverCommand(s *session) *cobra.Command {
 	o := &recoverOptions{session: s, source: restoreOptions{target: newTarget(s), now: time.Now}}
 	c := &cobra.Command{
@@ -57,27 +65,31 @@ func newRecoverCommand(s *session) *cobra.Command {
 		Long: recoverLong, Example: recoverExample, GroupID: groupBackup,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if !o.onNode {
-				_, err := io.WriteString(o.Out, recoveryText())
-				return err
-			}
 			if err := o.complete(args); err != nil {
 				return err
 			}
 			return o.run(c.Context())
 		},
 	}
-	c.AddCommand(newRecoverStatusCommand(s), newRecoverUndoCommand(s))
+	c.AddCommand(newRecoverStatusCommand(s), newRecoverUndoCommand(s), newRecoverServeCommand(s))
 	o.addFlags(c)
 	o.source.addSource(c.Flags())
 	addOverrideOwner(c.Flags(), &o.OverrideOwner)
-	c.Flags().BoolVar(&o.Survivor, "from-this-node", false, "restore what this node's etcd has stored, after the quorum was lost")
-	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
+	c.Flags().BoolVar(&o.Survivor, "from-this-node", false, "with --on-node: restore what this node's etcd has stored, after quorum was lost")
 	o.addRunFlags(c)
 	return c
 }
 
 func (o *recoverOptions) complete(args []string) error {
+	if !o.onNode && (o.Survivor || o.source.fromDataDir != "") {
+		return withHint(usagef("--from-this-node and --from-data-dir work only as root on a control plane node"),
+			"run this there: %s", command.Again("--on-node").Without("--ssh"))
+	}
+	archive := o.source.location != "" || len(args) > 0 && isLocation(args[0])
+	if o.newest = !o.onNode && archive && o.source.given() == 0; o.newest {
+		o.source.latest = true
+	}
+	o.source.writesBack = true
 	if err := o.source.completeSource(args); err != nil {
 		return err
 	}
@@ -91,19 +103,29 @@ func (o *recoverOptions) complete(args []string) error {
 }
 
 func (o *recoverOptions) addFlags(c *cobra.Command) {
-	c.Flags().BoolVar(&o.onNode, "on-node", false, "run as root on each control plane node")
+	c.Flags().BoolVar(&o.onNode, "on-node", false, "do only this node's part; run it as root on each control plane node")
+	c.Flags().StringSliceVar(&o.ssh, "ssh", nil, "reach the nodes by SSH at these `HOSTS`: root@node0,root@node1,… or root@{node}")
+	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	c.Flags().StringVar(&o.image, "image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
+	c.Flags().StringVar(&o.program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them")
 }
 
 func (o *recoverOptions) addRunFlags(c *cobra.Command) {
+	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
-	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check this node and the snapshot, but change nothing")
-	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 
 func (o *recoverOptions) run(ctx context.Context) error {
 	if err := o.refuseNamespace("recover", nil); err != nil {
 		return err
+	}
+	switch {
+	case !o.onNode:
+		return o.onAllNodes(ctx, o.recoverAll)
+	case len(o.ssh) > 0:
+		return againWithout(usagef("--ssh and --on-node can't be combined: leave out --on-node"), "--on-node")
 	}
 	node, journal, err := recover.Here()
 	if err != nil {
@@ -128,23 +150,41 @@ func (o *recoverOptions) run(ctx context.Context) error {
 		}
 	}
 	if question := o.question(journal); question != "" {
-		if err := o.agreed(ctx, question, o.yes); err != nil {
+		if err = o.review(ctx); err == nil {
+			err = o.agreed(ctx, question, o.yes)
+		}
+		if err != nil {
 			if o.Snapshot == o.Node.SnapshotPath() {
 				err = errors.Join(err, os.Remove(o.Snapshot))
 			}
 			return err
 		}
 	}
-	o.Etcd = o.connectOwn
 	o.Notice = func(text command.Text) { o.notice("%s", text) }
-	if err := recover.Run(ctx, o.Options); err != nil {
+	proof, err := o.work(ctx, o.Options)
+	if err != nil || proof == nil {
 		return ownersWay(err, overrideHint)
 	}
-	journal, err = recover.ReadJournal(recover.Kubernetes)
-	if err != nil || journal == nil || journal.State.Plan == nil || journal.State.Phase != recover.Done || journal.State.Plan.From != o.Node.Member {
-		return err
+	return o.printProof(proof)
+}
+
+// work does this node's part. The node that had the data then tests the control plane: one is enough.
+func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *recover.Proof, err error) {
+	options.Etcd = o.connectOwn
+	if err := recover.Run(ctx, options); err != nil {
+		return nil, err
 	}
-	return o.prove(ctx, journal) // one node is enough
+	journal, err := recover.ReadJournal(recover.Kubernetes)
+	if err != nil || journal == nil || journal.State.Phase != recover.Done || journal.State.Plan.From != options.Node.Member {
+		return nil, err
+	}
+	options.Notice(command.Textf("testing the control plane"))
+	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.log})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	return journal.Prove(ctx, c.Sources())
 }
 
 // ownersWay adds to an error how the tool that manages this control plane restores it.
@@ -175,10 +215,28 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 		return o.source.printArchivePlan(source)
 	}
 	o.notice("what is restored is intact, up to revision %d", source.snapshot.Contents.Revision)
+	return o.review(ctx)
+}
+
+// review warns about what this node's snapshot contains, or refuses it.
+func (o *recoverOptions) review(ctx context.Context) error {
 	if o.Snapshot == "" {
 		return nil
 	}
-	return ownersWay(o.Node.Check(ctx, o.Snapshot), overrideHint)
+	review, err := o.Node.Review(ctx, o.Snapshot)
+	if err != nil {
+		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
+	}
+	screen := o.planScreen()
+	viewReview(screen, review, o.hintFlags)
+	return errors.Join(screen.Flush(), o.refuseOwner(review.Owner))
+}
+
+func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
+	if owner == nil || !owner.Managed || o.OverrideOwner {
+		return nil
+	}
+	return ownersWay(&recover.ManagedError{Owner: *owner}, overrideHint)
 }
 
 // fetch writes what is restored into a snapshot file, and shows what that undoes.
@@ -212,20 +270,10 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	return screen.Flush()
 }
 
-// prove shows what works now.
-func (o *recoverOptions) prove(ctx context.Context, journal *recover.Journal) (err error) {
-	o.notice("testing the control plane")
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.log})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	proof, err := journal.Prove(ctx, c.Sources())
-	if err != nil {
-		return err
-	}
+// printProof shows what works now.
+func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 	if o.format.Structured() {
-		err = o.format.Print(o.Out, render.Object{Kind: "RecoveryProof", Name: journal.State.Plan.ID, Value: proof})
+		err = o.format.Print(o.Out, render.Object{Kind: "RecoveryProof", Name: "main", Value: proof})
 	} else {
 		screen := o.screen()
 		viewRecovered(screen, proof)
@@ -235,30 +283,6 @@ func (o *recoverOptions) prove(ctx context.Context, journal *recover.Journal) (e
 		err = exitWith(exitFindings)
 	}
 	return err
-}
-
-// viewRecovered shows what works after a recovery, and what needs attention.
-func viewRecovered(s *render.Screen, p *recover.Proof) {
-	if len(p.Problems) == 0 {
-		s.Line(s.State("ok", render.Good), render.Cell{Text: ": the control plane works again", Tone: render.Strong})
-	} else {
-		s.Line(s.State("recovered", render.Warn), render.Cell{Text: ", but not everything works", Tone: render.Strong})
-	}
-	for _, problem := range p.Problems {
-		s.Say(4, render.Cell{Text: "  "}, s.State(problem, render.Bad))
-	}
-	if len(p.Members) > 0 {
-		fact(s, "etcd", "%s have the same data, up to revision %d", strings.Join(p.Members, ", "), p.Revision)
-	}
-	if p.Node != "" {
-		fact(s, "tested", "a pod was created, scheduled to %s, and deleted", p.Node)
-	}
-	for _, node := range p.Silent {
-		s.Say(4, render.Cell{Text: "  "}, s.State(node+" does not report: see whether the node and its kubelet run", render.Warn))
-	}
-	for _, node := range p.Unknown {
-		s.Say(4, render.Cell{Text: "  "}, s.State(node+" joined the cluster later: to add it again, restart its kubelet: systemctl restart kubelet", render.Warn))
-	}
 }
 
 // question is what has to be confirmed: a node that only takes part, or goes on, was asked for that.
@@ -276,6 +300,10 @@ func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	default:
 		return ""
 	}
+	return o.withLost(text)
+}
+
+func (o *recoverOptions) withLost(text string) string {
 	if len(o.Lost) > 0 {
 		text += " The nodes of " + strings.Join(o.Lost, ", ") + " must be switched off, and stay so."
 	}
@@ -300,13 +328,8 @@ func newRecoverUndoCommand(s *session) *cobra.Command {
 	o.Back = true
 	c := &cobra.Command{
 		Use: "undo", Short: "Go back to the data from before a recovery", Args: cobra.NoArgs,
-		Example: "  # As root, on each control plane node\n  kubectl etcd recover undo --on-node",
-		RunE: func(c *cobra.Command, _ []string) error {
-			if !o.onNode {
-				return again(usagef("--on-node is missing: run this as root on each control plane node"), "--on-node")
-			}
-			return o.run(c.Context())
-		},
+		Example: "  # Through pods; if Kubernetes is down, add --ssh with the nodes\n  kubectl etcd recover undo",
+		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}
 	o.addFlags(c)
 	o.addRunFlags(c)
@@ -317,11 +340,12 @@ func newRecoverUndoCommand(s *session) *cobra.Command {
 func newRecoverStatusCommand(s *session) *cobra.Command {
 	o := &recoverOptions{session: s}
 	c := &cobra.Command{
-		Use: "status", Short: "Show what this node has done in a recovery", Args: cobra.NoArgs,
-		Example: "  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
-		RunE: func(*cobra.Command, []string) error {
+		Use: "status", Short: "Show what is left on the nodes, and how far a recovery is", Args: cobra.NoArgs,
+		Example: "  # All nodes\n  kubectl etcd recover status --ssh root@node0,root@node1,root@node2\n\n" +
+			"  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
+		RunE: func(c *cobra.Command, _ []string) error {
 			if !o.onNode {
-				return again(usagef("--on-node is missing: run this as root on a control plane node"), "--on-node")
+				return o.onAllNodes(c.Context(), o.statusAll)
 			}
 			return o.status()
 		},

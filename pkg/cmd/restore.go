@@ -49,7 +49,7 @@ const restoreExample = `  # List the snapshots in this folder
   # On a control plane node, as root, when the API server is down
   kubectl etcd restore --from-file snapshot.db --out-dir restored --live --on-node`
 
-const restoreLong = `Creates etcd data directories from a snapshot or an archive, and prints the steps to put them in place.
+const restoreLong = `Creates etcd data directories from a snapshot or an archive, and says how to put them in place.
 
 The running cluster is not touched, and no existing file is overwritten. Snapshots are verified first,
 and the result is checked against the hashes that the members reported.
@@ -268,6 +268,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, sour
 	}
 	if len(done.Next) > 0 && len(o.members) == 0 && !report.Plan.Snapshot.Contents.Partial {
 		done.InPlace = o.inPlace(source)
+		done.ByHand = command.Again("--out-dir", "by-hand", "--output", "wide").Without("--data-dir", "--member").With(o.hintFlags)
 	}
 	if o.format.Structured() {
 		return o.format.Print(o.Out, render.Object{Kind: "Restore", Name: report.Plan.Token, Value: done})
@@ -297,14 +298,14 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 	return restore.NextSteps(plan, *layout)
 }
 
-// inPlace returns the command that restores the same on a control plane node, without data directories and steps.
+// inPlace returns the command that restores the same on the control plane nodes, without data directories and steps.
 func (o *restoreOptions) inPlace(source *restoreSource) command.Command {
-	inPlace, revision := []string{"recover", "--on-node"}, o.toRevision
+	inPlace, revision := append([]string{"recover"}, o.kubeFlags()...), o.toRevision
 	switch {
 	case o.fromFile != "":
 		inPlace = append(inPlace, o.fromFile)
 	case o.fromDataDir != "":
-		inPlace = append(inPlace, "--from-data-dir", o.fromDataDir)
+		inPlace = append(inPlace, "--on-node", "--from-data-dir", o.fromDataDir)
 	default:
 		inPlace = append(inPlace, o.readAgain()...)
 	}
@@ -328,15 +329,16 @@ type restored struct {
 	Next     []runbook.Step      `json:"nextSteps,omitempty"`      // empty until all members are built
 
 	InPlace   command.Command `json:"-"`                   // does the same as the steps; empty without steps
+	ByHand    string          `json:"-"`                   // the command that prints the steps
 	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
 }
 
 // kubeFlags returns the given flags that choose the Kubernetes cluster.
-func (o *restoreOptions) kubeFlags() (argv []string) {
-	if path := *o.kube.KubeConfig; path != "" {
+func (s *session) kubeFlags() (argv []string) {
+	if path := *s.kube.KubeConfig; path != "" {
 		argv = append(argv, "--kubeconfig", path)
 	}
-	if name := *o.kube.Context; name != "" {
+	if name := *s.kube.Context; name != "" {
 		argv = append(argv, "--context", name)
 	}
 	return argv

@@ -130,6 +130,16 @@ func viewRestore(s *render.Screen, r restored) {
 		s.Say(2, s.State("not proven", render.Warn), render.Cell{Text: ": the result's hash was not compared with the snapshot's"})
 	}
 	viewWarnings(s, &r.Plan)
+	if len(r.InPlace.Args) > 0 {
+		s.Line()
+		s.Line(render.Cell{Text: "next, to restore this state on all nodes of a kubeadm cluster:", Tone: render.Strong})
+		s.Line(render.Cell{Text: "  " + r.InPlace.String()})
+		if !s.Wide && r.OwnersWay == "" {
+			s.Line(render.Cell{Text: "or print the steps to do it by hand:"})
+			s.Line(render.Cell{Text: "  " + r.ByHand})
+			return
+		}
+	}
 	for _, b := range r.Built {
 		s.Line()
 		s.Line(render.Cell{Text: b.Name, Tone: render.Strong}, render.Cell{Text: "  " + b.Dir})
@@ -143,11 +153,6 @@ func viewRestore(s *render.Screen, r restored) {
 	byHand := "next, on a kubeadm cluster, in this order:"
 	if len(r.InPlace.Args) > 0 {
 		byHand = "or put the data in place by hand, in this order:"
-		s.Line()
-		s.Line(render.Cell{Text: "next, on a kubeadm cluster, run as root on a control plane node that has this backup:", Tone: render.Strong})
-		s.Line(render.Cell{Text: "  " + r.InPlace.String()})
-		s.Line(render.Cell{Text: "and at the same time on each of the others:", Tone: render.Strong})
-		s.Line(render.Cell{Text: "  " + command.New(command.Nothing, "recover", "--on-node").String()})
 	}
 	viewSteps(s, byHand, r.Next)
 	if r.Plan.Snapshot.Contents.Partial && len(r.Next) == 0 && r.Plan.Complete() {

@@ -5,18 +5,85 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// Check returns why a snapshot can't be restored on this node, or nil.
-func (n *Node) Check(ctx context.Context, path string) error {
-	if err := n.checkOwner(ctx, path); err != nil {
-		return err
+// Review is what a user should know about a snapshot before it is restored.
+type Review struct {
+	SHA256   string    `json:"sha256"`
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time,omitzero"` // by the cluster's own clock
+	Members  []string  `json:"members"`
+	// Owner is set if another tool manages the control plane.
+	Owner *discover.Owner `json:"owner,omitempty"`
+	// Foreign is set if the snapshot's Kubernetes had another certificate authority than this node has.
+	Foreign bool `json:"foreign,omitempty"`
+	// Deleting are namespaces, definitions and volumes whose deletion had begun, and would go on. Before is the last
+	// revision before any of that, or 0 if the snapshot doesn't reach back so far.
+	Deleting []string `json:"deleting,omitempty"`
+	Before   int64    `json:"before,omitempty"`
+}
+
+// Review looks into a snapshot. It returns an error if that can't be restored on this node.
+func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
+	file, err := snapshot.Open(ctx, path)
+	if err != nil {
+		return nil, err
 	}
-	return n.checkKeys(ctx, path)
+	if file.Contents.Partial {
+		return nil, ErrPartial
+	}
+	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members)}
+	data, err := past.OpenSnapshot(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, data.Close()) }()
+	if r.Owner, err = n.owner(ctx, data); err != nil {
+		return nil, err
+	}
+	if clock, err := past.FindClock(ctx, data, "/registry/"); err == nil {
+		r.Time = clock.Now
+	}
+	if published, err := past.Get(ctx, data, "/registry/configmaps/kube-system/kube-root-ca.crt", 0); err == nil && published != nil {
+		content, _ := field(published.Value, "data", "ca.crt")
+		then, readable := content.(string)
+		now, err := os.ReadFile(filepath.Join(n.Kubernetes, "pki", "ca.crt"))
+		r.Foreign = readable && err == nil && !strings.Contains(then, strings.TrimSpace(string(now)))
+	}
+	return r, errors.Join(r.findDeletions(ctx, data), n.covers(ctx, data))
+}
+
+func (r *Review) findDeletions(ctx context.Context, data past.Source) error {
+	before := r.Revision
+	for kind, prefix := range map[string]string{"namespace/": namespaceKeys, "crd/": definitionKeys, "persistentvolume/": volumeKeys} {
+		for kv, err := range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
+			if err != nil {
+				return err
+			}
+			if object, err := registry.Metadata(kv.Value); err != nil || object.DeletionTimestamp == nil {
+				continue
+			}
+			whole := int64(0)
+			if deletion, err := past.FindDeletion(ctx, data, kv.Key); err == nil {
+				whole = deletion.Whole
+			}
+			before = min(before, whole)
+			r.Deleting, r.Before = append(r.Deleting, kind+strings.TrimPrefix(kv.Key, prefix)), before
+		}
+	}
+	slices.Sort(r.Deleting)
+	return nil
 }
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.
@@ -27,18 +94,26 @@ func (n *Node) checkOwner(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, data.Close()) }()
+	owner, err := n.owner(ctx, data)
+	if owner != nil {
+		return &ManagedError{*owner}
+	}
+	return err
+}
+
+func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, error) {
 	node, err := past.Get(ctx, data, nodeKeys+n.Member, 0)
 	if err != nil || node == nil {
-		return err
+		return nil, err
 	}
 	object, err := registry.Metadata(node.Value)
 	if err != nil {
-		return nil // it is encrypted
+		return nil, nil // it is encrypted
 	}
 	if owner, managed := discover.ClusterAPIOwner(object.Annotations); managed {
-		return &ManagedError{owner}
+		return &owner, nil
 	}
-	return nil
+	return nil, nil
 }
 
 // encryption returns the file in which this node's API server has its encryption keys, and the keys. The file is empty
@@ -68,6 +143,15 @@ func (n *Node) encryption() (file string, keys registry.Keys, err error) {
 // checkKeys returns a refusal if this node's API server could not read something that is restored, because it lacks
 // the encryption key of then.
 func (n *Node) checkKeys(ctx context.Context, path string) (err error) {
+	data, err := past.OpenSnapshot(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, data.Close()) }()
+	return n.covers(ctx, data)
+}
+
+func (n *Node) covers(ctx context.Context, data past.Source) error {
 	file, keys, why := n.encryption()
 	if why == nil {
 		why = fmt.Errorf("%s lacks this key, or has another one with this name", file)
@@ -75,11 +159,6 @@ func (n *Node) checkKeys(ctx context.Context, path string) (err error) {
 			why = errors.New("kube-apiserver has no --encryption-provider-config")
 		}
 	}
-	data, err := past.OpenSnapshot(ctx, path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, data.Close()) }()
 	for kv, err := range data.Range(ctx, past.Span{From: "/", End: "0"}, 0) {
 		if err != nil {
 			return err

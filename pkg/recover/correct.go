@@ -3,14 +3,15 @@ package recover
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"strings"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
 // The keys that are read here, under the API server's usual prefix.
@@ -20,6 +21,11 @@ const (
 	leaseKeys      = "/registry/leases/kube-node-lease/"
 	leaderKeys     = "/registry/leases/kube-system/"
 	nodeKeys       = "/registry/minions/"
+	namespaceKeys  = "/registry/namespaces/"
+	definitionKeys = "/registry/apiextensions.k8s.io/customresourcedefinitions/"
+	volumeKeys     = "/registry/persistentvolumes/"
+	serviceKeys    = "/registry/services/specs/"
+	requestKeys    = "/registry/certificatesigningrequests/"
 )
 
 // correct changes what must not be as it was in the restored state, before any API server reads it. Every node does so
@@ -46,7 +52,12 @@ func (r *run) correct(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	path := filepath.Join(r.old(), "member", "snap", "db")
+	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // of an earlier recovery; they are privileged
+	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
+	if err != nil {
+		return err
+	}
+	path := database(r.old())
 	if !exists(path) {
 		return nil
 	}
@@ -63,7 +74,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	if _, c.keys, err = r.encryption(); err != nil {
 		r.say("can't decrypt pods, to find those that were deleted since: %s", err)
 	}
-	if err := c.deletePods(ctx, old); err != nil || !newest || inUse {
+	if err := c.correctPods(ctx, old); err != nil || !newest || inUse {
 		return err
 	}
 	return c.takeAttachments(ctx, old)
@@ -102,7 +113,9 @@ func (c corrector) podOf(key string, value []byte) (p pod, controlled, ok bool) 
 	return p, controller != nil && controller.Kind != "Node", true // a node controls its static pods
 }
 
-func (c corrector) deletePods(ctx context.Context, old past.Source) error {
+// correctPods deletes the controlled pods that old no longer has. A pod's successor of the same name comes in
+// its place: a StatefulSet would otherwise start a third db-0 before the kubelet has noticed that it must stop the second.
+func (c corrector) correctPods(ctx context.Context, old past.Source) error {
 	known := map[string]pod{}
 	for kv, err := range old.Range(ctx, past.Span{From: podKeys, End: clientv3.GetPrefixRangeEnd(podKeys)}, 0) {
 		if err != nil {
@@ -113,10 +126,17 @@ func (c corrector) deletePods(ctx context.Context, old past.Source) error {
 	return each(ctx, c.client, podKeys, func(key string, value []byte, _ int64) error {
 		p, controlled, ok := c.podOf(key, value)
 		before, there := known[key]
-		if !ok || !controlled || there && (before == p || before == pod{}) {
+		switch {
+		case !ok || !controlled || there && (before == p || before == pod{}):
 			return nil
+		case !there:
+			return c.change(ctx, clientv3.OpDelete(key))
 		}
-		return c.change(ctx, clientv3.OpDelete(key))
+		successor, err := past.Get(ctx, old, key, 0)
+		if err != nil {
+			return err
+		}
+		return c.change(ctx, clientv3.OpPut(key, string(successor.Value)))
 	})
 }
 
@@ -184,4 +204,17 @@ func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (sil
 		return nil
 	})
 	return silent, all, err
+}
+
+// newerCorrects reports whether a node with newer old data still has to correct the restored state. It goes first,
+// because the first correction of a key stays. A node that takes too long is not waited for.
+func (r *run) newerCorrects() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.seen {
+		if s.Old > r.journal.State.Old && s.Phase < Serving {
+			return passed(&r.since.quorum) < 10*time.Second
+		}
+	}
+	return false
 }

@@ -123,8 +123,7 @@ func runAPIServer(args []string) error {
 // part is what a node's process is started with.
 type part struct {
 	Options
-	Client       string
-	Etcd, Notice *int // in place of the funcs of Options, which are no JSON
+	Client string
 }
 
 func runRecover(args []string) error {
@@ -132,8 +131,8 @@ func runRecover(args []string) error {
 	if err := json.Unmarshal([]byte(args[0]), &p); err != nil {
 		return err
 	}
-	p.Options.Notice = func(text command.Text) { log.Print(text) }
-	p.Options.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
+	p.Notice = func(text command.Text) { log.Print(text) }
+	p.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
 		client, err := dial(p.Client)
 		if err != nil {
 			return nil, nil, err
@@ -220,7 +219,8 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-func newPlane(t *testing.T, count int) *plane {
+// newPlane starts a control plane. The first nodes keep everything in the folders disks.
+func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("real etcds start and stop for up to a minute")
@@ -230,12 +230,16 @@ func newPlane(t *testing.T, count int) *plane {
 	authority := etcdtest.NewAuthority(t, "kubernetes")
 	pair := authority.Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
 	shared := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: []byte(t.Name())})
+	subnet := fmt.Sprintf("127.%d.%d.", peer>>8, peer&255) // another test may get the same free ports
 	var members []string
 	for i := range count {
-		members = append(members, fmt.Sprintf("node%d=http://127.0.0.%d:%d", i, i+2, peer))
+		members = append(members, fmt.Sprintf("node%d=http://%s%d:%d", i, subnet, i+2, peer))
 	}
 	for i := range count {
-		name, host, dir := fmt.Sprint("node", i), fmt.Sprintf("127.0.0.%d", i+2), t.TempDir()
+		name, host, dir := fmt.Sprint("node", i), fmt.Sprint(subnet, i+2), t.TempDir()
+		if i < len(disks) {
+			dir = disks[i]
+		}
 		url := func(port int) string { return fmt.Sprintf("http://%s:%d", host, port) }
 		n := &testNode{t: t, client: url(client), port: p.port, pods: map[string]*process{}, Node: &Node{
 			Member: name, Host: host, DataDir: filepath.Join(dir, "etcd"), Kubernetes: filepath.Join(dir, "kubernetes"),
@@ -255,6 +259,10 @@ func newPlane(t *testing.T, count int) *plane {
 		var kubelet sync.WaitGroup
 		kubelet.Go(func() { n.kubelet(ctx) })
 		t.Cleanup(func() { cancel(); kubelet.Wait() })
+	}
+	write(t, p.nodes[0].open(), namespaceKeys+"default")
+	for _, n := range p.nodes {
+		n.open()
 	}
 	return p
 }

@@ -62,7 +62,7 @@ func Here() (*Node, *Journal, error) {
 }
 
 // UnderWay reports whether the node's last recovery has not ended.
-func (j *Journal) UnderWay() bool { return j != nil && j.State.Plan != nil && !j.State.finished() }
+func (j *Journal) UnderWay() bool { return j != nil && j.State.UnderWay() }
 
 // write puts the journal on the disk before anybody hears of what it says.
 func (j *Journal) write() error {

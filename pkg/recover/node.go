@@ -37,12 +37,13 @@ func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etc
 
 // Node is where a control plane node keeps what a recovery changes.
 type Node struct {
-	Member     string `json:"member"`     // the name of its etcd member
-	Host       string `json:"host"`       // where the other members reach it
-	DataDir    string `json:"dataDir"`    // of etcd
-	Kubernetes string `json:"kubernetes"` // the folder that has kubeadm's manifests and pki
-	Health     string `json:"health"`     // the URL where etcd reports its health
-	APIServer  string `json:"apiServer"`  // the address of the node's own API server
+	Member     string   `json:"member"`     // the name of its etcd member
+	Host       string   `json:"host"`       // where the other members reach it
+	PeerURLs   []string `json:"peerURLs"`   // of that member
+	DataDir    string   `json:"dataDir"`    // of etcd
+	Kubernetes string   `json:"kubernetes"` // the folder that has kubeadm's manifests and pki
+	Health     string   `json:"health"`     // the URL where etcd reports its health
+	APIServer  string   `json:"apiServer"`  // the address of the node's own API server
 }
 
 // The static pods of a control plane, by the names of their manifests and programs.
@@ -75,7 +76,7 @@ func findNode() (*Node, error) {
 	}
 	pod := c.Pods[0]
 	n := &Node{
-		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), DataDir: c.DataDir,
+		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
 		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)),
 		Health:     "http://" + net.JoinHostPort("127.0.0.1", strconv.Itoa(pod.MetricsPort)) + "/health",
 	}
@@ -116,6 +117,8 @@ func (n *Node) data() string { return filepath.Join(n.DataDir, "recover") }
 
 func (n *Node) fresh() string { return filepath.Join(n.data(), "new") }
 func (n *Node) old() string   { return filepath.Join(n.data(), "old") }
+
+func database(dataDir string) string { return filepath.Join(dataDir, "member", "snap", "db") }
 
 // SnapshotPath is where the node keeps what is restored, until the recovery has ended.
 func (n *Node) SnapshotPath() string { return filepath.Join(n.data(), "snapshot.db") }
@@ -245,7 +248,7 @@ func exists(path string) bool {
 
 // healthy reports whether etcd has a leader and answers a read that needs a quorum.
 func (n *Node) healthy(ctx context.Context) bool {
-	body, err := get(ctx, http.DefaultClient, n.Health)
+	body, err := get(ctx, http.DefaultClient, n.Health+"?exclude=NOSPACE")
 	return err == nil && bytes.Contains(body, []byte(`"health":"true"`))
 }
 
@@ -265,6 +268,7 @@ func (n *Node) answers(ctx context.Context) error {
 	return err
 }
 
+// get returns a page. It does so for a server's error too, which may have the reason.
 func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -277,8 +281,9 @@ func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 		return nil, err
 	}
 	defer response.Body.Close() //nolint:errcheck // only read
+	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<16))
 	if response.StatusCode >= http.StatusInternalServerError {
-		return nil, fmt.Errorf("%s: %s", url, response.Status)
+		err = fmt.Errorf("%s: %s", url, response.Status)
 	}
-	return io.ReadAll(io.LimitReader(response.Body, 1<<16))
+	return body, err
 }

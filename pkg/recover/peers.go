@@ -127,6 +127,9 @@ func (p *peers) fetch(ctx context.Context, m restore.Target, path string) (err e
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("get the snapshot from %s: %s", m.Name, response.Status)
 	}
+	if err := restore.CheckFree("the new data", 2*response.ContentLength, filepath.Dir(path)); err != nil { // the old etcd still needs its disk
+		return err
+	}
 	return save(ctx, response.Body, path)
 }
 

@@ -17,7 +17,8 @@ type Plan struct {
 	Survivor bool             `json:"survivor"` // the snapshot is what From had in its data directory
 	Members  []restore.Target `json:"members"`  // of the new cluster: each has a node in this recovery
 	Lost     []string         `json:"lost,omitempty"`
-	Undoes   string           `json:"undoes,omitempty"` // the ID of the recovery whose old data this one restores
+	Undoes   string           `json:"undoes,omitempty"`  // the ID of the recovery whose old data this one restores
+	GivenUp  bool             `json:"givenUp,omitempty"` // that recovery is undone because no API server answered
 }
 
 // yields reports whether a node that has not done anything for its plan takes another one's: the same snapshot may lie
@@ -102,6 +103,9 @@ type State struct {
 	// Refusal is why this node can't take part. All nodes then end with nothing changed.
 	Refusal string `json:"refusal,omitempty"`
 }
+
+// UnderWay reports whether the node takes part in a recovery that it has not finished.
+func (s State) UnderWay() bool { return s.Plan != nil && !s.finished() }
 
 func (s State) finished() bool { return s.Phase == Done || s.Phase == Returned }
 

@@ -13,11 +13,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // Proof says what works after a recovery.
@@ -27,7 +29,10 @@ type Proof struct {
 	Node     string   `json:"scheduledOn,omitempty"`  // where a pod was scheduled that was created and deleted for this
 	Silent   []string `json:"silentNodes,omitempty"`  // nodes whose kubelets don't report
 	Unknown  []string `json:"unknownNodes,omitempty"` // nodes that joined later than what was restored
-	Problems []string `json:"problems,omitempty"`     // what does not work
+	// Outside are volumes and load balancers that were created later. They still exist, and Kubernetes doesn't know them.
+	Outside  []string `json:"outside,omitempty"`
+	Pending  []string `json:"pendingRequests,omitempty"` // CertificateSigningRequests that wait for approval
+	Problems []string `json:"problems,omitempty"`        // what does not work
 }
 
 // Prove tries what a control plane has to be able to do after the recovery in a journal.
@@ -44,7 +49,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		p.Problems = append(p.Problems, err.Error())
 	}
 	if own := members[0]; own.Err == nil {
-		if p.Silent, p.Unknown, err = j.missing(ctx, own.Client.Raw()); err != nil {
+		if err := j.missing(ctx, own.Client.Raw(), p); err != nil {
 			p.Problems = append(p.Problems, err.Error())
 		}
 	}
@@ -147,37 +152,67 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 // kubeletLimit is how long a kubelet may take to report to the new cluster.
 const kubeletLimit = 30 * time.Second
 
-// missing returns the nodes that don't report to the new cluster, and those that it doesn't know.
-func (j *Journal) missing(ctx context.Context, client *clientv3.Client) (silent, unknown []string, err error) {
+// missing adds to a proof the nodes that don't report to the new cluster, and what that doesn't know.
+func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof) (err error) {
 	for deadline := time.Now().Add(kubeletLimit); ; {
-		silent, _, err = silentNodes(ctx, client, j.NewRevision)
-		if err != nil || len(silent) == 0 || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
+		if p.Silent, _, err = silentNodes(ctx, client, j.NewRevision); err != nil {
+			return err
+		}
+		if len(p.Silent) == 0 || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
 			break
 		}
 	}
+	err = each(ctx, client, requestKeys, func(key string, value []byte, _ int64) error {
+		if conditions, ok := field(value, "status", "conditions"); ok && conditions == nil {
+			p.Pending = append(p.Pending, strings.TrimPrefix(key, requestKeys))
+		}
+		return nil
+	})
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
+	old, err := past.OpenSnapshot(ctx, database(j.Node.old()))
+	if err != nil {
+		return nil // there is none, or it was damaged
+	}
+	defer func() { err = errors.Join(err, old.Close()) }()
+	return errors.Join(
+		eachUnknown(ctx, client, old, nodeKeys, func(name string, _ []byte) { p.Unknown = append(p.Unknown, name) }),
+		eachUnknown(ctx, client, old, volumeKeys, func(name string, _ []byte) { p.Outside = append(p.Outside, "volume "+name) }),
+		eachUnknown(ctx, client, old, serviceKeys, func(name string, value []byte) {
+			if kind, _ := field(value, "spec", "type"); kind == "LoadBalancer" {
+				p.Outside = append(p.Outside, "load balancer "+name)
+			}
+		}))
+}
+
+// eachUnknown visits the objects of a prefix that the old data has, and the new cluster has not.
+func eachUnknown(ctx context.Context, client *clientv3.Client, old past.Source, prefix string, visit func(name string, value []byte)) error {
 	known := map[string]bool{}
-	err = each(ctx, client, nodeKeys, func(key string, _ []byte, _ int64) error {
+	err := each(ctx, client, prefix, func(key string, _ []byte, _ int64) error {
 		known[key] = true
 		return nil
 	})
 	if err != nil {
-		return silent, nil, err
+		return err
 	}
-	old, err := past.OpenSnapshot(ctx, filepath.Join(j.Node.old(), "member", "snap", "db"))
-	if err != nil {
-		return silent, nil, nil // there is none, or it was damaged
-	}
-	defer func() { err = errors.Join(err, old.Close()) }()
-	for kv, err := range old.Range(ctx, past.Span{From: nodeKeys, End: clientv3.GetPrefixRangeEnd(nodeKeys), KeysOnly: true}, 0) {
+	for kv, err := range old.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
 		if err != nil {
-			return silent, unknown, err
+			return err
 		}
 		if !known[kv.Key] {
-			unknown = append(unknown, strings.TrimPrefix(kv.Key, nodeKeys))
+			visit(strings.TrimPrefix(kv.Key, prefix), kv.Value)
 		}
 	}
-	return silent, unknown, nil
+	return nil
+}
+
+// field returns a field of a stored object, or nil if it has none. ok is false if the object can't be read.
+func field(value []byte, path ...string) (content any, ok bool) {
+	object, err := registry.Decode(value)
+	if err != nil {
+		return nil, false
+	}
+	content, _, err = unstructured.NestedFieldNoCopy(object.Object, path...)
+	return content, err == nil
 }

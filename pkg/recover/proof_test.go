@@ -1,6 +1,8 @@
 package recover
 
 import (
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -74,5 +76,35 @@ func TestLateCorrection(t *testing.T) {
 	left, err := client.Get(t.Context(), "/", clientv3.WithPrefix())
 	if err != nil || !slices.EqualFunc(left.Kvs, []string{"/new"}, func(kv *mvccpb.KeyValue, key string) bool { return string(kv.Key) == key }) {
 		t.Errorf("left: %v, %v", left, err)
+	}
+}
+
+// TestMissing: what was created after the restored state, and still exists outside, is named.
+func TestMissing(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	const object = `{"kind":"Any","apiVersion":"v1",`
+	etcdtest.Put(t, client, requestKeys+"pending", object+`"status":{}}`)
+	etcdtest.Put(t, client, requestKeys+"approved", object+`"status":{"conditions":[{"type":"Approved"}]}}`)
+	etcdtest.Put(t, client, volumeKeys+"known", object+`"spec":{}}`)
+	later := map[string]string{nodeKeys + "worker": "", volumeKeys + "disk": "", serviceKeys + "shop/web": "LoadBalancer", serviceKeys + "shop/db": "ClusterIP"}
+	for key, kind := range later {
+		etcdtest.Put(t, client, key, object+`"spec":{"type":"`+kind+`"}}`)
+	}
+	j := &Journal{Node: Node{DataDir: t.TempDir()}}
+	old, err := os.ReadFile(takeSnapshot(t, client))
+	if err != nil {
+		t.Fatal(err)
+	}
+	put(t, j.Node.old(), map[string]string{"member/snap/db": string(old)})
+	for key := range later {
+		if _, err := client.Delete(t.Context(), key); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var p Proof
+	err = j.missing(t.Context(), client, &p)
+	if got := fmt.Sprint(p.Unknown, p.Outside, p.Pending); err != nil || got != "[worker] [volume disk load balancer shop/web] [pending]" {
+		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -37,6 +37,8 @@ var (
 	ErrOther = errors.New("another recovery is under way")
 	// ErrQuorum is returned when a survivor's data was asked for, and etcd works.
 	ErrQuorum = errors.New("etcd has a quorum: there is nothing to recover from")
+	// ErrPartial is returned for the snapshot of an additional etcd, such as the one for Events.
+	ErrPartial = errors.New("this backup has no namespaces, so it is not from the main etcd")
 	// ErrRefused is returned when a node can't take part. It wraps the reason, and nothing was stopped.
 	ErrRefused = errors.New("nothing was changed")
 	// ErrReturned is returned when the nodes have gone back to the old data.
@@ -53,15 +55,23 @@ type Options struct {
 	Survivor bool     // restore what this node's etcd has in its data directory
 	Lost     []string // members whose nodes are switched off, and won't be part of the new cluster
 	Port     int      // where the nodes reach each other
+	// Members are those of the new cluster. By default they are taken from the data.
+	Members []restore.Target
 	// OverrideOwner restores the data although another tool manages the control plane.
 	OverrideOwner bool
 	// GiveUpAfter is how long the control plane may be stopped before the nodes go back to the old data.
 	GiveUpAfter time.Duration
 	Back        bool // go back now
+	// Unattended is set if no person watches this process. It then waits no longer than GiveUpAfter for the other nodes,
+	// so that a forgotten recovery can't begin days later.
+	Unattended bool
+	// After is, with Unattended, the ID of the plan that the journal had when these options were chosen. If it has
+	// another one, the process was restarted: it goes on with that plan, and begins nothing.
+	After string
 	// Etcd connects to this node's member.
-	Etcd func(context.Context) (client *clientv3.Client, done func() error, err error)
+	Etcd func(context.Context) (client *clientv3.Client, done func() error, err error) `json:"-"`
 	// Notice tells the user what happens.
-	Notice func(command.Text)
+	Notice func(command.Text) `json:"-"`
 }
 
 // run is this node's part in a recovery.
@@ -84,7 +94,7 @@ type run struct {
 }
 
 // since is when this process first saw something in a recovery; zero: not yet.
-type since struct{ stopped, asked, answered, done time.Time }
+type since struct{ began, waiting, stopped, quorum, asked, answered, done time.Time }
 
 // passed notes when it is called first, and returns how long ago that is.
 func passed(first *time.Time) time.Duration {
@@ -128,11 +138,16 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	plan, phase := r.journal.State.Plan, r.journal.State.Phase
 	switch {
-	case r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
+	case r.Unattended && plan != nil && plan.ID != r.After,
+		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
 		r.Back = false
 		return nil // it goes on with what it was told
 	case r.Back && plan != nil && phase == Done:
 		r.Back, r.undoing = false, plan.ID // that is a recovery too: others have seen the new data
+		if !exists(database(r.old())) {
+			r.idle = plan.ID // another node may have old data
+			return nil
+		}
 		return r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID})
 	case r.Survivor && (plan == nil || r.journal.State.finished()):
 		return r.rescue(ctx)
@@ -146,7 +161,7 @@ func (r *run) begin(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case plan == nil, phase == Returned, (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
+	case plan == nil, phase == Returned, phase == Done && r.Unattended, (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
 		return r.propose(ctx, file, &Plan{Highest: r.Highest})
 	case plan.SHA256 != file.SHA256:
 		return fmt.Errorf("%w, with another snapshot", ErrOther)
@@ -202,16 +217,24 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 
 // propose completes a plan for a snapshot.
 func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) error {
+	if file.Contents.Partial {
+		return ErrPartial
+	}
 	plan.ID, plan.From, plan.Lost = restore.NewToken(), r.Member, r.Lost
 	plan.SHA256, plan.Revision = file.SHA256, file.Contents.Revision
 	members := file.Members
-	if data, err := snapshot.ReadDataDir(ctx, filepath.Join(r.DataDir, "member", "snap", "db")); err == nil && len(data.Members) > 0 {
-		members = data.Members // the snapshot may be from before a node was replaced
+	if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil && data.Revision >= plan.Revision {
+		// The snapshot may be from before a node was replaced. Older data doesn't count: if kubeadm's first node loses its
+		// data, it starts an empty cluster of one.
+		members = data.Members
 	}
 	for _, m := range members {
 		if m.Name != "" && !slices.Contains(r.Lost, m.Name) {
 			plan.Members = append(plan.Members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
 		}
+	}
+	if r.Members != nil {
+		plan.Members = r.Members
 	}
 	if !plan.has(r.Member) {
 		return fmt.Errorf("%w: this node's %s is not among them", restore.ErrMembers, r.Member)
@@ -245,7 +268,7 @@ func (r *run) adopt(plan *Plan) error {
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan}
 	r.journal.NewRevision, r.journal.Events = 0, nil
-	if data, err := snapshot.ReadDataDir(context.Background(), filepath.Join(r.DataDir, "member", "snap", "db")); err == nil {
+	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
 		r.journal.State.Known = data.Revision
 	}
 	r.seen = map[string]State{}
@@ -306,41 +329,55 @@ func (r *run) loop(ctx context.Context) error {
 		if other != nil {
 			return other
 		}
-		if own.Plan == nil {
-			if r.Back {
-				return r.release(allPods...)
-			}
+		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != ""); {
+		case alone && r.Back:
+			return r.release(allPods...)
+		case alone && r.Unattended && r.late(passed(&r.since.began)):
+			return fmt.Errorf("%w: no other node has connected to port %d", ErrRefused, r.Port)
+		case alone && r.Unattended:
+		case alone:
 			r.say("waiting for the node that has the snapshot")
-		} else {
-			states := r.peers.tellAll(ctx, own)
-			r.mu.Lock()
-			for _, s := range states {
-				r.hear(s)
-			}
-			own = r.journal.State
-			r.seen[own.Member] = own
-			if r.following != own.Plan.ID {
-				r.following, r.since = own.Plan.ID, since{}
-			}
-			stopped := own.Phase >= Stopped || !r.since.stopped.IsZero()
-			late := stopped && r.late(passed(&r.since.stopped))
-			step := next(own.Plan, own.Member, r.seen, r.Back || late)
-			r.mu.Unlock()
-			r.do(ctx, step)
-			if step == Rest && r.rest(own.Plan) {
-				switch {
-				case own.Phase == Returned && !r.Back:
-					return r.gaveUp(own.Plan)
-				case own.Phase == Done && r.Back:
-					return ErrLate
-				}
-				return nil
+		default:
+			if ended, err := r.advance(ctx, own); ended {
+				return err
 			}
 		}
 		if err := pause(ctx, time.Second/4); err != nil {
 			return err
 		}
 	}
+}
+
+// advance exchanges states with the other nodes, and does the next step. If the recovery has ended, err is its result.
+func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
+	states := r.peers.tellAll(ctx, own)
+	r.mu.Lock()
+	for _, s := range states {
+		r.hear(s)
+	}
+	own = r.journal.State
+	r.seen[own.Member] = own
+	if r.following != own.Plan.ID {
+		r.following, r.since = own.Plan.ID, since{}
+	}
+	late := r.Unattended && r.late(passed(&r.since.began))
+	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
+		late = r.late(passed(&r.since.stopped))
+	}
+	step := next(own.Plan, own.Member, r.seen, r.Back || late)
+	r.mu.Unlock()
+	r.do(ctx, step)
+	switch {
+	case step != Rest || !r.rest(own.Plan):
+		return false, nil
+	case own.Phase == Returned && !r.Back:
+		return true, r.gaveUp(own.Plan)
+	case own.Phase == Done && r.Back:
+		return true, ErrLate
+	case own.Phase == Done && own.Plan.GivenUp:
+		return true, ErrReturned
+	}
+	return true, nil
 }
 
 // gaveUp says why the old data is back.

@@ -63,9 +63,9 @@ func (p *plane) wantKeys(there string, gone string) {
 }
 
 // rollBack is a plane with a snapshot, and something that was written after it.
-func rollBack(t *testing.T) (p *plane, snapshot string) {
+func rollBack(t *testing.T, disks ...string) (p *plane, snapshot string) {
 	t.Helper()
-	p = newPlane(t, 3)
+	p = newPlane(t, 3, disks...)
 	client := p.nodes[0].open()
 	write(t, client, configMaps+"before")
 	snapshot = takeSnapshot(t, client)
@@ -229,7 +229,11 @@ func TestNoAPIServer(t *testing.T) {
 	patient := Options{GiveUpAfter: 15 * time.Second}
 	first := patient
 	first.Snapshot = snapshot
-	p.recover(patient, first, patient)
+	for i, part := range p.interrupt(nil, patient, first, patient) {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
 	p.wantKeys(configMaps+"after", "/poison")
 }
 
@@ -317,8 +321,13 @@ func TestCorrect(t *testing.T) {
 	client = p.nodes[0].open()
 	for _, n := range p.nodes {
 		found, err := client.Get(t.Context(), "/first/"+n.Member)
-		if err != nil || found.Count != 1 || string(found.Kvs[0].Value) != "bare,same,static" {
+		if err != nil || found.Count != 1 || string(found.Kvs[0].Value) != "bare,replaced,same,scheduled,static" {
 			t.Errorf("the API server of %s first finds the pods %v, %v", n.Member, found, err)
+		}
+	}
+	for _, name := range []string{"replaced", "scheduled"} {
+		if got, err := client.Get(t.Context(), podKeys+name); err != nil || got.Count != 1 || !strings.Contains(string(got.Kvs[0].Value), "worker1") {
+			t.Errorf("pod %s is not where it ran last: %v, %v", name, got, err)
 		}
 	}
 	attachments, err := client.Get(t.Context(), attachmentKeys, clientv3.WithPrefix())
@@ -403,4 +412,24 @@ func TestClusterAPI(t *testing.T) {
 		t.Errorf("it ends with %v", err)
 	}
 	p.recover(Options{Snapshot: snapshot, OverrideOwner: true})
+}
+
+// TestUnattended: processes that no person watches don't wait for ever, and one that is restarted begins nothing new.
+func TestUnattended(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	o := Options{Unattended: true, GiveUpAfter: time.Second}
+	if err := p.nodes[1].recover(o).wait(t); err == nil || !strings.Contains(err.Error(), "no other node has connected") {
+		t.Errorf("without a plan, it ends with %v", err)
+	}
+	o.Snapshot = snapshot
+	if err := p.nodes[0].recover(o).wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+		t.Errorf("without the other nodes, it ends with %v", err)
+	}
+	before, _ := ReadJournal(p.nodes[0].Kubernetes)
+	_ = p.nodes[0].recover(o).wait(t) // as before
+	if after, _ := ReadJournal(p.nodes[0].Kubernetes); after.State.Plan.ID != before.State.Plan.ID {
+		t.Error("the restarted process has made a new plan")
+	}
+	p.wantKeys(configMaps+"after", configMaps+"none")
 }

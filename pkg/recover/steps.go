@@ -43,9 +43,10 @@ func (r *run) do(ctx context.Context, step Step) {
 		r.journal.State.Trouble = next.Trouble
 		return
 	}
-	r.journal.State = next
+	r.journal.State, r.since.waiting = next, time.Time{}
 	r.journal.Events = append(r.journal.Events, Event{time.Now().UTC(), next.Phase, next.Vote})
 	if err := r.journal.write(); err != nil {
+		r.journal.Events = r.journal.Events[:len(r.journal.Events)-1]
 		r.journal.State = before // the others must not hear of what a restart would forget
 		r.say("write the journal: %s; trying again", err)
 	}
@@ -68,7 +69,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		if done, err = r.stop(); !done {
 			return false, err
 		}
-		if data, err := snapshot.ReadDataDir(ctx, filepath.Join(r.DataDir, "member", "snap", "db")); err == nil {
+		if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil {
 			s.Old = data.Revision
 		}
 		s.Phase = Stopped
@@ -85,6 +86,9 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 			return false, err
 		}
 		r.say("etcd has a quorum")
+		if r.newerCorrects() {
+			return false, nil
+		}
 		s.Phase = Serving
 		err := r.correct(ctx)
 		return err == nil, err
@@ -125,7 +129,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 // somebody may have seen the new.
 func (r *run) noAnswer(ctx context.Context, plan *Plan, why error) error {
 	asked := passed(&r.since.asked)
-	if !r.late(asked) || plan.Undoes != "" || !exists(filepath.Join(r.old(), "member", "snap", "db")) {
+	if !r.late(asked) || plan.Undoes != "" || !exists(database(r.old())) {
 		if asked < time.Minute {
 			return nil
 		}
@@ -133,7 +137,7 @@ func (r *run) noAnswer(ctx context.Context, plan *Plan, why error) error {
 	}
 	r.say("no API server answers: %s", why)
 	r.say("restoring the old data")
-	return r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID})
+	return r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID, GivenUp: true})
 }
 
 // stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.
@@ -284,6 +288,9 @@ func (r *run) sayWaiting(plan *Plan) {
 		same = command.New(command.Nothing, "recover", "undo", "--on-node")
 	}
 	switch {
+	case r.Unattended && passed(&r.since.waiting) < 10*time.Second: // the user sees what the other nodes do
+	case r.Unattended && len(silent) > 0:
+		r.say("no answer from %s on TCP port %d; waiting", strings.Join(silent, " and "), r.Port)
 	case len(silent) > 0 && r.idle == plan.ID:
 		r.say("this node has finished its last recovery, and waits for another one")
 	case len(silent) > 0:

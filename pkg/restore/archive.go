@@ -45,12 +45,17 @@ func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 
 // CheckBaseSpace returns ErrNoSpace if a base, by its .info, is larger than the free space in dir.
 func CheckBaseSpace(b store.Base, dir string) error {
+	return CheckFree(fmt.Sprint("base of revision ", b.Revision), b.Info.Size, dir)
+}
+
+// CheckFree returns ErrNoSpace if dir has less than size bytes free for something.
+func CheckFree(what string, size int64, dir string) error {
 	free, _, err := freeSpace(dir)
 	if err != nil {
 		return fmt.Errorf("look for free space in %s: %w", dir, err)
 	}
-	if b.Info.Size > free {
-		return fmt.Errorf("%w: base of revision %d needs %d MiB in %s, which has %d MiB", ErrNoSpace, b.Revision, b.Info.Size>>20, dir, free>>20)
+	if size > free {
+		return fmt.Errorf("%w: %s needs %d MiB in %s, which has %d MiB", ErrNoSpace, what, size>>20, dir, free>>20)
 	}
 	return nil
 }

@@ -144,6 +144,25 @@ func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftp
 	return hard, entries, err
 }
 
+// LogEnd returns the raft term and index of the last entry in a data directory's write-ahead log. Of two members, the
+// one with the higher term, or else the higher index, has all that was committed of what the other has.
+func LogEnd(dataDir string) (term, index uint64, err error) {
+	dir := filepath.Join(dataDir, "member", "wal")
+	_, entries, err := readLog(dir, math.MaxUint64)
+	if err != nil {
+		return 0, 0, err
+	}
+	if len(entries) == 0 { // the log ends with a raft snapshot
+		snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
+		for _, s := range snapshots {
+			term, index = s.GetTerm(), s.GetIndex()
+		}
+		return term, index, err
+	}
+	last := entries[len(entries)-1]
+	return last.GetTerm(), last.GetIndex(), nil
+}
+
 // applier applies log entries to a database with etcd's own code, without a server.
 type applier struct {
 	backend backend.Backend

@@ -49,7 +49,7 @@ say "The mistake"
 run kubectl delete configmap precious
 run kubectl create configmap mistake
 
-say "Restore: the data directory, proven, and the steps that put it in place"
+say "Restore: the data directory, checked against the snapshot"
 run kubectl etcd restore --from-file snapshot.db --out-dir restored
 
 say "The same for a script, which types the steps on the node word for word"

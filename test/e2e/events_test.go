@@ -50,6 +50,7 @@ func TestEventsCluster(t *testing.T) {
 	})
 	t.Run("on the node", onNodeWithTwo)
 	t.Run("restore in place", restoreEventsInPlace)
+	t.Run("recover", recoverMainOfTwo)
 	t.Run("one down", oneOfTwoDown)
 }
 

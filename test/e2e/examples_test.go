@@ -127,11 +127,13 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// Nobody can be asked, and there was no recovery.
-	"kubectl etcd recover --on-node snapshot.db":                                                {exit: 2},
-	"kubectl-etcd recover --on-node snapshot.db":                                                {exit: 2},
-	"kubectl etcd recover --on-node --archive archive --identity archive-key.txt --to-time 15m": {exit: 2, says: "undone"},
-	"kubectl etcd recover --on-node --from-this-node":                                           {exit: 2},
-	"kubectl etcd recover status --on-node":                                                     {exit: 1},
+	"kubectl etcd recover --on-node snapshot.db":                                      {exit: 2},
+	"kubectl etcd recover snapshot.db":                                                {exit: 2},
+	"kubectl etcd recover --archive archive --identity archive-key.txt --to-time 15m": {exit: 2},
+	"kubectl etcd recover undo":                                                       {exit: 2},
+	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":                     {exit: 1, says: "works"},
+	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2":              {says: "node2"},
+	"kubectl etcd recover status --on-node":                                           {exit: 1},
 	// There is no such object, nor was one deleted.
 	"kubectl etcd history deployment/web -n shop":                                                   {says: "no change of deployment shop/web"},
 	"kubectl etcd history deployment/web -n shop --status":                                          {says: "no change of deployment shop/web"},
@@ -281,6 +283,7 @@ func newExampleBench(t *testing.T) *exampleBench {
 		t.Fatal(err)
 	}
 	copyFile(t, plugin, n.Path(b.dir+"/bin/kubectl-etcd"))
+	copyFile(t, filepath.Join(sshFolder(t), "ssh"), n.Path(b.dir+"/bin/ssh"))
 	for _, name := range []string{"ca.crt", "client.crt", "client.key"} {
 		copyFile(t, filepath.Join(shared.Certs(), name), filepath.Join(b.files, name))
 	}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -44,6 +45,9 @@ func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 			}
 		}
 	}
+	if len(killed) > 0 {
+		forgetRecoveries(t)
+	}
 	for i, n := range nodes {
 		if args[i] == "" {
 			t.Fatalf("docs/recovery.md does not say what to type on %s: %s", n.Name, section)
@@ -74,6 +78,12 @@ func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 		got.wantExit(t, 0)
 		proofs += got.stdout
 	}
+	wantRecovered(t, proofs)
+}
+
+// wantRecovered checks what a recovery has printed, and that the cluster agrees.
+func wantRecovered(t *testing.T, proofs string) {
+	t.Helper()
 	for _, want := range []string{"node0, node1, node2 have the same data", "a pod was created, scheduled to node"} {
 		if strings.Count(proofs, want) != 1 {
 			t.Errorf("%q is missing, or there more than once", want)
@@ -81,12 +91,26 @@ func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 	}
 	waitReady(t)
 	eventually(t, time.Minute, "all members answer in time", func() error { // every client reads everything again
-		if got := run(t, "status"); got.code != 0 {
+		if got := runWithCerts(t, "status"); !strings.Contains(got.stdout, "healthy: 3 of 3 members") {
 			return fmt.Errorf("exit %d: %s%s", got.code, got.stdout, got.stderr)
 		}
 		return nil
 	})
-	wantWhole(t)
+}
+
+// forgetRecoveries deletes the journals and the old data of earlier tests.
+func forgetRecoveries(t *testing.T) {
+	t.Helper()
+	for _, n := range shared.Nodes() {
+		shell(t, n, "rm -rf /etc/kubernetes/recover/journal.json /var/lib/etcd/recover")
+	}
+}
+
+func shell(t *testing.T, n *cluster.Node, script string) {
+	t.Helper()
+	if _, err := n.Run(context.WithoutCancel(t.Context()), script); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func wantConfigMap(t *testing.T, name string, want bool) {
@@ -114,7 +138,7 @@ func sleepers(t *testing.T) (pods string, processes int) {
 	t.Helper()
 	pods, _ = tryKubectl("get", "pods", "-n", "default", "-l", "app=sleeper", "--field-selector", "status.phase=Running", "-o", "jsonpath={.items[*].metadata.name}")
 	for _, n := range shared.Nodes() {
-		out, err := n.Run(t.Context(), "pgrep -fc '^/bin/busybox sleep 98765' || true")
+		out, err := n.Run(context.WithoutCancel(t.Context()), "pgrep -fc '^/bin/busybox sleep 98765' || true")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -152,14 +176,14 @@ func TestRecoverSnapshot(t *testing.T) {
 
 	const file = "/var/lib/kubelet/snapshot.db"
 	copyFile(t, report.Path, node(t, "node0").Path(file))
-	recoverAs(t, "Go back to an earlier state, or start again after all data is lost", file, "prepared", "stopped", "started", "serving")
+	recoverAs(t, "From a backup on node0", file, "prepared", "stopped", "started", "serving")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
 	if third := eventuallyOneSleeper(t, ""); third == first || third == second {
 		t.Errorf("pod %s runs: before the snapshot it was %s, and later %s", third, first, second)
 	}
 
-	recoverAs(t, "Go back to the data from before", "")
+	recoverAs(t, "Undo on each node", "")
 	wantConfigMap(t, "after", true)
 	eventuallyOneSleeper(t, "")
 }
@@ -172,6 +196,6 @@ func TestRecoverSurvivor(t *testing.T) {
 		lose(t, node(t, name))
 	}
 	eventuallyAlone(t, node(t, "node0"))
-	recoverAs(t, "Quorum is lost, and a node still has its data", "")
+	recoverAs(t, "From the data of node0", "")
 	wantConfigMap(t, "saved", true)
 }

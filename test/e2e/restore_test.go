@@ -271,7 +271,7 @@ func restoreWithSteps(t *testing.T, dir, snapshot string) result {
 func wantPrinted(t *testing.T, snapshot string, steps []walk.Step) {
 	t.Helper()
 	dir := t.TempDir()
-	c := exec.Command("kubectl", "etcd", "restore", "--from-file", snapshot, "--out-dir", "restored")
+	c := exec.Command("kubectl", "etcd", "restore", "--from-file", snapshot, "--out-dir", "restored", "-o", "wide")
 	c.Dir, c.Env = dir, append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
 	got := finish(t, c, []string{"restore"})
 	got.wantExit(t, 0)

@@ -1,0 +1,76 @@
+package recover
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// Look is what is left of the control plane on one node.
+type Look struct {
+	Node
+	Authority string `json:"authority"` // the SHA-256 of etcd's CA certificate, which the nodes of one cluster share
+	Quorum    bool   `json:"quorum"`
+	Corrupt   bool   `json:"corrupt,omitempty"` // etcd has the alarm CORRUPT
+	Answers   bool   `json:"apiServerAnswers"`
+
+	Members  []string `json:"members,omitempty"`  // that its data knows
+	Revision int64    `json:"revision,omitempty"` // of its database
+	// Term and Index are the end of its write-ahead log. They are read only if there is no quorum.
+	Term   uint64 `json:"term,omitempty"`
+	Index  uint64 `json:"index,omitempty"`
+	Damage string `json:"damage,omitempty"` // why its data can't be used
+
+	State State `json:"recovery,omitzero"`     // in its last recovery
+	Old   int64 `json:"oldRevision,omitempty"` // of the data from before that; 0 if there is none
+	New   int64 `json:"newRevision,omitempty"` // at which the data of that recovery began
+}
+
+// Look reads what is left on this node. It changes nothing. journal may be nil.
+func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
+	l := Look{Node: *n, Quorum: n.healthy(ctx), Answers: n.answers(ctx) == nil}
+	authority, err := os.ReadFile(filepath.Join(n.Kubernetes, "pki", "etcd", "ca.crt"))
+	if err != nil {
+		return l, err
+	}
+	l.Authority = fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(authority)))
+	if journal != nil {
+		l.State, l.New = journal.State, journal.NewRevision
+	}
+	if old, err := snapshot.ReadDataDir(ctx, database(n.old())); err == nil {
+		l.Old = old.Revision
+	}
+	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
+	if err == nil {
+		l.Members, l.Revision = names(data.Members), data.Revision
+	}
+	if err == nil && !l.Quorum {
+		reason, _ := get(ctx, http.DefaultClient, n.Health+"?exclude=NOSPACE&serializable=true") // etcd may be down
+		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))
+		l.Term, l.Index, err = restore.LogEnd(n.DataDir)
+	}
+	if err != nil {
+		l.Damage = err.Error()
+	}
+	return l, nil
+}
+
+// names returns the names of the members that have ever started.
+func names(members []etcd.Member) (all []string) {
+	for _, m := range members {
+		if m.Name != "" {
+			all = append(all, m.Name)
+		}
+	}
+	slices.Sort(all)
+	return all
+}

@@ -1,0 +1,187 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+var (
+	// ErrNoData means that there is no quorum, and no node has data to start from.
+	ErrNoData = errors.New("no node has usable data of etcd")
+	// ErrNoOldData means that there is no recovery that could be undone.
+	ErrNoOldData = errors.New("there is nothing to undo: no node has data from before a recovery")
+	// ErrCorrupt means that the members have different data, so the newest is not known to be right.
+	ErrCorrupt = errors.New("etcd has the alarm CORRUPT, so it is not known which node has the right data")
+	// ErrNodes means that the nodes are not those of one cluster.
+	ErrNodes = errors.New("these nodes can't be recovered together")
+)
+
+// MissingError means that members neither were reached nor are said to be lost.
+type MissingError struct{ Members []string }
+
+func (e *MissingError) Error() string {
+	return "can't reach the node of " + strings.Join(e.Members, ", ") + "; nothing was changed"
+}
+
+// Job is one node's part in a recovery.
+type Job struct {
+	recover.Options
+	ID       string // a job is started only once, however often it is sent
+	Request  string // what the user asked for; the same request again goes on with it
+	Received string // the SHA-256 of the snapshot to restore, which this node has received
+
+	node *Node
+}
+
+func (j *Job) leads() bool { return j.Received != "" || j.Survivor }
+
+// HasData reports whether the node has data that a cluster can start from. An etcd that has lost its data directory
+// creates an empty one, at revision 1.
+func (n *Node) HasData() bool { return n.Revision > 1 && n.Damage == "" }
+
+// compareData is positive if a has newer data than b.
+func compareData(a, b *Node) int {
+	rank := func(n *Node) int64 {
+		if !n.HasData() {
+			return 0
+		}
+		return n.Revision
+	}
+	ahead := rank(a) - rank(b)
+	// A restore begins a new log, and so does a member that starts again without its data.
+	sameLog := max(ahead, -ahead) < restore.DefaultBump && slices.Equal(a.Members, b.Members)
+	if sameLog && a.HasData() && b.HasData() && a.Term > 0 && b.Term > 0 {
+		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(ahead, 0))
+	}
+	return cmp.Compare(ahead, 0)
+}
+
+// Quorum reports whether the etcd that has Kubernetes' data works.
+func Quorum(nodes []*Node) bool {
+	return nodes[0].HasData() && slices.ContainsFunc(nodes, func(n *Node) bool {
+		return n.Quorum && len(n.Members) >= len(nodes[0].Members) // without its data, kubeadm's first node starts a cluster of one
+	})
+}
+
+// UnderWay returns a node that has not finished its recovery, or nil.
+func UnderWay(nodes []*Node) *Node {
+	if i := slices.IndexFunc(nodes, func(n *Node) bool { return n.State.UnderWay() }); i >= 0 {
+		return nodes[i]
+	}
+	return nil
+}
+
+// part returns the job of a node that only takes part.
+func (j Job) part(n *Node) Job {
+	j.node, j.Unattended, j.Back, j.Survivor, j.Received = n, true, false, false, ""
+	if n.State.Plan != nil {
+		j.After = n.State.Plan.ID
+	}
+	return j
+}
+
+// Restore returns the jobs that restore a backup, which the first node has received.
+func Restore(nodes []*Node, common Job, backup *recover.Review) ([]Job, error) {
+	var members []string
+	if nodes[0].Revision < backup.Revision { // otherwise the nodes know better: one may have been replaced since
+		members = backup.Members
+	}
+	jobs, err := everyone(nodes, common, members)
+	if err == nil {
+		jobs[0].Received = backup.SHA256
+	}
+	return jobs, err
+}
+
+// Rescue returns the jobs that start all nodes from the data of the first one.
+func Rescue(nodes []*Node, common Job) ([]Job, error) {
+	switch {
+	case !nodes[0].HasData():
+		return nil, ErrNoData
+	case Quorum(nodes):
+		return nil, recover.ErrQuorum
+	case slices.ContainsFunc(nodes, func(n *Node) bool { return n.Corrupt }):
+		return nil, ErrCorrupt
+	}
+	jobs, err := everyone(nodes, common, nil)
+	if err == nil {
+		jobs[0].Survivor = true
+	}
+	return jobs, err
+}
+
+// Undo returns the jobs that bring back the data from before the last recovery.
+func Undo(nodes []*Node, common Job) ([]Job, error) {
+	nodes = slices.SortedStableFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Compare(b.Old, a.Old) })
+	first := nodes[0]
+	if first.Old <= 1 || first.State.Phase != recover.Done {
+		return nil, ErrNoOldData
+	}
+	var members []string
+	if first.Revision < first.New {
+		for _, m := range first.State.Plan.Members {
+			members = append(members, m.Name)
+		}
+	}
+	jobs, err := everyone(nodes, common, members)
+	for i := range jobs {
+		jobs[i].Back = jobs[i].After == first.State.Plan.ID
+	}
+	return jobs, err
+}
+
+// Resume returns the jobs that go on with the recovery that is under way, or give it up if common.Back is set.
+func Resume(nodes []*Node, common Job) (jobs []Job) {
+	plan := UnderWay(nodes).State.Plan
+	giveUp := common.Back && plan.Undoes == ""
+	common.Members, common.Lost = plan.Members, plan.Lost
+	for _, n := range nodes {
+		j := common.part(n)
+		switch {
+		case !slices.ContainsFunc(plan.Members, func(m restore.Target) bool { return m.Name == n.Member }):
+			continue
+		case n.State.UnderWay() && giveUp:
+			j.Back = true
+		case n.State.UnderWay(), j.After == plan.ID:
+			j.After = "" // it has begun
+		case giveUp: // it has not joined, and must not undo the recovery before
+			continue
+		default:
+			j.Back = plan.Undoes != "" && plan.Undoes == j.After
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs
+}
+
+// everyone returns a job for each node. members, and all that a node knows, must be among the nodes or be lost: otherwise
+// they could go on as a second cluster.
+func everyone(nodes []*Node, common Job, members []string) (jobs []Job, err error) {
+	var here []string
+	for _, n := range nodes {
+		switch {
+		case n.Authority != nodes[0].Authority:
+			return nil, fmt.Errorf("%w: %s and %s belong to different clusters", ErrNodes, nodes[0].Member, n.Member)
+		case slices.Contains(common.Lost, n.Member):
+			return nil, fmt.Errorf("%w: %s is named as lost, but is not switched off", ErrNodes, n.Member)
+		case slices.Contains(here, n.Member):
+			return nil, fmt.Errorf("%w: %s is named twice", ErrNodes, n.Member)
+		}
+		here, members = append(here, n.Member), slices.Concat(members, n.Members)
+		common.Members = append(common.Members, restore.Target{Name: n.Member, PeerURLs: n.PeerURLs})
+	}
+	missing := slices.DeleteFunc(members, func(name string) bool { return slices.Contains(here, name) || slices.Contains(common.Lost, name) })
+	if slices.Sort(missing); len(missing) > 0 {
+		return nil, &MissingError{slices.Compact(missing)}
+	}
+	for _, n := range nodes {
+		jobs = append(jobs, common.part(n))
+	}
+	return jobs, nil
+}

@@ -1,0 +1,78 @@
+package remote
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+func TestJobs(t *testing.T) {
+	members := []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+	last, next := &recover.Plan{ID: "last", Members: members}, &recover.Plan{ID: "next", Members: members}
+	undo := &recover.Plan{ID: "undo", Undoes: "last", Members: members}
+	backup := func(nodes []*Node, j Job) ([]Job, error) {
+		return Restore(nodes, j, &recover.Review{SHA256: "sum", Revision: 500, Members: []string{"a", "b", "replaced"}})
+	}
+	resume := func(nodes []*Node, j Job) ([]Job, error) { return Resume(nodes, j), nil }
+	empty := func(n *Node) { n.Revision, n.Members, n.Quorum, n.Term = 200, []string{n.Member}, true, 0 }
+	for _, test := range []struct {
+		name   string
+		change func(a, b, c *Node, j *Job)
+		plan   func([]*Node, Job) ([]Job, error)
+		want   string
+	}{
+		{"the longest log", func(a, b, _ *Node, _ *Job) { a.Revision++; b.Index++ }, Rescue, "b:survivor a c"},
+		{"the highest term", func(_, b, c *Node, _ *Job) { b.Index++; c.Term++ }, Rescue, "c:survivor b a"},
+		{"a log from before a restore", func(a, b, _ *Node, _ *Job) { a.Term = 9; b.Revision += restore.DefaultBump }, Rescue, "b:survivor a c"},
+		{"a damaged log", func(a, _, _ *Node, _ *Job) { a.Revision++; a.Damage = "crc" }, Rescue, "b:survivor c a"},
+		{"an empty cluster of one is no quorum", func(a, _, _ *Node, _ *Job) { empty(a) }, Rescue, "b:survivor c a"},
+		{"quorum", func(_, b, _ *Node, _ *Job) { b.Quorum = true }, Rescue, recover.ErrQuorum.Error()},
+		{"corrupt", func(_, b, _ *Node, _ *Job) { b.Corrupt = true }, Rescue, ErrCorrupt.Error()},
+		{"no data", func(a, b, c *Node, _ *Job) { a.Revision, b.Revision, c.Revision = 0, 1, 0 }, Rescue, ErrNoData.Error()},
+		{"another cluster", func(_, _, c *Node, _ *Job) { c.Authority = "other" }, Rescue, ErrNodes.Error() + ": a and c belong to different clusters"},
+		{"twice", func(_, _, c *Node, _ *Job) { c.Member = "b" }, Rescue, ErrNodes.Error() + ": b is named twice"},
+		{"not reached", func(_, _, c *Node, _ *Job) { c.Member = "" }, Rescue, "can't reach the node of c; nothing was changed"},
+		{"lost", func(_, _, c *Node, j *Job) { c.Member, j.Lost = "", []string{"c"} }, Rescue, "a:survivor b"},
+		{"not lost", func(_, _, _ *Node, j *Job) { j.Lost = []string{"c"} }, Rescue, ErrNodes.Error() + ": c is named as lost, but is not switched off"},
+		{"the nodes know the members", func(_, _, _ *Node, _ *Job) {}, backup, "a:sum b c"},
+		{"only the backup knows them", func(a, b, c *Node, _ *Job) { empty(a); empty(b); empty(c) }, backup, "can't reach the node of replaced; nothing was changed"},
+		{"undo", func(_, b, _ *Node, _ *Job) { b.Old = 700 }, Undo, "b:back a:back c:back"},
+		{"nothing to undo", func(_, _, _ *Node, _ *Job) {}, Undo, ErrNoOldData.Error()},
+		{"go on", func(a, b, _ *Node, _ *Job) { a.State, b.State.Plan = recover.State{Plan: next}, next }, resume, "a:begun b:begun c"},
+		{"give up only this one", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: next}, true }, resume, "a:back"},
+		{"go on with an undo", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: undo}, true }, resume, "a:begun b:back c:back"},
+	} {
+		var nodes []*Node
+		for _, m := range members {
+			nodes = append(nodes, &Node{Look: recover.Look{
+				Node: recover.Node{Member: m.Name}, Members: []string{"a", "b", "c"}, Revision: 1000, Term: 2, Index: 1200,
+				State: recover.State{Plan: last, Phase: recover.Done},
+			}})
+		}
+		var common Job
+		test.change(nodes[0], nodes[1], nodes[2], &common)
+		nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return n.Member == "" })
+		slices.SortStableFunc(nodes, func(a, b *Node) int { return compareData(b, a) })
+		jobs, err := test.plan(nodes, common)
+		var words []string
+		for _, j := range jobs {
+			word := j.node.Member
+			for what, is := range map[string]bool{"survivor": j.Survivor, "back": j.Back, "begun": j.After == "", j.Received: j.Received != ""} {
+				if is {
+					word += ":" + what
+				}
+			}
+			words = append(words, word)
+		}
+		if err != nil {
+			words = append(words, fmt.Sprint(err))
+		}
+		if got := strings.Join(words, " "); got != test.want {
+			t.Errorf("%s: %s, want %s", test.name, got, test.want)
+		}
+	}
+}

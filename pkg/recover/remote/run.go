@@ -1,0 +1,148 @@
+package remote
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+)
+
+// ErrUnknown means that the jobs were started, and it is not known how they end.
+var ErrUnknown = errors.New("the recovery may still be running on the nodes")
+
+const (
+	heartbeat = 2 * time.Second  // how often a node writes to a caller that follows it
+	silence   = 20 * time.Second // after which the caller connects again
+	straggler = 2 * time.Minute  // how long a node may be out of reach after another one has ended
+)
+
+// Run starts the jobs, and follows them until they end. The proof is nil if the nodes gave up, as they were told to.
+func Run(ctx context.Context, jobs []Job, notice func(string)) (*recover.Proof, error) {
+	var nodes []*Node
+	id := rand.Text()
+	for _, job := range jobs {
+		job.ID, job.node.job = id, &job
+		nodes = append(nodes, job.node)
+	}
+	// Following a node starts its job. The first one makes the plan before, so that no node waits for one that fails.
+	if first := nodes[0]; len(nodes) > 1 && first.job.leads() {
+		var ended result
+		if err := first.call(ctx, request{Op: opStart, Job: first.job}, nil, &ended); err != nil {
+			return nil, fmt.Errorf("%w: start it on %s: %w", ErrUnknown, first.Member, err)
+		}
+		if ended.Error != "" {
+			nodes = nodes[:1]
+		}
+	}
+	notice("starting the recovery; if this command is interrupted, run it again")
+	return Follow(ctx, nodes, jobs[0].GiveUpAfter, notice)
+}
+
+// Follow shows what the nodes' jobs do, until they end. It connects again if it loses a node, and restarts the job of a
+// node that was restarted.
+func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notice func(string)) (proof *recover.Proof, err error) {
+	var (
+		following sync.WaitGroup
+		firstEnd  atomic.Pointer[time.Time]
+		results   = make([]*result, len(nodes))
+		lost      = make([]error, len(nodes))
+	)
+	limit := 3*cmp.Or(giveUpAfter, time.Hour) + straggler // etcd, then the API server may fail, and then the old data starts
+	for i, n := range nodes {
+		following.Go(func() {
+			f := follower{Node: n, notice: notice, heard: time.Now()}
+			for ; ctx.Err() == nil; sleep(ctx, time.Second) {
+				if results[i], lost[i] = f.read(ctx); results[i] != nil {
+					firstEnd.CompareAndSwap(nil, new(time.Now()))
+					return
+				}
+				if f.started {
+					n.job = nil // another caller may replace it, to give up
+				}
+				away, end := time.Since(f.heard), firstEnd.Load()
+				if away > limit || end != nil && min(away, time.Since(*end)) > straggler {
+					return
+				}
+				if !f.away && ctx.Err() == nil {
+					f.away = true
+					notice(fmt.Sprintf("%s: out of reach, but it goes on by itself; waiting until %s", n.Member, f.heard.Add(limit).Format("15:04")))
+				}
+			}
+		})
+	}
+	following.Wait()
+	if i := slices.Index(results, nil); i >= 0 {
+		return nil, fmt.Errorf("%w: no answer from %s: %w", ErrUnknown, nodes[i].Member, cmp.Or(ctx.Err(), lost[i]))
+	}
+	for i, r := range results {
+		proof = cmp.Or(proof, r.Proof)
+		if r.Error != "" && (err == nil || errors.Is(failure(r.Error), recover.ErrRefused)) { // not every node knows the reason
+			err = failure(r.Error)
+		}
+		if err := nodes[i].ask(ctx, request{Op: opForget}, nil); err != nil {
+			notice(fmt.Sprintf("%s: %v", nodes[i].Member, err))
+		}
+	}
+	return proof, err
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// follower reads one node's log.
+type follower struct {
+	*Node
+	notice  func(string)
+	lines   int // that were shown
+	heard   time.Time
+	away    bool
+	started bool
+}
+
+// read shows new lines until the job or the connection ends.
+func (f *follower) read(ctx context.Context) (*result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	r, w := io.Pipe()
+	var running sync.WaitGroup
+	script := request{Op: opFollow, Skip: f.lines, Job: f.job}.script()
+	running.Go(func() { w.CloseWithError(f.shell(ctx, script, nil, w)) })
+	watchdog := time.AfterFunc(3*silence, cancel) // a pod has to start first
+	defer func() {
+		watchdog.Stop()
+		cancel()
+		_ = r.Close() // it never fails
+		running.Wait()
+	}()
+	lines := bufio.NewScanner(r)
+	lines.Buffer(nil, 1<<22)
+	for lines.Scan() {
+		var e event
+		if json.Unmarshal(lines.Bytes(), &e) != nil {
+			continue // of a login script
+		}
+		watchdog.Reset(silence)
+		f.heard, f.away, f.started = time.Now(), false, true
+		for _, line := range e.Lines {
+			f.lines++
+			f.notice(f.Member + ": " + line)
+		}
+		if e.Result != nil {
+			return e.Result, nil
+		}
+	}
+	return nil, cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
+}

@@ -1,0 +1,315 @@
+package remote
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+)
+
+//go:embed launch.sh
+var launchScript []byte
+
+// The files of a job.
+const (
+	jobDir     = Home + "/job"
+	jobFile    = jobDir + "/job"
+	launchFile = jobDir + "/launch.sh"
+	logFile    = jobDir + "/log"
+	resultFile = jobDir + "/result"
+)
+
+// The command lines of a job's processes, as launch.sh starts them and /proc shows them.
+const (
+	supervisor = "/bin/sh\x00" + launchFile + "\x00detached\x00"
+	worker     = "../kubectl-etcd\x00recover\x00serve\x00" + `{"Op":"work"}` + "\x00"
+)
+
+// request is what a caller wants from a node.
+type request struct {
+	Op     string
+	Backup *Backup `json:",omitempty"`
+	Job    *Job    `json:",omitempty"`
+	Skip   int     `json:",omitempty"` // lines of the log that the caller has seen
+}
+
+const (
+	opLook    = "look"
+	opReceive = "receive"
+	opDiscard = "discard"
+	opStart   = "start"
+	opWork    = "work"
+	opFollow  = "follow"
+	opForget  = "forget"
+)
+
+const errReplaced = "another command has taken over this recovery, and shows how it ends"
+
+// result is how a job has ended.
+type result struct {
+	Error string
+	Proof *recover.Proof
+}
+
+// event is what has happened since the last one.
+type event struct {
+	Lines  []string
+	Result *result
+}
+
+// Work does a node's part in a recovery. It returns a proof on the node that has to make one.
+type Work func(context.Context, recover.Options) (*recover.Proof, error)
+
+// Serve answers one request of a caller, on a node.
+func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Work) error {
+	var r request
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		return fmt.Errorf("read the request: %w", err)
+	}
+	switch r.Op {
+	case opWork:
+		return work(ctx, do)
+	case opFollow:
+		if err := start(ctx, r.Job); err != nil {
+			return json.NewEncoder(out).Encode(event{Result: &result{Error: err.Error()}})
+		}
+		return follow(ctx, r.Skip, out)
+	case opForget:
+		if load[result](resultFile) == nil { // it is another job
+			return nil
+		}
+		return os.RemoveAll(jobDir)
+	}
+	node, journal, err := recover.Here()
+	if err != nil {
+		return err
+	}
+	var answer any
+	switch {
+	case r.Op == opLook:
+		n := &Node{}
+		if job := load[Job](jobFile); job != nil {
+			n.Request = job.Request
+		}
+		n.Look, err = node.Look(ctx, journal)
+		answer = n
+	case r.Op == opReceive && r.Backup != nil:
+		answer, err = receive(ctx, node, *r.Backup, in)
+	case r.Op == opDiscard:
+		err = os.RemoveAll(inbox(node))
+	case r.Op == opStart && r.Job != nil:
+		answer, err = lead(ctx, r.Job)
+	default:
+		err = fmt.Errorf("%w: this one doesn't know the request %q", ErrProgram, r.Op)
+	}
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(out).Encode(answer)
+}
+
+// start replaces the node's job, unless job is nil or the node already has it.
+func start(ctx context.Context, job *Job) error {
+	unlock, err := lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if has := load[Job](jobFile); job == nil || has != nil && has.ID == job.ID {
+		return nil
+	}
+	if job.leads() && planned(job.After) { // while the user was asked
+		return recover.ErrOther
+	}
+	node, _, err := recover.Here()
+	if err != nil {
+		return err
+	}
+	if err := stop(ctx); err != nil {
+		return err
+	}
+	if job.Received != "" {
+		job.Snapshot = node.SnapshotPath()
+		if err := os.Rename(filepath.Join(inbox(node), filepath.Base(job.Received)), job.Snapshot); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), save(jobFile, job)); err != nil {
+		return err
+	}
+	return launch(ctx)
+}
+
+// lead starts the job that brings the data, and returns when it has made the plan, or has ended.
+func lead(ctx context.Context, job *Job) (*result, error) {
+	if err := start(ctx, job); err != nil {
+		return nil, err
+	}
+	for ; !planned(job.After) && ctx.Err() == nil; sleep(ctx, time.Second/10) {
+		if ended := load[result](resultFile); ended != nil {
+			return ended, nil
+		}
+	}
+	return &result{}, ctx.Err()
+}
+
+// planned reports whether the journal has another plan than the one with this ID.
+func planned(after string) bool {
+	journal, _ := recover.ReadJournal(recover.Kubernetes) // the job reports why it can't be read
+	return journal != nil && journal.State.Plan != nil && journal.State.Plan.ID != after
+}
+
+func launch(ctx context.Context) error {
+	if err := os.WriteFile(launchFile, launchScript, 0o600); err != nil {
+		return err
+	}
+	out, err := exec.CommandContext(ctx, "/bin/sh", launchFile).CombinedOutput()
+	for tries := 0; err == nil && !running() && load[result](resultFile) == nil; tries++ {
+		if sleep(ctx, time.Second/20); tries == 200 {
+			err = context.DeadlineExceeded
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("run %s: %w: %s", launchFile, err, out)
+	}
+	return nil
+}
+
+func running() bool { return len(processes(supervisor))+len(processes(worker)) > 0 }
+
+// stop kills the job's processes. The journal lets the next ones go on.
+func stop(ctx context.Context) error {
+	for ; running() && ctx.Err() == nil; sleep(ctx, time.Second/2) {
+		for _, pid := range append(processes(supervisor), processes(worker)...) {
+			if p, err := os.FindProcess(pid); err == nil {
+				_ = p.Kill() // it may have ended
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+// processes returns the IDs of the processes with a command line.
+func processes(line string) (pids []int) {
+	entries, _ := os.ReadDir("/proc") // without it, launch fails
+	for _, entry := range entries {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			if has, _ := os.ReadFile(filepath.Join("/proc", entry.Name(), "cmdline")); string(has) == line {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return pids
+}
+
+// work does the job, and saves its result. It returns an error only if it should be started again.
+func work(ctx context.Context, do Work) error {
+	job := load[Job](jobFile)
+	if job == nil {
+		return fmt.Errorf("can't read %s", jobFile)
+	}
+	log, err := os.OpenFile(logFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close() //nolint:errcheck // a recovery goes on without its log
+	job.Notice = func(text command.Text) { _, _ = fmt.Fprintln(log, text) }
+	var r result
+	if job.Node, _, err = recover.Here(); err == nil {
+		r.Proof, err = do(ctx, job.Options)
+	}
+	if ctx.Err() != nil { // the machine may be shutting down
+		return ctx.Err()
+	}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	return save(resultFile, r)
+}
+
+// follow writes events until the job has ended. It starts the job again if the machine was restarted.
+func follow(ctx context.Context, skip int, out io.Writer) error {
+	job := load[Job](jobFile)
+	for wrote := (time.Time{}); ctx.Err() == nil; sleep(ctx, time.Second/10) {
+		due := time.Since(wrote) > heartbeat
+		if due {
+			if err := revive(ctx); err != nil {
+				return err
+			}
+		}
+		e := event{Result: load[result](resultFile)}
+		if now := load[Job](jobFile); now == nil || job == nil || now.ID != job.ID {
+			return json.NewEncoder(out).Encode(event{Result: &result{Error: errReplaced}})
+		}
+		log, _ := os.ReadFile(logFile) // there is none at first
+		if lines := strings.Split(string(log), "\n"); len(lines)-1 > skip {
+			e.Lines, skip = lines[skip:len(lines)-1], len(lines)-1
+		}
+		if due || e.Result != nil || e.Lines != nil {
+			if err := json.NewEncoder(out).Encode(e); err != nil || e.Result != nil {
+				return err
+			}
+			wrote = time.Now()
+		}
+	}
+	return ctx.Err()
+}
+
+// revive starts a job again that has neither a process nor a result.
+func revive(ctx context.Context) error {
+	unlock, err := lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if running() || load[result](resultFile) != nil || load[Job](jobFile) == nil { // a job saves its result before it ends
+		return nil
+	}
+	return launch(ctx)
+}
+
+// lock keeps other processes from starting and stopping jobs. It is an abstract socket, which ends with its process.
+func lock(ctx context.Context) (unlock func(), err error) {
+	for range 300 {
+		var socket net.Listener
+		if socket, err = (&net.ListenConfig{}).Listen(ctx, "unix", "@"+jobDir); err == nil {
+			return func() { _ = socket.Close() }, nil
+		}
+		sleep(ctx, time.Second/10)
+	}
+	return nil, err
+}
+
+// load returns what save has written, or nil.
+func load[T any](path string) *T {
+	value := new(T)
+	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, value) != nil {
+		return nil
+	}
+	return value
+}
+
+func save(path string, value any) error {
+	file, err := durable.Create(path, true)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	if err := json.NewEncoder(file).Encode(value); err != nil {
+		return err
+	}
+	return file.Commit()
+}
