@@ -287,7 +287,7 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 
 // question is what has to be confirmed: a node that only takes part, or goes on, was asked for that.
 func (o *recoverOptions) question(journal *recover.Journal) (text string) {
-	finished := journal != nil && journal.State.Phase == recover.Done
+	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	switch {
 	case journal.UnderWay() && !o.Back:
 		return ""

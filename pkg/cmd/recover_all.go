@@ -34,15 +34,19 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if err := screen.Flush(); err != nil {
 		return err
 	}
+	if err := remote.Check(nodes, o.Lost); err != nil {
+		return err
+	}
 	job := remote.Job{Options: o.Options, Request: o.request()}
 	job.Snapshot = "" // that file is on this machine
 	if busy := remote.UnderWay(nodes); busy != nil {
 		return o.resume(ctx, nodes, busy, job)
 	}
 	unseen := slices.DeleteFunc(slices.Clone(nodes), func(n *remote.Node) bool { return n.Request != job.Request })
-	if len(unseen) == len(nodes) && remote.Quorum(nodes) && !o.dryRun {
+	if len(unseen) > 0 && remote.Quorum(nodes) && !o.dryRun {
 		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; this is how it ended:")
-		return o.finish(remote.Follow(ctx, nodes, o.GiveUpAfter, o.tell))
+		proof, err := remote.Follow(ctx, unseen, o.GiveUpAfter, o.tell)
+		return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, unseen[0].State.Plan)))
 	}
 
 	plan, started := &recoverPlan{Nodes: nodes}, false
@@ -106,7 +110,8 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 		}
 		job.Request = busy.Request
 	}
-	return o.finish(remote.Run(ctx, remote.Resume(nodes, job), o.tell))
+	proof, err := remote.Run(ctx, remote.Resume(nodes, job), o.tell)
+	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan)))
 }
 
 // choose completes a plan: with the source that the user has named, or else with the one that loses least.
@@ -115,6 +120,8 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 	for _, n := range nodes {
 		if n.HasData() {
 			plan.Sources = append(plan.Sources, recoverSource{Name: "the data of " + n.Member, Revision: n.Revision})
+		} else if n.Revision > 1 {
+			plan.Sources = append(plan.Sources, recoverSource{Name: "the damaged data of " + n.Member, Revision: n.Revision})
 		}
 	}
 	if remote.Quorum(nodes) {
@@ -123,7 +130,8 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 	name, named := o.source.fromFile, o.source.hasSource()
 	if a := plan.archive; a != nil {
 		name, job.Highest = "the archive", a.highest
-		if o.newest && first.HasData() && first.Revision >= int64(a.plan.Revision) {
+		// With a quorum, the archive may only seem newer, because it was read later.
+		if o.newest && (remote.Quorum(nodes) || first.HasData() && first.Revision >= int64(a.plan.Revision)) {
 			named = false
 			plan.Sources = append(plan.Sources, recoverSource{Name: name, Revision: int64(a.plan.Revision)})
 		}
@@ -203,7 +211,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 			screen.Line(render.Cell{Text: undeleteInstead.With(o.hintFlags).String()})
 		}
 	}
-	if first := plan.Nodes[0]; o.Back && first.Revision > first.New {
+	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
 		fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
 	}
 	if o.dryRun {
@@ -236,6 +244,9 @@ func (o *recoverOptions) sameWay(args ...string) command.Command {
 		if flag[1] != "" {
 			sameWay = append(sameWay, flag...)
 		}
+	}
+	if o.Port != recover.DefaultPort && slices.Contains(args, "undo") {
+		sameWay = append(sameWay, "--port", fmt.Sprint(o.Port))
 	}
 	return command.New(command.Nothing, sameWay...)
 }

@@ -116,9 +116,11 @@ func (o *recoverOptions) sshTargets(ctx context.Context) (targets []remote.Targe
 		for _, pod := range main.Pods {
 			nodes = append(nodes, restore.Target{Name: pod.Node, PeerURLs: pod.PeerURLs})
 		}
-		if err != nil && o.file != nil {
+		if o.file != nil && len(nodes) < len(o.file.Members) { // an API server on an empty etcd doesn't know all
 			for _, m := range o.file.Members {
-				nodes = append(nodes, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+				if !slices.ContainsFunc(nodes, func(n restore.Target) bool { return n.Name == m.Name }) {
+					nodes = append(nodes, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+				}
 			}
 		}
 		// ssh may pass a name to a shell.

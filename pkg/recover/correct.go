@@ -42,9 +42,9 @@ func (r *run) correct(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, done()) }()
 	r.mu.Lock()
 	c := corrector{client: client, restored: r.journal.NewRevision}
-	newest, inUse := true, false // this node may be late
+	newest := true
 	for _, s := range r.seen {
-		newest, inUse = newest && s.Old <= r.journal.State.Old, inUse || s.Phase >= Answering
+		newest = newest && s.Old <= r.journal.State.Old
 	}
 	r.mu.Unlock()
 	for _, name := range controllerPods {
@@ -74,7 +74,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	if _, c.keys, err = r.encryption(); err != nil {
 		r.say("can't decrypt pods, to find those that were deleted since: %s", err)
 	}
-	if err := c.correctPods(ctx, old); err != nil || !newest || inUse {
+	if err := c.correctPods(ctx, old); err != nil || !newest || r.inUse() { // this node may be late
 		return err
 	}
 	return c.takeAttachments(ctx, old)

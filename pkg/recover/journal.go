@@ -19,6 +19,9 @@ type Journal struct {
 	// NewRevision is the first revision that the new cluster writes after.
 	NewRevision int64   `json:"newRevision,omitempty"`
 	Events      []Event `json:"events"`
+	// Before is the ID of the last earlier recovery that was not given up, and Kept the folder with its old data.
+	Before string `json:"before,omitempty"`
+	Kept   string `json:"kept,omitempty"`
 }
 
 // Event is a phase that a node reached.
@@ -29,6 +32,17 @@ type Event struct {
 }
 
 func (j *Journal) path() string { return filepath.Join(j.Node.home(), "journal.json") }
+
+// undoable returns the ID of the last recovery that has changed something, and the folder with its old data.
+func (j *Journal) undoable() (id, dir string) {
+	switch {
+	case j.State.Phase == Returned:
+		return j.Before, j.Kept
+	case j.State.Plan != nil:
+		return j.State.Plan.ID, j.Node.old()
+	}
+	return "", ""
+}
 
 // ReadJournal returns the journal of the last recovery that this node took part in, or nil if there was none.
 // Kubernetes is the folder that has kubeadm's manifests: /etc/kubernetes.

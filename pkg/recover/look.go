@@ -30,9 +30,10 @@ type Look struct {
 	Index  uint64 `json:"index,omitempty"`
 	Damage string `json:"damage,omitempty"` // why its data can't be used
 
-	State State `json:"recovery,omitzero"`     // in its last recovery
-	Old   int64 `json:"oldRevision,omitempty"` // of the data from before that; 0 if there is none
-	New   int64 `json:"newRevision,omitempty"` // at which the data of that recovery began
+	State    State  `json:"recovery,omitzero"`     // in its last recovery
+	Undoable string `json:"undoable,omitempty"`    // the ID of the last one that has changed something
+	Old      int64  `json:"oldRevision,omitempty"` // of the data from before that; 0 if there is none
+	New      int64  `json:"newRevision,omitempty"` // at which the data of that recovery began
 }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
@@ -44,10 +45,14 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 	}
 	l.Authority = fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(authority)))
 	if journal != nil {
-		l.State, l.New = journal.State, journal.NewRevision
-	}
-	if old, err := snapshot.ReadDataDir(ctx, database(n.old())); err == nil {
-		l.Old = old.Revision
+		if l.State = journal.State; l.State.Phase == Done {
+			l.New = journal.NewRevision
+		}
+		var dir string
+		l.Undoable, dir = journal.undoable()
+		if old, err := snapshot.ReadDataDir(ctx, database(dir)); err == nil && dir != "" {
+			l.Old = old.Revision
+		}
 	}
 	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
 	if err == nil {

@@ -16,6 +16,7 @@ type Plan struct {
 	Highest  int64            `json:"highest"`  // the highest revision that the snapshot's archive has
 	Survivor bool             `json:"survivor"` // the snapshot is what From had in its data directory
 	Members  []restore.Target `json:"members"`  // of the new cluster: each has a node in this recovery
+	Port     int              `json:"port"`     // where they reach each other
 	Lost     []string         `json:"lost,omitempty"`
 	Undoes   string           `json:"undoes,omitempty"`  // the ID of the recovery whose old data this one restores
 	GivenUp  bool             `json:"givenUp,omitempty"` // that recovery is undone because no API server answered
@@ -96,6 +97,8 @@ type State struct {
 	// Known is the revision of the old data when the node joined, and Old after etcd was stopped; 0: there is none.
 	Known int64 `json:"knownRevision,omitempty"`
 	Old   int64 `json:"oldRevision,omitempty"`
+	// Damaged means that the old data can't be restored, however new it is.
+	Damaged bool `json:"damaged,omitempty"`
 	// Data identifies what the node has prepared: it must be the same everywhere.
 	Data string `json:"data,omitempty"`
 	// Trouble is why the last step has to be tried again.

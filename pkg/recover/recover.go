@@ -91,6 +91,7 @@ type run struct {
 	following string // the plan's ID
 	since     since
 	said      string
+	broken    error // why this node's API server does not work, although others do
 }
 
 // since is when this process first saw something in a recovery; zero: not yet.
@@ -142,13 +143,14 @@ func (r *run) begin(ctx context.Context) error {
 		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
 		r.Back = false
 		return nil // it goes on with what it was told
-	case r.Back && plan != nil && phase == Done:
-		r.Back, r.undoing = false, plan.ID // that is a recovery too: others have seen the new data
-		if !exists(database(r.old())) {
-			r.idle = plan.ID // another node may have old data
-			return nil
+	case r.Back && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
+		id, dir := r.journal.undoable()
+		r.Back, r.undoing = false, id // that is a recovery too: others have seen the new data
+		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); err != nil {
+			r.say("this node's old data can't be used, so it waits for another node's: %s", err)
+			r.idle = plan.ID
 		}
-		return r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID})
+		return nil
 	case r.Survivor && (plan == nil || r.journal.State.finished()):
 		return r.rescue(ctx)
 	case r.Snapshot == "" || r.Back:
@@ -187,7 +189,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 			err = errors.Join(err, r.release(allPods...))
 		}
 	}()
-	for {
+	for began := time.Now(); !r.late(time.Since(began)); {
 		if stopped, err := r.stop(); err != nil || stopped {
 			if err != nil {
 				return err
@@ -198,6 +200,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	return fmt.Errorf("%w: the control plane of %s does not stop; start its kubelet", ErrRefused, r.Member)
 }
 
 // salvage proposes all that a data directory holds.
@@ -220,7 +223,7 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 	if file.Contents.Partial {
 		return ErrPartial
 	}
-	plan.ID, plan.From, plan.Lost = restore.NewToken(), r.Member, r.Lost
+	plan.ID, plan.From, plan.Lost, plan.Port = restore.NewToken(), r.Member, r.Lost, r.Port
 	plan.SHA256, plan.Revision = file.SHA256, file.Contents.Revision
 	members := file.Members
 	if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil && data.Revision >= plan.Revision {
@@ -261,8 +264,12 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 
 // adopt makes a plan this node's own.
 func (r *run) adopt(plan *Plan) error {
+	kept := r.old() + "-before-" + filepath.Base(plan.ID)
+	if r.journal.State.Phase >= Serving {
+		r.journal.Before, r.journal.Kept = r.journal.State.Plan.ID, kept
+	}
 	if exists(r.old()) { // of a recovery before
-		if err := os.Rename(r.old(), r.old()+"-before-"+filepath.Base(plan.ID)); err != nil {
+		if err := os.Rename(r.old(), kept); err != nil {
 			return err
 		}
 	}
@@ -270,6 +277,10 @@ func (r *run) adopt(plan *Plan) error {
 	r.journal.NewRevision, r.journal.Events = 0, nil
 	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
 		r.journal.State.Known = data.Revision
+	}
+	if plan.Survivor && r.journal.State.Known > plan.Revision {
+		_, _, err := restore.LogEnd(r.DataDir)
+		r.journal.State.Damaged = err != nil
 	}
 	r.seen = map[string]State{}
 	return r.journal.write()
@@ -304,7 +315,7 @@ func (r *run) hear(s State) {
 	case own.Plan != nil && own.Plan.ID == s.Plan.ID:
 	case !s.Plan.has(r.Member), s.finished(), own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
 		return
-	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving: // what is undone had come further
+	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving && own.Phase != Returned: // what is undone had come further
 		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
@@ -377,7 +388,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	case own.Phase == Done && own.Plan.GivenUp:
 		return true, ErrReturned
 	}
-	return true, nil
+	return true, r.broken
 }
 
 // gaveUp says why the old data is back.
@@ -388,6 +399,9 @@ func (r *run) gaveUp(plan *Plan) error {
 		if s := r.seen[m.Name]; s.Refusal != "" {
 			return fmt.Errorf("%w: %s: %s", ErrRefused, m.Name, s.Refusal)
 		}
+	}
+	if plan.Undoes != "" {
+		return fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused)
 	}
 	return ErrReturned
 }

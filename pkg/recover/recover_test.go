@@ -433,3 +433,35 @@ func TestUnattended(t *testing.T) {
 	}
 	p.wantKeys(configMaps+"after", configMaps+"none")
 }
+
+// TestUndoAgain: an undo that the other nodes did not join can be repeated, although their old data is damaged.
+func TestUndoAgain(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	p.recover(Options{}, Options{Snapshot: snapshot}, Options{})
+	done, _ := ReadJournal(p.nodes[0].Kubernetes)
+	err := p.nodes[0].recover(Options{Back: true, Unattended: true, After: done.State.Plan.ID, GiveUpAfter: time.Second}).wait(t)
+	if err == nil || !strings.Contains(err.Error(), "the restored data is still in place") {
+		t.Fatalf("alone, it ends with %v", err)
+	}
+	for _, n := range p.nodes[1:] {
+		if err := os.RemoveAll(filepath.Join(n.old(), "member", "wal")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.recover(Options{Back: true}, Options{Back: true}, Options{Back: true})
+	p.wantKeys(configMaps+"after", configMaps+"none")
+}
+
+// TestOneAPIServerBroken: the others use the restored data, so it stays.
+func TestOneAPIServerBroken(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	p.nodes[2].APIServer = p.nodes[2].Host + ":1"
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
+		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "the data is restored, but") {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.wantKeys(configMaps+"before", configMaps+"after")
+}

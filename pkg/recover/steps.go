@@ -101,7 +101,10 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 			return false, err
 		}
 		if err := r.answers(ctx); err != nil {
-			return false, r.noAnswer(ctx, s.Plan, err)
+			if !r.late(passed(&r.since.asked)) || !r.inUse() {
+				return false, r.noAnswer(ctx, s.Plan, err)
+			}
+			r.broken = fmt.Errorf("the data is restored, but the API server of %s does not answer; read its log in /var/log/pods there: %w", r.Member, err)
 		}
 		s.Phase = Answering
 		return true, nil
@@ -123,6 +126,18 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	}
 	r.sayWaiting(s.Plan)
 	return false, err
+}
+
+// inUse reports whether the API server of any node has answered.
+func (r *run) inUse() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.seen {
+		if s.Phase >= Answering {
+			return true
+		}
+	}
+	return false
 }
 
 // noAnswer waits for an API server that is starting. If none answers for too long, the old data comes back: restored, for
@@ -176,7 +191,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	r.mu.Lock()
 	for _, s := range r.seen {
 		known = max(known, s.Known)
-		if plan.Survivor && s.Known > plan.Revision {
+		if plan.Survivor && s.Known > plan.Revision && !s.Damaged {
 			err = refusal{fmt.Errorf("%s has newer data (revision %d) than %s (revision %d): use --from-this-node there", s.Member, s.Known, plan.From, plan.Revision)}
 		}
 	}
@@ -253,8 +268,8 @@ func (r *run) sameData(own string) error {
 
 // finish starts the controllers when the kubelets are back, so that no healthy node looks dead to them.
 func (r *run) finish(ctx context.Context, s *State) (done bool, err error) {
-	r.say("the API server answers; waiting for the kubelets")
-	if passed(&r.since.answered) < time.Minute {
+	if r.broken == nil && passed(&r.since.answered) < time.Minute {
+		r.say("the API server answers; waiting for the kubelets")
 		if back, err := r.kubeletsBack(ctx); err != nil || !back {
 			return false, err
 		}

@@ -64,9 +64,18 @@ func compareData(a, b *Node) int {
 
 // Quorum reports whether the etcd that has Kubernetes' data works.
 func Quorum(nodes []*Node) bool {
-	return nodes[0].HasData() && slices.ContainsFunc(nodes, func(n *Node) bool {
-		return n.Quorum && len(n.Members) >= len(nodes[0].Members) // without its data, kubeadm's first node starts a cluster of one
-	})
+	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Quorum })
+}
+
+// order puts the node with the newest data first.
+func order(nodes []*Node) {
+	for _, n := range nodes {
+		// Without its data, kubeadm's first node starts a new cluster of one, which its API server begins to fill.
+		if len(nodes) > 1 && len(n.Members) == 1 && n.Revision < restore.DefaultBump && n.Damage == "" {
+			n.Quorum, n.Damage = false, "its etcd knows no other member: it seems to have started again without its data"
+		}
+	}
+	slices.SortFunc(nodes, func(a, b *Node) int { return cmp.Or(compareData(b, a), strings.Compare(a.Member, b.Member)) })
 }
 
 // UnderWay returns a node that has not finished its recovery, or nil.
@@ -102,10 +111,10 @@ func Restore(nodes []*Node, common Job, backup *recover.Review) ([]Job, error) {
 // Rescue returns the jobs that start all nodes from the data of the first one.
 func Rescue(nodes []*Node, common Job) ([]Job, error) {
 	switch {
-	case !nodes[0].HasData():
-		return nil, ErrNoData
 	case Quorum(nodes):
 		return nil, recover.ErrQuorum
+	case !nodes[0].HasData():
+		return nil, ErrNoData
 	case slices.ContainsFunc(nodes, func(n *Node) bool { return n.Corrupt }):
 		return nil, ErrCorrupt
 	}
@@ -120,7 +129,7 @@ func Rescue(nodes []*Node, common Job) ([]Job, error) {
 func Undo(nodes []*Node, common Job) ([]Job, error) {
 	nodes = slices.SortedStableFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Compare(b.Old, a.Old) })
 	first := nodes[0]
-	if first.Old <= 1 || first.State.Phase != recover.Done {
+	if first.Old <= 1 || first.State.Plan == nil {
 		return nil, ErrNoOldData
 	}
 	var members []string
@@ -131,7 +140,7 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 	}
 	jobs, err := everyone(nodes, common, members)
 	for i := range jobs {
-		jobs[i].Back = jobs[i].After == first.State.Plan.ID
+		jobs[i].Back = nodes[i].Undoable == first.Undoable
 	}
 	return jobs, err
 }
@@ -140,7 +149,7 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 func Resume(nodes []*Node, common Job) (jobs []Job) {
 	plan := UnderWay(nodes).State.Plan
 	giveUp := common.Back && plan.Undoes == ""
-	common.Members, common.Lost = plan.Members, plan.Lost
+	common.Members, common.Lost, common.Port = plan.Members, plan.Lost, plan.Port
 	for _, n := range nodes {
 		j := common.part(n)
 		switch {
@@ -153,30 +162,53 @@ func Resume(nodes []*Node, common Job) (jobs []Job) {
 		case giveUp: // it has not joined, and must not undo the recovery before
 			continue
 		default:
-			j.Back = plan.Undoes != "" && plan.Undoes == j.After
+			j.Back = plan.Undoes != "" && plan.Undoes == n.Undoable
 		}
 		jobs = append(jobs, j)
 	}
 	return jobs
 }
 
+// Check returns ErrNodes unless the nodes are different members of one cluster, and none is among the lost.
+func Check(nodes []*Node, lost []string) error {
+	for i, n := range nodes {
+		switch {
+		case n.Authority != nodes[0].Authority:
+			return fmt.Errorf("%w: %s and %s belong to different clusters", ErrNodes, nodes[0].Member, n.Member)
+		case slices.Contains(lost, n.Member):
+			return fmt.Errorf("%w: %s is named as lost, but is not switched off", ErrNodes, n.Member)
+		case has(nodes[:i], n.Member):
+			return fmt.Errorf("%w: %s is named twice", ErrNodes, n.Member)
+		}
+	}
+	return nil
+}
+
+// Unreached returns ErrUnknown if a member of the plan, which may be nil, is not among the nodes.
+func Unreached(nodes []*Node, plan *recover.Plan) error {
+	if plan == nil {
+		return nil
+	}
+	for _, m := range plan.Members {
+		if !has(nodes, m.Name) {
+			return fmt.Errorf("%w: %s was not reached", ErrUnknown, m.Name)
+		}
+	}
+	return nil
+}
+
+func has(nodes []*Node, member string) bool {
+	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == member })
+}
+
 // everyone returns a job for each node. members, and all that a node knows, must be among the nodes or be lost: otherwise
 // they could go on as a second cluster.
 func everyone(nodes []*Node, common Job, members []string) (jobs []Job, err error) {
-	var here []string
 	for _, n := range nodes {
-		switch {
-		case n.Authority != nodes[0].Authority:
-			return nil, fmt.Errorf("%w: %s and %s belong to different clusters", ErrNodes, nodes[0].Member, n.Member)
-		case slices.Contains(common.Lost, n.Member):
-			return nil, fmt.Errorf("%w: %s is named as lost, but is not switched off", ErrNodes, n.Member)
-		case slices.Contains(here, n.Member):
-			return nil, fmt.Errorf("%w: %s is named twice", ErrNodes, n.Member)
-		}
-		here, members = append(here, n.Member), slices.Concat(members, n.Members)
+		members = slices.Concat(members, n.Members)
 		common.Members = append(common.Members, restore.Target{Name: n.Member, PeerURLs: n.PeerURLs})
 	}
-	missing := slices.DeleteFunc(members, func(name string) bool { return slices.Contains(here, name) || slices.Contains(common.Lost, name) })
+	missing := slices.DeleteFunc(members, func(name string) bool { return has(nodes, name) || slices.Contains(common.Lost, name) })
 	if slices.Sort(missing); len(missing) > 0 {
 		return nil, &MissingError{slices.Compact(missing)}
 	}

@@ -32,7 +32,7 @@ func TestJobs(t *testing.T) {
 		{"an empty cluster of one is no quorum", func(a, _, _ *Node, _ *Job) { empty(a) }, Rescue, "b:survivor c a"},
 		{"quorum", func(_, b, _ *Node, _ *Job) { b.Quorum = true }, Rescue, recover.ErrQuorum.Error()},
 		{"corrupt", func(_, b, _ *Node, _ *Job) { b.Corrupt = true }, Rescue, ErrCorrupt.Error()},
-		{"no data", func(a, b, c *Node, _ *Job) { a.Revision, b.Revision, c.Revision = 0, 1, 0 }, Rescue, ErrNoData.Error()},
+		{"no data", func(a, b, c *Node, _ *Job) { empty(a); b.Revision, c.Revision = 1, 0 }, Rescue, ErrNoData.Error()},
 		{"another cluster", func(_, _, c *Node, _ *Job) { c.Authority = "other" }, Rescue, ErrNodes.Error() + ": a and c belong to different clusters"},
 		{"twice", func(_, _, c *Node, _ *Job) { c.Member = "b" }, Rescue, ErrNodes.Error() + ": b is named twice"},
 		{"not reached", func(_, _, c *Node, _ *Job) { c.Member = "" }, Rescue, "can't reach the node of c; nothing was changed"},
@@ -50,14 +50,17 @@ func TestJobs(t *testing.T) {
 		for _, m := range members {
 			nodes = append(nodes, &Node{Look: recover.Look{
 				Node: recover.Node{Member: m.Name}, Members: []string{"a", "b", "c"}, Revision: 1000, Term: 2, Index: 1200,
-				State: recover.State{Plan: last, Phase: recover.Done},
+				State: recover.State{Plan: last, Phase: recover.Done}, Undoable: last.ID,
 			}})
 		}
 		var common Job
 		test.change(nodes[0], nodes[1], nodes[2], &common)
 		nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return n.Member == "" })
-		slices.SortStableFunc(nodes, func(a, b *Node) int { return compareData(b, a) })
+		order(nodes)
 		jobs, err := test.plan(nodes, common)
+		if wrong := Check(nodes, common.Lost); wrong != nil {
+			jobs, err = nil, wrong
+		}
 		var words []string
 		for _, j := range jobs {
 			word := j.node.Member

@@ -7,7 +7,6 @@ package remote
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -83,7 +82,7 @@ func Open(ctx context.Context, targets []Target, program string, notice func(str
 		})
 	}
 	opening.Wait()
-	slices.SortFunc(nodes, func(a, b *Node) int { return cmp.Or(compareData(b, a), strings.Compare(a.Member, b.Member)) })
+	order(nodes)
 	return nodes, failed
 }
 

@@ -63,6 +63,9 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 			f := follower{Node: n, notice: notice, heard: time.Now()}
 			for ; ctx.Err() == nil; sleep(ctx, time.Second) {
 				if results[i], lost[i] = f.read(ctx); results[i] != nil {
+					if results[i].weight() == unexpected { // the other nodes may wait for a long time
+						notice(n.Member + ": error: " + results[i].Error)
+					}
 					firstEnd.CompareAndSwap(nil, new(time.Now()))
 					return
 				}
@@ -86,14 +89,37 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 	}
 	for i, r := range results {
 		proof = cmp.Or(proof, r.Proof)
-		if r.Error != "" && (err == nil || errors.Is(failure(r.Error), recover.ErrRefused)) { // not every node knows the reason
-			err = failure(r.Error)
-		}
-		if err := nodes[i].ask(ctx, request{Op: opForget}, nil); err != nil {
-			notice(fmt.Sprintf("%s: %v", nodes[i].Member, err))
-		}
+		following.Go(func() {
+			if err := nodes[i].ask(context.WithoutCancel(ctx), request{Op: opForget}, nil); err != nil {
+				notice(fmt.Sprintf("%s: %v", nodes[i].Member, err))
+			}
+		})
 	}
-	return proof, err
+	following.Wait()
+	if worst := slices.MaxFunc(results, func(a, b *result) int { return a.weight() - b.weight() }); worst.Error != "" {
+		return nil, failure(worst.Error)
+	}
+	return proof, nil
+}
+
+// The weights of results. Not every node knows why a recovery has failed: the heaviest result says most.
+const (
+	succeeded = iota
+	returned
+	refused
+	unexpected
+)
+
+func (r *result) weight() int {
+	switch err := failure(r.Error); {
+	case r.Error == "":
+		return succeeded
+	case errors.Is(err, recover.ErrReturned):
+		return returned
+	case errors.Is(err, recover.ErrRefused):
+		return refused
+	}
+	return unexpected
 }
 
 func sleep(ctx context.Context, d time.Duration) {

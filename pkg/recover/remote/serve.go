@@ -56,6 +56,9 @@ const (
 	opForget  = "forget"
 )
 
+// remembered is how long after its end the same command means the same recovery. Later it plans a new one.
+const remembered = time.Hour
+
 const errReplaced = "another command has taken over this recovery, and shows how it ends"
 
 // result is how a job has ended.
@@ -91,7 +94,7 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		if load[result](resultFile) == nil { // it is another job
 			return nil
 		}
-		return os.RemoveAll(jobDir)
+		return os.RemoveAll(jobFile) // the log stays
 	}
 	node, journal, err := recover.Here()
 	if err != nil {
@@ -101,7 +104,8 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 	switch {
 	case r.Op == opLook:
 		n := &Node{}
-		if job := load[Job](jobFile); job != nil {
+		ended, unfinished := os.Stat(resultFile)
+		if job := load[Job](jobFile); job != nil && (unfinished != nil || time.Since(ended.ModTime()).Abs() < remembered) {
 			n.Request = job.Request
 		}
 		n.Look, err = node.Look(ctx, journal)
