@@ -115,7 +115,28 @@ func (a *Archive) Timelines(ctx context.Context) (list []Timeline, err error) {
 	slices.SortFunc(list, func(a, b Timeline) int {
 		return cmp.Or(a.Opened.Compare(b.Opened), cmp.Compare(a.ID, b.ID))
 	})
-	return list, errors.Join(failed...)
+	return parentsFirst(list), errors.Join(failed...)
+}
+
+// parentsFirst moves each timeline before those that continue it, because the clock that dated
+// either of them may have been wrong.
+func parentsFirst(byTime []Timeline) (list []Timeline) {
+	left := map[TimelineID]Timeline{}
+	for _, t := range byTime {
+		left[t.ID] = t
+	}
+	var add func(TimelineID)
+	add = func(id TimelineID) {
+		if t, ok := left[id]; ok {
+			delete(left, id) // first, because planted timelines can be each other's parents
+			add(t.Parent)
+			list = append(list, t)
+		}
+	}
+	for _, t := range byTime {
+		add(t.ID)
+	}
+	return list
 }
 
 // OnlyDamaged reports whether an error of Timelines is only about damaged documents, so that all
