@@ -267,3 +267,16 @@ func TestNewestOfSignedArchive(t *testing.T) {
 		}
 	}
 }
+
+// A file that anyone can add doesn't turn the age of an archive into "not measured".
+func TestNewestBesideADamagedTimeline(t *testing.T) {
+	a, _ := twoHistories(t)
+	damaged := filepath.Join(a.Location(), "20260726T120000Z-00000009")
+	if err := errors.Join(os.Mkdir(damaged, 0o700), os.WriteFile(filepath.Join(damaged, "timeline.json"), []byte("junk"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	want := time.Date(2026, 7, 25, 14, 0, 0, 0, time.UTC)
+	if found, err := newestOf(t.Context(), a); err != nil || !found.LastCapture.Equal(want) {
+		t.Errorf("%+v, %v, want %s", found, err, want)
+	}
+}

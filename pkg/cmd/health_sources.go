@@ -109,7 +109,7 @@ func (f *archiveFlags) archived(ctx context.Context, s *session, c *connect.Clus
 func newestOf(ctx context.Context, a *store.Archive) (health.Archive, error) {
 	found := health.Archive{Location: a.Location()}
 	timelines, err := a.Timelines(ctx)
-	if err != nil {
+	if err != nil && !store.OnlyDamaged(err) { // a planted file must not hide that the backup has stopped
 		return found, err
 	}
 	var all []history
