@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -278,5 +279,25 @@ func TestNewestBesideADamagedTimeline(t *testing.T) {
 	want := time.Date(2026, 7, 25, 14, 0, 0, 0, time.UTC)
 	if found, err := newestOf(t.Context(), a); err != nil || !found.LastCapture.Equal(want) {
 		t.Errorf("%+v, %v, want %s", found, err, want)
+	}
+}
+
+// A restore has to exceed the highest revision of all timelines. A planted name can't make that impossible.
+func TestHighestBesideAPlantedName(t *testing.T) {
+	a, ids := twoHistories(t)
+	for _, last := range []segment.Revision{30, 1 << 62} {
+		name := segment.Name{First: 11, Last: last, Time: noon, Writer: 2}.String()
+		if err := os.WriteFile(filepath.Join(a.Location(), string(ids[1]), name), make([]byte, 300), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, _, _ := testSession(nil)
+	f := archiveFlags{location: strings.TrimSuffix(a.Location(), "/c/main"), timeline: string(ids[0])}
+	source, err := f.openSource(t.Context(), s, "", restore.When{Revision: 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := source.close(); err != nil || source.highest != 30 {
+		t.Errorf("the highest revision is %d, %v, want 30", source.highest, err)
 	}
 }

@@ -123,10 +123,6 @@ func (f *archiveFlags) openSource(ctx context.Context, s *session, etcdName stri
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range all {
-		last, _ := c.Latest()
-		source.highest = max(source.highest, int64(last))
-	}
 	source.plan, err = restore.PlanArchive(ctx, a, chosen, when)
 	if clocks := new(restore.ClocksError); errors.As(err, &clocks) {
 		changed := slices.Concat([]string{"tail"}, f.readAgain(), []string{"--from", fmt.Sprint(clocks.First), "--to", fmt.Sprint(clocks.Last)})
@@ -135,6 +131,9 @@ func (f *archiveFlags) openSource(ctx context.Context, s *session, etcdName stri
 	}
 	if err != nil {
 		return nil, err
+	}
+	for _, c := range all {
+		source.highest = max(source.highest, int64(c.Highest(source.plan.Revision)))
 	}
 	return source, nil
 }

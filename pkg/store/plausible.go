@@ -17,6 +17,27 @@ import (
 // (https://etcd.io/docs/v3.6/op-guide/performance/).
 const maxRate = 60_000
 
+// maxAhead is more revisions than etcd can create in a hundred years.
+const maxAhead = maxRate * 100 * 365 * 24 * 60 * 60
+
+// Highest returns the highest revision that the cluster may have reached, even if it can't be
+// restored. It leaves out those that are impossibly far beyond a known one: a restore has to exceed
+// the result, so one planted name could prevent it.
+func (c *Contents) Highest(known segment.Revision) (highest segment.Revision) {
+	add := func(revision segment.Revision) {
+		if revision-known <= maxAhead {
+			highest = max(highest, revision)
+		}
+	}
+	for _, b := range c.Bases {
+		add(b.Info.Last)
+	}
+	for _, s := range c.Segments {
+		add(s.Last)
+	}
+	return highest
+}
+
 // Ignored is an object that pruning neither deletes nor counts.
 type Ignored struct {
 	Name   string `json:"name"`
