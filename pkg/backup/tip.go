@@ -99,7 +99,7 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 			continue
 		}
 		e, err := a.Envelope(ctx, t.ID, s)
-		if errors.Is(err, store.ErrDamaged) { // treat it as missing: the timeline ends before it
+		if errors.Is(err, store.ErrDamaged) || errors.Is(err, segment.ErrVersion) { // treat it as missing: the timeline ends before it
 			return tipIn(ctx, a, contents.Without(nil, []store.Segment{s}))
 		}
 		if err != nil {

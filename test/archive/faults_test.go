@@ -3,6 +3,8 @@ package archive
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -692,4 +694,37 @@ func grepOpen(t *testing.T, dir, text string) (count int) {
 		}
 	}
 	return count
+}
+
+// TestPlantedNewerFormat: a segment that claims a newer format doesn't keep the writer from starting.
+func TestPlantedNewerFormat(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	a := newArchived(t, t.TempDir())
+	f := a.follow(cluster.Clients(), nil)
+	f.base()
+	f.reached(truth{}.puts(t, cluster.Clients()[0], 3))
+	f.stop()
+	archive, list := a.timelines()
+	timeline := list[0].Timeline.ID
+	e, err := archive.Envelope(t.Context(), timeline, list[0].Segments[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	planted, err := e.MarshalBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	planted = planted[:len(planted)-sha256.Size]
+	binary.BigEndian.PutUint16(planted[8:], segment.Version+1)
+	sum := sha256.Sum256(planted)
+	name := segment.Name{First: 1, Last: 1 << 40, Time: time.Now(), Writer: 9}
+	write(t, filepath.Join(archive.Location(), string(timeline), name.String()), append(planted, sum[:]...))
+
+	f = a.follow(cluster.Clients(), nil)
+	f.reached(truth{}.puts(t, cluster.Clients()[0], 3))
+	f.stop()
+	if _, list := a.timelines(); len(list) != 1 {
+		t.Errorf("%d timelines, want the same one", len(list))
+	}
 }
