@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -23,7 +24,8 @@ type Clock struct {
 }
 
 // FindClock finds the Lease that was renewed last. Its revision tells, since one that nobody renews any more may
-// have any time. Those of nodes, which any node may write for itself, count only where there are no others.
+// have any time. Those of the control plane come first: the others may be written on a worker node, by its clock.
+// Those of nodes, which any node may write for itself, count only where there are no others.
 // prefix is that of all keys ("/registry/").
 func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 	_, head, err := s.Bounds(ctx)
@@ -31,13 +33,15 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 		return nil, err
 	}
 	for _, namespace := range []string{"kube-system", "kube-node-lease"} {
-		c, newest := &Clock{source: s}, int64(0)
+		c, newest, trusted := &Clock{source: s}, int64(0), false
 		for kv, err := range s.Range(ctx, Span{From: prefix + "leases/" + namespace + "/", End: prefix + "leases/" + namespace + "0"}, head) {
 			if err != nil {
 				return nil, err
 			}
-			if renewed, ok := RenewedAt(kv.Value); ok && kv.ModRevision > newest {
-				c.Key, c.Now, newest = kv.Key, renewed, kv.ModRevision
+			own := ofControlPlane(strings.TrimPrefix(kv.Key, prefix+"leases/"))
+			better := own && !trusted || own == trusted && kv.ModRevision > newest
+			if renewed, ok := RenewedAt(kv.Value); ok && better {
+				c.Key, c.Now, newest, trusted = kv.Key, renewed, kv.ModRevision, own
 			}
 		}
 		if c.Key != "" {
@@ -45,6 +49,11 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 		}
 	}
 	return nil, ErrNoClock
+}
+
+// ofControlPlane reports whether the control plane renews the Lease NAMESPACE/NAME.
+func ofControlPlane(lease string) bool {
+	return lease == "kube-system/kube-controller-manager" || lease == "kube-system/kube-scheduler" || strings.HasPrefix(lease, "kube-system/apiserver-")
 }
 
 // TimeOf returns the last time before a revision at which the Lease was renewed.

@@ -158,3 +158,23 @@ func TestEncryptedHistory(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// Add-ons renew their Leases in kube-system too, from worker nodes. Their clocks don't count.
+func TestClockOfAWorker(t *testing.T) {
+	t.Parallel()
+	client, raw := start(t)
+	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
+	renew := func(name string, at time.Time) {
+		lease := &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}}}
+		put(t, raw, "/registry/leases/kube-system/"+name, string(registrytest.Stored(t, lease)))
+	}
+	for _, name := range []string{"kube-scheduler", "apiserver-x", "kube-controller-manager"} {
+		now = now.Add(time.Second)
+		renew(name, now)
+		renew("cert-manager-controller", now.Add(-time.Hour))
+		renew("snapshot-controller-leader", now.Add(-time.Hour))
+		if clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/"); err != nil || !clock.Now.Equal(now) {
+			t.Errorf("%+v, %v, want the time of %s", clock, err, name)
+		}
+	}
+}
