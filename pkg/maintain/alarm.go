@@ -27,6 +27,8 @@ type DisarmPlan struct {
 	Warnings []command.Text `json:"warnings,omitempty"`
 	// Before are the commands to run first, in order.
 	Before []command.Text `json:"before,omitempty"`
+
+	needsRoom bool // every database must still be below its quota when the plan runs
 }
 
 // PlanDisarm returns which alarms can be disarmed, and what has to be done first.
@@ -37,6 +39,7 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	}
 	noSpace, corrupt := alarmsOf(overview, NoSpace), alarmsOf(overview, Corrupt)
 	p.Alarms = append(p.Alarms, noSpace...)
+	p.needsRoom = len(noSpace) > 0 && !options.Force
 	if refusal := quotaRefusal(overview); refusal != nil && len(noSpace) > 0 {
 		if options.Force {
 			p.Warnings = append(p.Warnings, command.Textf("%s: etcd raises NOSPACE again with the next writes", refusal.Reason))
@@ -109,6 +112,9 @@ func Disarm(ctx context.Context, members Members, plan DisarmPlan, timeout time.
 	overview := etcd.Observe(ctx, members, timeout)
 	if err := ctx.Err(); err != nil {
 		return nil, err
+	}
+	if refusal := quotaRefusal(overview); refusal != nil && plan.needsRoom {
+		return nil, asError([]Refusal{*refusal})
 	}
 	return disarmAll(ctx, members, overview, plan.Alarms, timeout)
 }

@@ -241,3 +241,19 @@ func TestDisarmedAndRaisedAgain(t *testing.T) {
 		t.Errorf("gone are %+v, %v", gone, err)
 	}
 }
+
+// The sizes are checked again after the question, which may have been open for long.
+func TestDisarmLooksAgain(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	m := membersOf(c)
+	c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE)
+	plan, forced := PlanDisarm(look(t, m), DisarmOptions{}), PlanDisarm(look(t, m), DisarmOptions{Force: true})
+	m = m[:2] // the size of the third is unknown now
+	if done, err := Disarm(t.Context(), m, plan, patience); len(plan.Refusals) > 0 || !errors.Is(err, ErrUnready) {
+		t.Fatalf("plan %+v: disarmed %+v, %v", plan, done, err)
+	}
+	if done, err := Disarm(t.Context(), m, forced, patience); err != nil || len(done) != 1 {
+		t.Errorf("by force: %+v, %v", done, err)
+	}
+}
