@@ -179,3 +179,17 @@ func TestLockInterrupted(t *testing.T) {
 		t.Errorf("the lock of a run that never was lasts %s", left)
 	}
 }
+
+// With one of three members removed and one paused by a defragmentation, there would be no quorum.
+func TestLockKeepsTheMembers(t *testing.T) {
+	t.Parallel()
+	m := membersOf(etcdtest.Start(t, 3, etcdtest.Options{Plain: true}))
+	l := take(t, m, patience)
+	plan := PlanRemove(look(t, m), found(t, look(t, m), "b"))
+	report, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience})
+	l.release(t.Context())
+	if !errors.Is(err, ErrUnready) || len(report.Done) > 0 {
+		t.Fatalf("%+v: %v", report, err)
+	}
+	must(t, m, plan, 0)
+}

@@ -94,11 +94,15 @@ func (c *memberChange) notify(i int, done bool, text string) {
 // turn runs a step if the cluster is still as planned.
 func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
 	overview := etcd.Observe(ctx, c.members, c.Timeout)
+	locked := LockedFor(ctx, c.members, overview, c.Timeout) > 0
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if err := errors.Join(c.asPlanned(overview), asError(c.refusals(overview, i))); err != nil {
 		return err
+	}
+	if locked { // it may pause a voter that the quorum needs after this step
+		return fmt.Errorf("%w: a defragmentation is running; wait until it has finished (if it was killed, wait 2 minutes)", ErrUnready)
 	}
 	c.known = listOf(overview)
 	c.notify(i, false, "")
