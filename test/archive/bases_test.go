@@ -89,3 +89,18 @@ func (a *archived) wantSome(w truth) {
 		a.t.Errorf("%d moments can be restored, of %d bases", restored, len(list[0].Bases))
 	}
 }
+
+// TestBasesAfterAClockAhead: the last base has a time of next year, and the next one doesn't wait for that.
+func TestBasesAfterAClockAhead(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	etcdtest.Put(t, cluster.Clients()[0].Raw(), "k", "v")
+	a := newArchived(t, t.TempDir())
+	for _, years := range []int{1, 0} {
+		f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) {
+			o.Every, o.Now = time.Hour, func() time.Time { return time.Now().AddDate(years, 0, 0) }
+		})
+		f.base()
+		f.stop()
+	}
+}
