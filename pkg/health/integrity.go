@@ -31,7 +31,7 @@ func integrityChecks() []Check {
 			ID: "H42", Title: "sound versions", Category: Integrity, judge: judgeFaults,
 			Measures: "the version of each member against known faults",
 			Source:   "etcd blog (3.5 data inconsistency, zombie members 3.5.26); " + kubeClusters,
-			Remedy:   command.Textf("upgrade etcd to the newest patch, one member at a time; with kubeadm, start with: kubeadm upgrade plan"),
+			Remedy:   command.Textf("upgrade etcd to the newest patch of a supported version, one member at a time; with kubeadm, start with: kubeadm upgrade plan"),
 		},
 		{
 			ID: "H43", Title: "flags", Category: Integrity, judge: judgeFlags,
@@ -100,6 +100,11 @@ func (fs *findings) add(level Level, member, format string, args ...any) {
 		*fs = append(*fs, finding{level: level, text: text})
 	}
 	(*fs)[i].of = append((*fs)[i].of, member)
+}
+
+// first returns the first finding with this level. There must be one.
+func (fs findings) first(level Level) finding {
+	return fs[slices.IndexFunc(fs, func(f finding) bool { return f.level == level })]
 }
 
 func (fs findings) addTo(o *outcome) {
@@ -184,7 +189,9 @@ func judgeSameHash(members []Member, revision int64, o *outcome) {
 	o.critical("the members hold different data at revision %d", revision)
 	if odd := outvoted(hashes); odd != "" {
 		o.fix("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", odd, "--force"))
+		return
 	}
+	o.fixSummary("replace no member yet, because it is not clear which one is damaged; start the members that are down, then compare again: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 }
 
 // ending is a certificate with its owner.
@@ -220,7 +227,11 @@ func judgeExpiry(f *Facts, limits Limits, o *outcome) {
 			o.ok("%s", text)
 			continue
 		}
-		if o.remedy.IsZero() { // that of the soonest
+		switch {
+		case !o.remedy.IsZero(): // an earlier certificate has set it
+		case c.Side == etcd.ClientSide:
+			o.fix("on a control plane node, run: kubeadm certs renew %s; if you use a copy, copy /etc/kubernetes/pki/etcd/healthcheck-client.crt and .key again", c.renew)
+		default:
 			o.fix("on its node, run: kubeadm certs renew %s; then restart etcd: %s", c.renew, restartEtcd)
 		}
 	}

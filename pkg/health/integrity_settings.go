@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -46,9 +45,9 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 	}
 	found.addTo(o)
 	if o.level.AtLeast(Warning) {
-		worst := found[slices.IndexFunc(found, func(f finding) bool { return f.level == o.level })]
+		worst := found.first(o.level)
 		flag, _, _ := strings.Cut(worst.text, ": ")
-		o.fix("on the node of %s, remove %s from /etc/kubernetes/manifests/etcd.yaml (kubeadm); then from extraArgs: kubectl edit configmap kubeadm-config -n kube-system",
+		o.fix("on the node of %s, remove %s from /etc/kubernetes/manifests/etcd.yaml (kubeadm); then remove it from etcd.local.extraArgs, so that no upgrade brings it back: kubectl edit configmap kubeadm-config -n kube-system",
 			strings.Join(worst.of, ", "), flag)
 	}
 	if len(found) == 0 {
@@ -254,11 +253,9 @@ func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
 		parts = append(parts, fmt.Sprintf("%q of %s", value, strings.Join(values[value], ", ")))
 	}
 	o.say(a.level, "--%s differs: %s", a.flag, strings.Join(parts, "; "))
-	if o.leads {
-		o.remedy = command.Text{} // not that of a pending restart
-	}
+	o.fixSummary("choose one of these values, and set --%s to the same value on all members, one after the other, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", a.flag)
 	if odd := outvoted(values); odd != "" {
-		o.fixSummary("on the node of %s, set --%s to the value of the others (%s), in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", odd, a.flag, common)
+		o.fixSummary("on the node of %s, set --%s=%s like the others, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", odd, a.flag, common)
 	}
 }
 
@@ -277,13 +274,33 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 			}
 		}
 	}
-	if len(found) == 1 && strings.Contains(found[0].text, "metrics") {
-		o.fix("in /etc/kubernetes/manifests/etcd.yaml (kubeadm), set --listen-metrics-urls=http://127.0.0.1:2381")
-	}
 	found.addTo(o)
+	if len(found) > 0 {
+		worst := found.first(o.level)
+		o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), %s", strings.Join(worst.of, ", "), closePort(worst.text))
+	}
 	if len(members) > 0 {
 		o.ok("clients and peers must show a certificate")
 	}
+}
+
+// closePort returns the change of flags that fixes a finding of judgeAccess.
+func closePort(finding string) string {
+	const (
+		client = "set --client-cert-auth=true and --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt"
+		peer   = "set --peer-client-cert-auth=true and --peer-trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt"
+	)
+	switch {
+	case strings.HasPrefix(finding, "the client port has no TLS"):
+		return "change http:// to https:// in the --listen-client-… flags and --advertise-client-urls, and " + client + "; its clients then need https:// and a certificate"
+	case strings.HasPrefix(finding, "the client port"):
+		return client
+	case strings.HasPrefix(finding, "the peer port has no TLS"):
+		return "change http:// to https:// in --listen-peer-urls, and " + peer + "; then announce the new URL: etcdctl member update ID --peer-urls=https://ADDRESS:2380"
+	case strings.HasPrefix(finding, "the peer port"):
+		return peer
+	}
+	return "set --listen-metrics-urls=http://127.0.0.1:2381"
 }
 
 // judgePort judges the URLs of the client or the peer port. asks is true if etcd requires a

@@ -17,13 +17,13 @@ func latencyChecks() []Check {
 			ID: "H30", Title: "WAL fsync", Category: Latency, judge: judgeFsync, Limits: []string{"fsync-p99", "fsync-p99-critical"},
 			Measures: "p99 of etcd_disk_wal_fsync_duration_seconds; below 1ms nothing is told apart",
 			Source:   faq + " (10ms); etcd mixin etcdHighFsyncDurations (500ms)",
-			Remedy:   command.Textf("give etcd a faster disk, or one that nothing else uses; see what else writes to it, on its node: pidstat -d 1"),
+			Remedy:   command.Textf("see what else writes to the disk, on the node of that member: pidstat -d 1; if nothing does, give etcd a faster disk"),
 		},
 		{
 			ID: "H31", Title: "database commit", Category: Latency, judge: judgeCommit, Limits: []string{"commit-p99", "commit-p99-critical"},
 			Measures: "p99 of etcd_disk_backend_commit_duration_seconds",
 			Source:   faq + " (25ms); etcd mixin etcdHighCommitDurations (250ms)",
-			Remedy:   command.Textf("give etcd a faster disk, or one that nothing else uses; see what else writes to it, on its node: pidstat -d 1"),
+			Remedy:   command.Textf("see what else writes to the disk, on the node of that member: pidstat -d 1; if nothing does, give etcd a faster disk"),
 		},
 		{
 			ID: "H32", Title: "applying", Category: Latency, judge: judgeApplying, Limits: []string{"apply-p99", "slow-applies"},
@@ -53,7 +53,7 @@ func latencyChecks() []Check {
 			ID: "H36", Title: "read index", Category: Latency, judge: judgeReadIndex, Limits: []string{"read-indexes"},
 			Measures: "growth of etcd_server_slow_read_indexes_total and etcd_server_read_indexes_failed_total",
 			Source:   "server/v3 etcdserver/read; the number is ours",
-			Remedy:   command.Textf("test the network between this member and the leader, on its node: ping ADDRESS"),
+			Remedy:   command.Textf("check the leader, and the network between the members: %s", checks("H10,H17")),
 		},
 		{
 			ID: "H37", Title: "watches", Category: Latency, judge: judgeWatches, Limits: []string{"slow-watchers", "pending-events"},

@@ -1,6 +1,9 @@
 package health
 
-import "github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+import (
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
 
 func judgeProcess(f *Facts, limits Limits, o *outcome) {
 	for _, m := range f.metered(o) {
@@ -21,7 +24,7 @@ func judgeFiles(m metered, limits Limits, o *outcome) {
 	o.shows("%s: %.0f of %.0f files open", m.Name(), open, most)
 	if open/most >= limits.at("open-files") {
 		o.warn("%s has %.0f%% of its files open", m.Name(), 100*open/most)
-		o.fix("raise the container runtime's limit of open files (LimitNOFILE) on its node, and restart the runtime: systemctl edit containerd")
+		o.fix("on the node of %s, add LimitNOFILE=%.0f under [Service]: systemctl edit containerd && systemctl restart containerd; then restart etcd: %s", m.Name(), max(2*most, 1<<20), restartEtcd)
 	}
 	o.ok("%s", withinLimits)
 }
@@ -42,9 +45,18 @@ func judgeMemory(m metered, limits Limits, o *outcome) {
 	o.shows("%s: %.0f of %.0f MiB resident", m.Name(), resident/(1<<20), limit/(1<<20))
 	if resident/limit >= limits.at("memory-limit") {
 		o.warn("%s has %.0f%% of its memory limit", m.Name(), 100*resident/limit)
-		o.fix("raise the memory limit in /etc/kubernetes/manifests/etcd.yaml (kubeadm)")
+		fixMemory(m.Member, o)
 	}
 	o.ok("%s", withinLimits)
+}
+
+// fixMemory says how to give more memory to a member that has a pod.
+func fixMemory(m Member, o *outcome) {
+	if m.Pod.MemoryLimit <= 0 {
+		o.fix("it has no memory limit, so its node needs more memory; see what else uses it: kubectl describe node %s", command.Quote(m.Pod.Node))
+		return
+	}
+	o.fix("raise the memory limit: on the node of %s, set resources.limits.memory to %dMi in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", m.Name(), 2*m.Pod.MemoryLimit>>20)
 }
 
 func judgeServerView(f *Facts, limits Limits, o *outcome) {

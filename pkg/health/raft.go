@@ -25,14 +25,14 @@ func raftChecks() []Check {
 			ID: "H10", Title: "leader", Category: Raft, judge: judgeLeader,
 			Measures: "the leader that each member's newest answer names; etcd_server_has_leader of those that do not answer",
 			Source:   etcdMixin + "etcdNoLeader",
-			Remedy:   command.Textf("start the members that are down; if all run, open port 2380 between them. See which are down: %s", command.New(command.Cluster, "status")),
+			Remedy:   command.Textf("see which members are down: %s; start those, or, if all run, open port 2380 between their nodes", command.New(command.Cluster, "status")),
 		},
 		{
 			ID: "H11", Title: "leader changes", Category: Raft, judge: judgeLeaderChanges,
 			Limits:   []string{"leader-changes", "leader-changes-window"},
 			Measures: "etcd_server_leader_changes_seen_total between two looks, and on average since the process began",
 			Source:   etcdMixin + "etcdHighNumberOfLeaderChanges",
-			Remedy:   command.Textf("set longer timeouts, or give etcd a faster disk; this says what fits: %s", command.New(command.Cluster, "tune", "--suggest")),
+			Remedy:   command.Textf("find out which timeouts fit your network and disks: %s", command.New(command.Cluster, "tune", "--suggest")),
 		},
 		{
 			ID: "H12", Title: "raft term", Category: Raft, judge: judgeTerm,

@@ -20,7 +20,7 @@ func shapeChecks() []Check {
 			ID: "H01", Title: "number of voters", Category: Shape, judge: judgeVoters,
 			Measures: "voting members in the member list",
 			Source:   "etcd FAQ (odd numbers, at most 7); " + kubeClusters + " (five in production)",
-			Remedy:   command.Textf("add one more member: %s", command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380")),
+			Remedy:   command.Textf("add one more member, with the name and IP address of a new machine: %s", command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380")),
 		},
 		{
 			ID: "H02", Title: "quorum margin", Category: Shape, judge: judgeMargin,
@@ -69,7 +69,7 @@ func shapeChecks() []Check {
 			ID: "H09", Title: "member names", Category: Shape, judge: judgeNames,
 			Measures: "names in the member list",
 			Source:   "server/v3 embed, Validate; etcd #13757",
-			Remedy:   command.Textf("set a different --name on each member, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)"),
+			Remedy:   command.Textf("on each node, set --name to the name of that node, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)"),
 		},
 	}
 }
@@ -129,12 +129,22 @@ func judgeVoters(f *Facts, _ Limits, o *outcome) {
 		o.warn("%d voters are no safer than %d: both survive the loss of %d", n, n-1, (n-1)/2)
 	case n > 7:
 		o.warn("%d voters: more than 7 slow every write", n)
-		o.fix("remove members one by one, until 7 are left: %s", command.New(command.Cluster, "member", "remove", "NAME"))
+		o.fix("remove members one by one, until 7 are left; start with: %s", removeOne(f.voters()))
 	case n > 5:
 		o.info("%d voters: each write waits for %d of them", n, n/2+1)
 	default:
 		o.ok("%d voters", n)
 	}
+}
+
+// removeOne returns the command that removes the voter that is needed least: an unhealthy one, or else a follower.
+func removeOne(voters []Member) command.Command {
+	at := slices.IndexFunc(voters, func(m Member) bool { return !m.View.Healthy })
+	if at < 0 {
+		at = slices.IndexFunc(voters, func(m Member) bool { return !m.View.Leads() })
+	}
+	m := voters[max(at, 0)]
+	return command.New(command.Cluster, "member", "remove", m.View.Argument())
 }
 
 func judgeMargin(f *Facts, _ Limits, o *outcome) {
@@ -156,6 +166,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 		o.fix("start one of the members that are down; if that is impossible: %s", command.New(command.Nothing, "help", "recovery"))
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))
+		o.fix("some of them run, but can't be reached from here; log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 	case margin == 0 && v.Voters > 1:
 		o.warn("no further voter may fail")
 		if !v.Fix.IsZero() && v.State == etcd.Degraded {
@@ -274,28 +285,37 @@ func judgeDomains(f *Facts, _ Limits, o *outcome) {
 		}
 		return
 	}
-	judgeShared(o, nodes)
+	f.judgeShared(o, nodes)
 	if zoned == len(voters) && len(voters) > 1 {
-		judgeZones(o, zones, len(voters)/2+1)
+		f.judgeZones(o, zones, len(voters)/2+1)
 	} else if len(voters) > 1 {
 		o.unknown("zones", "the nodes have no label topology.kubernetes.io/zone, or could not be read")
 	}
 	o.ok("%d voters on %d nodes", placed, len(nodes))
 }
 
-func judgeShared(o *outcome, nodes map[string][]string) {
+// fixCrowded says how to move one of these voters to another place.
+func (f *Facts) fixCrowded(o *outcome, names []string, place string) {
+	crowded := slices.DeleteFunc(f.voters(), func(m Member) bool { return !slices.Contains(names, m.Name()) })
+	o.fixSummary("add a member on %s, with that node's name and IP address: %s; once it is promoted: %s",
+		place, command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380"), removeOne(crowded))
+}
+
+func (f *Facts) judgeShared(o *outcome, nodes map[string][]string) {
 	for _, node := range sortedKeys(nodes) {
 		if members := nodes[node]; len(members) > 1 {
 			o.critical("%s share node %s: if it fails, all of them fail", strings.Join(members, " and "), node)
+			f.fixCrowded(o, members, "another node")
 		}
 	}
 }
 
-func judgeZones(o *outcome, zones map[string][]string, quorum int) {
+func (f *Facts) judgeZones(o *outcome, zones map[string][]string, quorum int) {
 	for _, zone := range sortedKeys(zones) {
 		o.shows("zone %s: %s", zone, strings.Join(zones[zone], ", "))
 		if len(zones) > 1 && len(zones[zone]) >= quorum {
 			o.warn("zone %s has %d voters: if it fails, etcd stops", zone, len(zones[zone]))
+			f.fixCrowded(o, zones[zone], "a node in another zone that has no member yet")
 		}
 	}
 	if len(zones) == 1 {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,7 +48,9 @@ func judgeStray(m Member, o *outcome) {
 		return
 	}
 	o.critical("pod %s runs member %s, which is not in the member list", m.Name(), m.View.Status.MemberID)
-	o.fix("join it again; on its node, with kubeadm: kubeadm reset, then kubeadm join")
+	name := cmp.Or(m.Settings.Value["name"], "NAME")
+	peerURLs := cmp.Or(m.Settings.Value["initial-advertise-peer-urls"], "https://ADDRESS:2380")
+	o.fix("add it again, and follow the steps that this prints: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", peerURLs))
 }
 
 func judgeLists(f *Facts, _ Limits, o *outcome) {
@@ -120,6 +123,9 @@ func judgeSplit(f *Facts, _ Limits, o *outcome) {
 	}
 	if len(leaders) > 1 {
 		o.critical("%d members are called leader at term %d", len(leaders), term)
+		if odd := outvoted(leaders); odd != "" {
+			o.fixSummary("stop etcd on %s, which follows another leader; with kubeadm, on its node: %s", odd, stopEtcd)
+		}
 		showEach(o, "leader", leaders)
 	}
 	o.ok("one cluster, %s", sortedKeys(clusters)[0])

@@ -111,7 +111,8 @@ func shapeCases() []checkCase {
 			kill(f, 2)
 			f.Members[2].Pod, f.Kubernetes.Uncounted = nil, []string{"pod etcd-node2 is not counted as etcd"}
 		}},
-		{id: "H06", name: "stray pod", level: Critical, says: "runs member 12, which is not in the member list", fix: "kubeadm reset", change: func(f *Facts) {
+		{id: "H06", name: "stray pod", level: Critical, says: "runs member 12, which is not in the member list", fix: "kubectl etcd member add node2 --peer-urls https://10.0.0.3:2380", change: func(f *Facts) {
+			f.Members[2].Settings.Value["initial-advertise-peer-urls"] = "https://10.0.0.3:2380"
 			f.Members[2].View.Member = nil
 		}},
 		{id: "H06", name: "a pod that is silent may be a member", level: OK, says: "no answer in 5s", change: func(f *Facts) {

@@ -56,14 +56,14 @@ func spaceChecks() []Check {
 			ID: "H25", Title: "quota", Category: Space, judge: judgeQuota, Limits: []string{"quota-size"},
 			Measures: "the quota, against 8 GiB and what its node has of memory",
 			Source:   "etcd FAQ, system requirements; " + maxQuotaText,
-			Remedy:   command.Textf("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm); it must be less than the memory of the node"),
+			Remedy:   command.Textf("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory"),
 		},
 		{
 			ID: "H26", Title: "compaction", Category: Space, judge: judgeCompaction,
 			Limits:   []string{"compaction-age", "compaction-age-critical"},
 			Measures: "etcd_debugging_mvcc_db_compaction_last of each member",
 			Source:   "kube-apiserver etcd3/compact.go (every 5 minutes); the limits are ours",
-			Remedy:   command.Textf("compact now: %s; if it happens again, look for errors in the log of the API servers", command.New(command.Cluster, "compact", "--keep", "5m")),
+			Remedy:   command.Textf("compact now: %s; if it happens again, look for errors in the log of the API servers: kubectl logs -n kube-system -l component=kube-apiserver --tail=-1 | grep -i compact", command.New(command.Cluster, "compact", "--keep", "5m")),
 		},
 	}
 }
@@ -301,6 +301,7 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 			o.unknown(m.Name(), "its node's memory is not known")
 		case m.Value > memory:
 			o.warn("%s has a quota of %s, more than the %s of memory of its node", m.Name(), etcd.Size(m.Value), etcd.Size(memory))
+			o.fixSummary("give the node of %s more than %s of memory", m.Name(), etcd.Size(m.Value))
 		}
 	}
 	if len(quotas) > 0 {

@@ -152,5 +152,5 @@ func judgeUncompacted(f *Facts, members []reading[idleness], limit time.Duration
 		return
 	}
 	o.info("nothing is set to compact: the history of every key is kept, unless its users compact it")
-	o.fix("set --auto-compaction-retention=1h, unless its users compact it")
+	o.fix("add --auto-compaction-retention=1h to the command line of each member, and restart one after the other; nothing to do if its clients compact it")
 }

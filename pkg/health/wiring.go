@@ -20,7 +20,7 @@ func wiringChecks() []Check {
 			ID: "H51", Title: "etcd for single resources", Category: Wiring, judge: judgeOverrides, Limits: []string{"events-share", "events-nodes"},
 			Measures: "--etcd-servers-overrides as kube-apiserver reads it; events among all keys, and nodes",
 			Source:   "kube-apiserver --help (servers are separated by semicolons); kubernetes #18819 (50 nodes); kubespray #2385 (the same disk gains nothing)",
-			Remedy:   command.Textf("in /etc/kubernetes/manifests/kube-apiserver.yaml, write it like this, with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379"),
+			Remedy:   command.Textf("in /etc/kubernetes/manifests/kube-apiserver.yaml, write it like this, with the address of each member of that etcd, and with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379"),
 		},
 		{
 			ID: "H52", Title: "API servers agree", Category: Wiring, judge: judgeServersAgree,
@@ -32,7 +32,7 @@ func wiringChecks() []Check {
 			ID: "H53", Title: "encryption at rest", Category: Wiring, judge: judgeEncryption,
 			Measures: "the first bytes of sampled Secrets in etcd, and --encryption-provider-config",
 			Source:   "kubernetes.io, Encrypting Confidential Data at Rest",
-			Remedy:   command.Textf("give every API server the same --encryption-provider-config, then write each Secret again: " + rewriteSecrets),
+			Remedy:   command.Textf("give every API server the same --encryption-provider-config, by the steps in https://kubernetes.io/docs/tasks/administer-cluster/encrypt-data/ (keep a copy of the key); then write each Secret again: " + rewriteSecrets),
 		},
 		{
 			ID: "H54", Title: "keys by resource", Category: Wiring, judge: judgeCounts, Limits: []string{"events-share"},
@@ -57,7 +57,7 @@ func wiringChecks() []Check {
 			Limits:   []string{"backup-age", "backup-age-critical", "backup-late", "backup-late-critical"},
 			Measures: "the newest change in the archive, else the last success of what in the cluster backs etcd up",
 			Source:   kubeClusters + " (back up periodically); Gardener (2 and 3 times the interval); the ages are ours",
-			Remedy:   command.Textf("take a backup now: %s; to back up every change from now on: %s", backupNow, followChanges),
+			Remedy:   command.Textf("take a backup now: %s; to back up every change from now on, create a key: %s; then pass its public key, and a folder or s3:// URL: %s", backupNow, createKey, followChanges),
 		},
 		{
 			ID: "H58", Title: "members' pods", Category: Wiring, judge: judgePods, Limits: []string{"restart-window"},

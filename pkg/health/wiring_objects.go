@@ -140,7 +140,7 @@ func fixLarge(key string, o *outcome) {
 	if object.Namespace != "" {
 		get = append(get, "-n", object.Namespace)
 	}
-	o.fixSummary("delete it or split it up; to see who writes it: %s -o yaml --show-managed-fields", command.Join(get))
+	o.fixSummary("see who writes it: %s -o yaml --show-managed-fields; then delete it or split it up", command.Join(get))
 }
 
 const currentRevision = "etcd_debugging_mvcc_current_revision"

@@ -17,7 +17,7 @@ func judgeEtcdServers(f *Facts, _ Limits, o *outcome) {
 		places := f.places(server)
 		if len(places) == 0 {
 			o.unknown(server.name(), "it was given no URL of this etcd")
-		} else if judgePlaces(server, places, o) {
+		} else if f.judgePlaces(server, places, o) {
 			well++
 			f.showReach(server, places, o)
 		}
@@ -28,7 +28,7 @@ func judgeEtcdServers(f *Facts, _ Limits, o *outcome) {
 }
 
 // judgePlaces reports whether there is a voting member at each URL. It adds the other URLs to o.
-func judgePlaces(server APIServer, places []place, o *outcome) bool {
+func (f *Facts) judgePlaces(server APIServer, places []place, o *outcome) bool {
 	well := true
 	for _, p := range places {
 		switch {
@@ -36,16 +36,28 @@ func judgePlaces(server APIServer, places []place, o *outcome) bool {
 			o.unknown(server.name()+", "+p.url, p.why)
 		case p.member == nil:
 			o.critical("%s is given %s, and no member of this etcd is there", server.name(), p.url)
-			o.fixSummary("remove %s from --etcd-servers of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml; nothing to do if it is a proxy of yours", p.url, server.name())
+			o.fixSummary("remove %s from --etcd-servers of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml%s; nothing to do if it is a proxy of yours", p.url, server.name(), f.replacement(places))
 		case p.member.View.Member.Learner:
 			o.critical("%s is given %s, which is learner %s: it refuses what API servers ask", server.name(), p.url, p.member.Name())
-			o.fixSummary("remove %s from --etcd-servers of %s; or, if the learner has caught up, promote it: %s", p.url, server.name(), command.New(command.Cluster, "member", "promote", p.member.View.Argument()))
+			o.fixSummary("promote it: %s; if it must stay a learner, remove %s from --etcd-servers of %s", command.New(command.Cluster, "member", "promote", p.member.View.Argument()), p.url, server.name())
 		default:
 			continue
 		}
 		well = false
 	}
 	return well
+}
+
+// replacement names the voters' URLs if none of an API server's own leads to a member, because it needs at least one.
+func (f *Facts) replacement(places []place) string {
+	var urls []string
+	for _, m := range f.voters() {
+		urls = append(urls, m.View.Member.ClientURLs...)
+	}
+	if countMembers(places) > 0 || len(urls) == 0 {
+		return ""
+	}
+	return ", and write " + strings.Join(urls, ",") + " instead"
 }
 
 // showReach adds evidence on what the choice of URLs means. All choices are valid.
@@ -111,7 +123,7 @@ func judgeSpelling(server APIServer, o *outcome) {
 	}
 	o.critical("%s can't start with --etcd-servers-overrides=%s: %s", server.name(), value, problem)
 	if right != "" {
-		o.fix("in the API server's manifest, write: --etcd-servers-overrides=%s", right)
+		o.fix("on the node of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml, write: --etcd-servers-overrides=%s", server.name(), right)
 	}
 }
 
@@ -210,10 +222,36 @@ func demandOne(o *outcome, what string, groups map[string][]string) {
 	if len(groups) > 1 {
 		o.critical("the API servers differ in %s", what)
 		if odd := outvoted(groups); odd != "" {
-			o.fixSummary("on the node of %s, change %s to what the others have, in /etc/kubernetes/manifests/kube-apiserver.yaml", odd, what)
+			o.fixSummary("%s, in /etc/kubernetes/manifests/kube-apiserver.yaml", matchOthers(odd, what, groups))
 		}
 		showEach(o, what, groups)
 	}
+}
+
+const etcdURLs = "the URLs of this etcd"
+
+// matchOthers returns the change that makes all API servers equal, if only odd differs.
+func matchOthers(odd, what string, groups map[string][]string) string {
+	var common string
+	for value, names := range groups {
+		if len(names) > 1 {
+			common = value
+		}
+	}
+	other := groups[common][0]
+	switch encryption := what == "--encryption-provider-config"; {
+	case encryption && common == "none": // without the flag, odd could no longer read what it has encrypted
+		return fmt.Sprintf("copy the encryption file from the node of %s to the other nodes, and add the same %s and its volume there", odd, what)
+	case encryption:
+		return fmt.Sprintf("on the node of %s, add the keys from the node of %s to %s, mount that file, and set %s=%[3]s", odd, other, common, what)
+	case what == etcdURLs:
+		return fmt.Sprintf("on the node of %s, write --etcd-servers and --etcd-servers-overrides as on the node of %s (%s)", odd, other, common)
+	case common == "none":
+		return fmt.Sprintf("on the node of %s, remove %s", odd, what)
+	case what == "--etcd-servers-overrides":
+		return fmt.Sprintf("on the node of %s, write %s as on the node of %s", odd, what, other)
+	}
+	return fmt.Sprintf("on the node of %s, set %s=%s", odd, what, common)
 }
 
 // compareReach checks that all API servers use the same kind of members: each its own, all members, or
@@ -237,7 +275,7 @@ func (f *Facts) compareReach(servers []APIServer, o *outcome) {
 	for _, name := range sortedKeys(unclear) {
 		o.unknown(name, unclear[name])
 	}
-	demandOne(o, "the URLs of this etcd", kinds)
+	demandOne(o, etcdURLs, kinds)
 }
 
 // kindOf describes which members the URLs lead to. For loopback addresses, the members don't have to be

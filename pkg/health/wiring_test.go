@@ -259,7 +259,7 @@ func agreementCases() []checkCase {
 			givenAll("https://10.0.0.1:2379", "https://10.0.0.2:2379", "https://10.0.0.3:2379")(f)
 			given(f, 1, "https://10.0.0.3:2379", "https://127.0.0.1:2379", "https://10.0.0.1:2379/")
 		}},
-		{id: "H52", name: "one and all", level: Critical, says: "every member: kube-apiserver-node1", fix: "to what the others have", change: func(f *Facts) {
+		{id: "H52", name: "one and all", level: Critical, says: "every member: kube-apiserver-node1", fix: "write --etcd-servers and --etcd-servers-overrides as on the node of kube-apiserver-node0", change: func(f *Facts) {
 			given(f, 1, "https://10.0.0.1:2379", "https://10.0.0.2:2379", "https://10.0.0.3:2379")
 		}},
 		{id: "H52", name: "one has other members", level: Critical, says: "10.0.0.1 port 2379, 10.0.0.9 port 2379: kube-apiserver-node1", change: func(f *Facts) {

@@ -28,6 +28,7 @@ func judgeBackups(f *Facts, limits Limits, o *outcome) {
 // The commands that fix missing backups.
 var (
 	backupNow     = command.New(command.Cluster, "backup", "-f", "snapshot.db")
+	createKey     = command.New(command.Nothing, "keygen", "-f", "archive-key.txt")
 	followChanges = command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h", "--keep-daily", "14")
 )
 
@@ -43,7 +44,7 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 		o.graded(age.Seconds(), limits.at("backup-age"), limits.at("backup-age-critical"),
 			"the newest change in archive %s is from %s ago", archive.Location, inWords(age))
 		if o.level.AtLeast(Warning) {
-			o.fix("its backup has stopped; start it again: %s", followChanges)
+			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
 	}
 	if archive.LastVerify.IsZero() {
@@ -149,7 +150,7 @@ func judgePriority(m Member, o *outcome) {
 		return
 	}
 	o.warn("%s has priority class %s: it may give way to other pods", m.Name(), cmp.Or(m.Pod.PriorityClass, "none"))
-	o.fix("in /etc/kubernetes/manifests/etcd.yaml (kubeadm), set priorityClassName: system-node-critical")
+	o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), set spec.priorityClassName: system-node-critical", m.Name())
 }
 
 func judgeEnd(m Member, at time.Time, window time.Duration, o *outcome) {
@@ -168,7 +169,7 @@ func judgeEnd(m Member, at time.Time, window time.Duration, o *outcome) {
 	case at.Sub(pod.LastEnd) < window:
 		o.warn(text, m.Name(), ago, reason, total)
 		if isOOM {
-			o.fix("raise the memory limit in /etc/kubernetes/manifests/etcd.yaml (kubeadm); if there is none, the node needs more memory")
+			fixMemory(m, o)
 		} else {
 			o.fix("see why it ended: kubectl logs --previous -n %s %s", command.Quote(pod.Namespace), command.Quote(pod.Name))
 		}
