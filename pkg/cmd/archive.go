@@ -142,7 +142,7 @@ func (f *archiveFlags) writerKeys(s *session) (keys store.Keys, err error) {
 	return keys, nil
 }
 
-// writerRecipients are none only for who said so: nobody else gets an unencrypted archive.
+// writerRecipients returns the keys to encrypt for. It returns none only with --no-encryption.
 func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 	if f.noEncryption {
 		if len(f.recipients) > 0 {
@@ -151,8 +151,9 @@ func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 		return nil, nil
 	}
 	if len(f.recipients) == 0 {
-		return nil, withHint(usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)"),
-			"create a key, and keep the file away from the archive: %s", command.New(command.Nothing, "keygen", "-f", "archive-key.txt"))
+		return nil, withHints(usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)"),
+			command.Textf("create a key, and keep the file away from the archive: %s", createKey),
+			command.Textf("then pass the public key that it prints: %s", command.Again("--recipient", "KEY")))
 	}
 	recipients, err := store.ParseRecipients(f.recipients)
 	if err != nil {
@@ -223,7 +224,7 @@ func (f *archiveFlags) read(ctx context.Context, s *session, etcdName string, ke
 	}
 	s.notice("reading archive %s in %s", id, bucket)
 	if f.writesBack && !a.Origin().Proven {
-		s.notice("note: it is not checked who wrote it; --trusted-writer KEY accepts only backups signed with that key")
+		s.notice("note: it is not checked who wrote it; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
 	}
 	return a, bucket.Close, nil
 }
@@ -286,7 +287,7 @@ func (f *archiveFlags) openTimeline(ctx context.Context, s *session, etcdName st
 		return nil, nil, nil, errors.Join(err, closeArchive())
 	}
 	if planted := len(c.Segments) - len(genuine.Segments); planted > 0 {
-		s.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer", etcd.Count(planted, "segment"))
+		s.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s", etcd.Count(planted, "segment"), command.New(command.Archive, "verify").With(s.hintFlags))
 	}
 	return a, genuine, closeArchive, nil
 }
@@ -298,8 +299,7 @@ func isSigned(c *store.Contents) bool {
 	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed })
 }
 
-// history is the timeline that is meant, with what it holds. Of several nobody chooses but
-// the caller.
+// history returns the contents of the chosen timeline, and of all. If there are several, the user must choose.
 func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Contents, []*store.Contents, error) {
 	timelines, err := a.Timelines(ctx)
 	switch {

@@ -212,7 +212,7 @@ func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, er
 		}
 		o.closers = append(o.closers, c.Close)
 		if types := inOtherEtcds(c); len(types) > 0 {
-			o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name", strings.Join(types, ", "))
+			o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
 		}
 		if options.Source, err = o.etcd(ctx, c); err != nil {
 			return nil, err

@@ -200,6 +200,9 @@ func resumeHints(err error) error {
 	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while the question was open
 		return err
 	}
+	if stopped, ok := errors.AsType[*maintain.StoppedError](err); ok {
+		return withHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
+	}
 	return withHints(err, command.Textf("make sure that all members are healthy: %s", seeStatus),
 		command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto")))
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -46,6 +47,7 @@ var (
 	seeMembers    = command.New(command.Cluster, "member", "list")
 	seeBackups    = command.New(command.Archive, "backups")
 	seeSnapshots  = command.New(command.Nothing, "restore") // lists the snapshots in this folder
+	createKey     = command.New(command.Nothing, "keygen", "-f", "archive-key.txt")
 	takeBase      = command.New(command.Cluster|command.Archive, "backup", "--recipient", "KEY")
 	endpointsHint = command.Textf("or connect to etcd directly: %s", command.New(command.Nothing,
 		"status", "--endpoints", "https://HOST:2379", "--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key"))
@@ -76,6 +78,7 @@ func (s *session) explain(err error, path string) fault {
 		notFound *discover.NotFoundError
 		several  *connect.SeveralError
 		unknown  *connect.UnknownError
+		stopped  *maintain.StoppedError
 		hints    []command.Text
 	)
 	switch {
@@ -87,6 +90,8 @@ func (s *session) explain(err error, path string) fault {
 		f.code, hints = exitUsage, texts("for help: %s --help", path)
 	case errors.As(err, &notFound):
 		f.code, hints = exitNotFound, []command.Text{notFound.Instead}
+	case errors.As(err, &stopped) && !stopped.Next.IsZero():
+		hints = []command.Text{stopped.Next}
 	case errors.Is(err, tunnel.ErrUnreachable):
 		f.code, hints = exitUnreachable, []command.Text{onNodeHint, endpointsHint}
 		f.message = requestURL.ReplaceAllString(f.message, ": ")
@@ -129,13 +134,44 @@ func (s *session) explain(err error, path string) fault {
 	if next := connectHints(err); next != nil {
 		hints = next
 	}
+	hints = slices.Concat(causeHints(err), hints, thenHints(err, path, s.hintFlags))
 	if errors.As(err, &hinted) {
 		hints = hinted.hints
 	}
 	for _, hint := range hints {
 		f.hints = append(f.hints, hint.With(s.hintFlags).String())
 	}
+	f.hints = append(f.hints, explainPlaceholders(f.hints, s.hintFlags)...)
 	return f
+}
+
+// causeHints returns what to try first, for causes that share their sentinel with others.
+func causeHints(err error) []command.Text {
+	is := func(sentinel error, words string) bool {
+		return errors.Is(err, sentinel) && strings.Contains(err.Error(), words)
+	}
+	switch {
+	case is(store.ErrKeys, ": identity "):
+		return texts("a new key can't open an existing archive; pass its own private key file: %s", command.Again("--identity", "FILE"))
+	case is(restore.ErrNoSpace, "base of revision"):
+		return texts("put the temporary files on a disk with more space: %s", command.Again("--scratch-dir", "DIR"))
+	case is(snapshot.ErrNotSnapshot, "gzip"):
+		return texts("unpack it first: gunzip <FILE >unpacked.db")
+	}
+	return nil
+}
+
+// thenHints returns the command for a time that the user chooses from the list of backups.
+func thenHints(err error, path string, flags command.Flags) []command.Text {
+	if !strings.HasSuffix(path, " restore") || slices.Contains(flags.Archive, "LOCATION") {
+		return nil
+	}
+	for _, sentinel := range []error{store.ErrDamaged, store.ErrGap, store.ErrNoBase, segment.ErrDamaged, restore.ErrHash, restore.ErrFork, restore.ErrGap} {
+		if errors.Is(err, sentinel) {
+			return texts("then run this, with that time: %s", command.Again("--to-time", "TIME").Without("--latest", "--to-revision"))
+		}
+	}
+	return nil
 }
 
 // texts returns a list with one text.
@@ -200,7 +236,7 @@ func plainHints(err error) []command.Text {
 		{restore.ErrNoSpace, command.Textf("nothing was written; choose a folder on a disk with more space: %s", otherDir)},
 		{restore.ErrExists, command.Textf("nothing was changed; choose a new folder: %s", otherDir)},
 		{store.ErrSealed, command.Textf("pass the private key file of this archive: %s", command.Again("--identity", "FILE"))},
-		{store.ErrKeys, command.Textf("--recipient needs a public key (age1…), --identity the file with its private key; create both: %s", command.New(command.Nothing, "keygen", "-f", "FILE"))},
+		{store.ErrKeys, command.Textf("--recipient needs a public key (age1…), --identity the file with its private key; create both: %s", createKey)},
 		{store.ErrOtherCluster, command.Textf("choose a new name for this cluster's backups: %s", command.Again("--archive-name", "NAME"))},
 		{store.ErrNoBase, command.Textf("choose a time from this list: %s", seeBackups)},
 		{restore.ErrClocks, command.Textf("add the revision that you want: %s", command.Again("--to-revision", "REVISION").Without("--to-time"))},

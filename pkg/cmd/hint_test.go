@@ -156,3 +156,19 @@ func typeLine(t *testing.T, args []string) string {
 	s.execute(ctx, newRootCommand(s), args)
 	return errOut.String()
 }
+
+// Hints fit the cause, and say what to write for their placeholders.
+func TestHintsAreComplete(t *testing.T) {
+	for want, err := range map[string]error{
+		"LOCATION is the folder or bucket":      store.ErrNoBase,
+		"FILE is the file that keygen wrote":    store.ErrSealed,
+		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: texts("wait a moment")[0]}),
+		"a new key can't open an existing arch": errors.Join(store.ErrKeys, errors.New("archive key: identity key.txt: malformed")),
+	} {
+		s, _, _ := testSession(nil)
+		s.hintFlags.Archive = []string{"--archive", "LOCATION"}
+		if hints := strings.Join(s.explain(err, "kubectl etcd x").hints, "\n"); !strings.Contains(hints, want) {
+			t.Errorf("%v: %s\nwant %q", err, hints, want)
+		}
+	}
+}

@@ -159,7 +159,7 @@ func (o *historyOptions) archivedEdits(ctx context.Context, key string, found *o
 	for i, s := range segments {
 		size += s.Size
 		if i > 0 && s.First > segments[i-1].Last+1 {
-			o.notice("warning: revisions %d to %d are not in the archive, so changes may be missing here", segments[i-1].Last+1, s.First-1)
+			o.notice("warning: revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1)
 		}
 	}
 	o.notice("reading %s of changes, %s", etcd.Count(len(segments), "segment"), render.Bytes(size))

@@ -169,7 +169,8 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, done me
 	if next != nil {
 		next(c, &done)
 	}
-	if err != nil {
+	// After a step is done, the error's own advice to run the command again may be wrong.
+	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {
 		err = withHint(err, "see which changes were made: %s", seeMembers)
 	}
 	return errors.Join(o.print(done), err)

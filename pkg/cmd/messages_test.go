@@ -132,7 +132,7 @@ var afterViews = map[string]string{
 
 // hintLater are functions that add a next step to the error of another one, or leave that to their callers.
 var hintLater = map[string]bool{
-	"again": true, "refused": true, "errManagedBy": true, "againWithout": true, "withFiles": true, "intoArchive": true, "withHint": true, "markArgsErrors": true,
+	"again": true, "asError": true, "refused": true, "errManagedBy": true, "againWithout": true, "withFiles": true, "intoArchive": true, "withHint": true, "markArgsErrors": true,
 	"parseWhen": true, "parseMoment": true, "bound": true, "nameOfMember": true,
 }
 
@@ -186,7 +186,7 @@ func (m *messagesOf) call(call *ast.CallExpr) bool {
 	name := types.ExprString(call.Fun)
 	name = name[strings.LastIndex(name, ".")+1:]
 	switch name {
-	case "usagef", "withHint", "withHints", "again", "againWithout", "withFiles", "intoArchive", "Errorf":
+	case "usagef", "withHint", "withHints", "again", "againWithout", "withFiles", "intoArchive", "withNext", "Errorf":
 		// Another error is a part of one of these.
 		if err, ok := m.value(call).(error); ok && (name != "Errorf" || sentinelOf(err)) {
 			m.fail(err)
@@ -585,6 +585,11 @@ func (m *messagesOf) called(call *ast.CallExpr, source string) any {
 			return again.Without(m.list(call.Args)...)
 		}
 	}
+	if of, ok := call.Fun.(*ast.SelectorExpr); ok && of.Sel.Name == "With" {
+		if c, ok := m.value(of.X).(command.Command); ok {
+			return c.With(m.flags(""))
+		}
+	}
 	switch function {
 	case "strings.Join":
 		if list, ok := samples["Join("+types.ExprString(call.Args[0])+")"]; ok {
@@ -618,6 +623,10 @@ func (m *messagesOf) called(call *ast.CallExpr, source string) any {
 		return command.Quote(fmt.Sprint(m.value(call.Args[0])))
 	case "etcd.Count":
 		return etcd.Count(2, fmt.Sprint(m.value(call.Args[1])))
+	case "withNext":
+		err, _ := m.value(call.Args[0]).(error)
+		next, _ := m.value(call.Args[1]).(command.Text)
+		return &maintain.StoppedError{Err: err, Next: next}
 	case "command.Again":
 		return command.Again(m.list(call.Args)...)
 	case "withHint", "withHints", "again", "againWithout", "t.withFiles", "o.intoArchive":
@@ -705,5 +714,6 @@ var samples = map[string]any{
 	"at": "/etc/kubernetes/manifests", "reason": "etcd is a system service", "Refusal": "etcd's manifest is not in /etc/kubernetes/manifests", "hints": "find the cause: kubectl etcd status", "Manifest": "/etc/kubernetes/manifests/etcd.yaml", "Distro": "kubeadm", "FromCert": "client.crt", "KubeSystemUID": "5f2c", "provider": "aescbc", "kind": "a gzip file",
 	"secret": "etcd-client", "reference": "kube-system/etcd-client", "targetFlag": "endpoints", "labels": "app in (", "simulate": "rtt=fast", "option": "snapshot.db", "Snapshot": "snapshot.db", "minEvery": "5m0s", "ofKind": "secret", "matches[0]": "etcd-node1", "command": "get", "args": "get",
 	"archiveAgain": command.Again("--archive-name", "prod", "--etcd", "main"), "note": "node node1 could not be read", "hint": "kubectl etcd status", "UID": "5f2c", "NodeName": "node2", "uid": "7d1e",
+	"stopped.Next": "see which members are down, and how to fix that: kubectl etcd status", "m.ID().String": "8e9e05c52164694d", "path.Base": "shop", "regexp.MustCompile": "kube-system/etcd-client",
 	"directly": "kubectl etcd status --endpoints https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key",
 }

@@ -210,7 +210,7 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 		when.Time = clock.Now.Add(when.Time.Sub(when.Now))
 	}
 	if when.Now.Sub(clock.Now).Abs() > time.Minute {
-		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock", render.Time(clock.Now), render.Time(when.Now), text)
+		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(clock.Now), render.Time(when.Now), text)
 	}
 	revision, err := clock.RevisionAt(ctx, when.Time)
 	return revision, when.Time, err

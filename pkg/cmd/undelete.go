@@ -201,7 +201,7 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 		case other && o.anew:
 			return againWithout(err, "--through-api")
 		case other, apierrors.IsForbidden(err) && !o.anew:
-			o.notice("note: the objects are written to etcd, and the API server is not used: %v", err)
+			o.notice("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", err)
 			cluster.Kubernetes = nil
 		case err != nil:
 			return err

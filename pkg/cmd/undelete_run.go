@@ -19,7 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-const restartManager = "note: restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); see which one leads: kubectl get lease kube-controller-manager -n kube-system"
+const restartManager = "note: restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)"
 
 // undeleter brings back one target.
 type undeleter struct {
@@ -92,7 +92,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 		return err
 	}
 	if plan.Checked > 0 && u.cluster.Kubernetes == nil {
-		u.notice("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; see which one leads: kubectl get lease kube-controller-manager -n kube-system", etcd.Count(plan.Checked, "object"))
+		u.notice("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", etcd.Count(plan.Checked, "object"))
 	}
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
 		u.notice("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
@@ -239,7 +239,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		over := !time.Now().Before(end)
 		missing, err := plan.Missing(ctx, shown, mapper)
 		if apierrors.IsForbidden(err) {
-			u.notice("note: this can't check that they stay: %v", err)
+			u.notice("note: this can't check that they stay: %v; in a minute, look for them with kubectl get", err)
 			return nil
 		}
 		if err != nil {

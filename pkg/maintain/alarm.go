@@ -117,7 +117,7 @@ func Disarm(ctx context.Context, members Members, plan DisarmPlan, timeout time.
 func disarmAll(ctx context.Context, members Members, overview etcd.Overview, alarms []etcd.Alarm, timeout time.Duration) (done []etcd.Alarm, err error) {
 	client := members.anyVoter(overview)
 	if client == nil {
-		return nil, fmt.Errorf("%w: no voter answers", ErrUnready)
+		return nil, withNext(fmt.Errorf("%w: no voter answers", ErrUnready), seeDown)
 	}
 	ask := func(do func(ctx context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, timeout)

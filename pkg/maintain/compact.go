@@ -88,7 +88,7 @@ func Compact(ctx context.Context, members Members, plan CompactPlan, timeout tim
 	}
 	client := members.anyVoter(overview)
 	if client == nil {
-		return fmt.Errorf("%w: no voter answers", ErrUnready)
+		return withNext(fmt.Errorf("%w: no voter answers", ErrUnready), seeDown)
 	}
 	if plan.Physical {
 		timeout = max(timeout, 10*time.Minute) // it reads all keys

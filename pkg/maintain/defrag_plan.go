@@ -194,7 +194,7 @@ func (p *planner) judge(step DefragStep) {
 			"%s runs etcd %s: before 3.5.6 an interrupted defragmentation can damage the database", step.Member, view.Status.Version)
 	}
 	if step.Limit > 0 && step.Pause > step.Limit {
-		p.refuse(command.Textf("raise the failureThreshold of its liveness probe in /etc/kubernetes/manifests/etcd.yaml first; or, if its disk is fast: %s", command.Again("--disk-speed", "200MiB")),
+		p.refuse(command.Textf("%s; or, if its disk is fast: %s", allowPause, command.Again("--disk-speed", "200MiB")),
 			"%s would pause for about %s (%s), and at most %s is allowed (%s)", step.Member, humanPause(step.Pause), step.PauseFrom, humanPause(step.Limit), limitFrom)
 	}
 	if around.DiskFree != nil && *around.DiskFree < step.DBSizeInUse {

@@ -53,12 +53,12 @@ func (d *defrag) asPlanned(overview etcd.Overview) error {
 		return err
 	}
 	if !slices.Equal(memberIDs(overview), d.plan.Members) {
-		return fmt.Errorf("%w: its members have changed since the plan was made", errChanged)
+		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", errChanged), planAgain)
 	}
 	leader, _ := leaderOf(overview)
 	d.report.Leader = nameOf(leader)
 	if leader.ID() != d.leader {
-		return fmt.Errorf("%w: the leader has changed to %s", errChanged, nameOf(leader))
+		return withNext(fmt.Errorf("%w: the leader has changed to %s", errChanged, nameOf(leader)), planAgain)
 	}
 	return nil
 }
@@ -71,11 +71,11 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 	view, _ := find(overview, step.ID)
 	client := d.members.client(view)
 	if client == nil {
-		return fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member)
+		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
 	other, through := d.members.voter(overview, step.ID)
 	if other == nil && overview.Verdict.Voters > 1 {
-		return fmt.Errorf("%w: no other member can be reached, to check the cluster meanwhile", ErrUnready)
+		return withNext(fmt.Errorf("%w: no other member can be reached, to check the cluster meanwhile", ErrUnready), seeDown)
 	}
 	notified := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -120,13 +120,13 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 func (d *defrag) checkMember(ctx context.Context, step DefragStep) error {
 	if d.Busy != nil {
 		for _, busy := range d.Busy(ctx, step.ID) {
-			return fmt.Errorf("%w: %s %s", ErrUnready, step.Member, busy)
+			return withNext(fmt.Errorf("%w: %s %s", ErrUnready, step.Member, busy), waitMinutes)
 		}
 	}
 	if d.speed > 0 && step.Limit > 0 {
 		if pause := step.estimate(d.speed); pause > step.Limit {
-			return fmt.Errorf("%w: judging by the earlier members it would pause for about %s, and at most %s is allowed (%s)",
-				ErrUnready, humanPause(pause), humanPause(step.Limit), limitFrom)
+			return withNext(fmt.Errorf("%w: judging by the earlier members it would pause for about %s, and at most %s is allowed (%s)",
+				ErrUnready, humanPause(pause), humanPause(step.Limit), limitFrom), allowPause)
 		}
 	}
 	return nil
@@ -203,10 +203,10 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 	view, _ := find(overview, step.ID)
 	client := d.members.client(view)
 	if client == nil {
-		return fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member)
+		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
 	if state := raftState(ctx, client, step.ToID, d.Timeout); state != "" && state != "StateReplicate" {
-		return fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state)
+		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state), waitMinutes)
 	}
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, d.Timeout)

@@ -60,7 +60,7 @@ type lock struct {
 func takeLock(ctx context.Context, members Members, overview etcd.Overview, run DefragRun) (taken *lock, without string, err error) {
 	client, _ := members.voter(overview, 0)
 	if client == nil {
-		return nil, "", fmt.Errorf("%w: no voter grants the lock", ErrUnready)
+		return nil, "", withNext(fmt.Errorf("%w: no voter grants the lock", ErrUnready), seeDown)
 	}
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), run.Timeout) // if this were interrupted, it would be unknown whether the lock is taken
 	defer cancel()
@@ -147,7 +147,7 @@ func (l *lock) check(ctx context.Context) error {
 		return nil
 	}
 	if l.renew(ctx); l.expired() {
-		return fmt.Errorf("%w: the lock that prevents a second run has expired", ErrUnready)
+		return withNext(fmt.Errorf("%w: the lock that prevents a second run has expired", ErrUnready), planAgain)
 	}
 	return nil
 }

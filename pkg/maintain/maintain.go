@@ -44,12 +44,17 @@ const (
 	disarmBelow = 0.9
 )
 
-// Commands that show the reason of a refusal.
+// Next steps that several refusals and errors share.
 var (
 	statusCommand = command.New(command.Cluster, "status")
 	seeHealth     = command.Textf("see the cause, and how to fix it: %s", command.New(command.Cluster, "health"))
 	seeCorrupt    = command.Textf("find the damaged member: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep"))
 	waitMinutes   = command.Textf("wait a few minutes, then run this again: %s", command.Again())
+	planAgain     = command.Textf("run this again, for a new plan: %s", command.Again())
+	awaitElection = command.Textf("the members may be electing one; run this again: %s", command.Again())
+	seeDown       = command.Textf("see which members are down, and how to fix that: %s", statusCommand)
+	seeMembers    = command.Textf("see the current members: %s", command.New(command.Cluster, "member", "list"))
+	allowPause    = command.Textf("on its node, double failureThreshold of the livenessProbe in /etc/kubernetes/manifests/etcd.yaml (or raise --max-pause, if you set it); then run this again: %s", command.Again())
 )
 
 // Refusal is a reason not to run a plan.
@@ -208,8 +213,19 @@ func asError(refusals []Refusal) error {
 	if len(refusals) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrUnready, refusals[0].Reason)
+	return withNext(fmt.Errorf("%w: %s", ErrUnready, refusals[0].Reason), refusals[0].Instead)
 }
+
+// StoppedError is an error that ended a run, and whose next step is known.
+type StoppedError struct {
+	Err  error
+	Next command.Text
+}
+
+func (e *StoppedError) Error() string { return e.Err.Error() }
+func (e *StoppedError) Unwrap() error { return e.Err }
+
+func withNext(err error, next command.Text) error { return &StoppedError{err, next} }
 
 // before reports whether version is older than 3.minor.patch. An unreadable version counts as
 // older.

@@ -228,7 +228,7 @@ func (p *memberPlanner) steady() {
 	case !*has:
 		p.refuse(command.Textf("start one of the members that are down; if that is impossible: %s", command.New(command.Nothing, "help", "recovery")), "quorum is lost: %s", p.plan.Before)
 	case p.plan.Leader == 0:
-		p.refuse(command.Textf("the members may be electing one; run this again: %s", command.Again()), "there is no clear leader among the members that answer")
+		p.refuse(awaitElection, "there is no clear leader among the members that answer")
 	}
 	if len(alarmsOf(p.overview, Corrupt)) > 0 {
 		p.warn("the alarm CORRUPT is active: a member has different data, and a new one copies the leader's; find the damaged one first: %s",

@@ -8,12 +8,15 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // readyShare is how much of the leader's log a learner must have before etcd promotes it (server/v3
 // etcdserver, readyPercentThreshold).
 const readyShare = 0.9
+
+var waitLonger = command.Textf("make sure that etcd runs on its node, then run this again: %s", command.Again())
 
 // promote waits until the learner has started and caught up, promotes it, and waits until it is
 // healthy.
@@ -39,7 +42,7 @@ func (c *memberChange) promote(ctx context.Context, i int, step MemberStep) erro
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return fmt.Errorf("%w: after %s it is still a learner: %s", ErrUnready, c.Wait, waits)
+			return withNext(fmt.Errorf("%w: after %s it is still a learner: %s", ErrUnready, c.Wait, waits), waitLonger)
 		}
 	}
 }
@@ -49,9 +52,9 @@ func (c *memberChange) checkVoter(overview etcd.Overview, id etcd.ID) error {
 	view, ok := find(overview, id)
 	switch {
 	case !ok || view.Member == nil:
-		return fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, id)
+		return withNext(fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, id), seeMembers)
 	case view.Member.Learner:
-		return fmt.Errorf("%w: it is still a learner", ErrUnready)
+		return withNext(fmt.Errorf("%w: it is still a learner", ErrUnready), waitLonger)
 	case view.Source != "" && !view.Healthy:
 		return fmt.Errorf("%w: it is not healthy%s", ErrUnready, because(view))
 	}
@@ -71,7 +74,7 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 	}
 	view, ok := find(overview, step.ID)
 	if !ok || view.Member == nil {
-		return "", fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, step.Member)
+		return "", withNext(fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, step.Member), seeMembers)
 	}
 	if view.Member.Name == "" {
 		return "it is not started", nil

@@ -155,16 +155,16 @@ func (c *memberChange) asPlanned(overview etcd.Overview) error {
 	case overview.Disagree:
 		return fmt.Errorf("%w: the members disagree about the member list", ErrUnready)
 	case has == nil || !*has:
-		return fmt.Errorf("%w: there is no quorum, or none was seen", ErrUnready)
+		return withNext(fmt.Errorf("%w: there is no quorum, or none was seen", ErrUnready), seeDown)
 	case !slices.Equal(memberIDs(overview), c.list):
-		return fmt.Errorf("%w: its members have changed since the plan was made", ErrUnready)
+		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", ErrUnready), planAgain)
 	}
 	leader, ok := leaderOf(overview)
 	switch {
 	case !ok:
-		return fmt.Errorf("%w: there is no clear leader", ErrUnready)
+		return withNext(fmt.Errorf("%w: there is no clear leader", ErrUnready), awaitElection)
 	case c.moves() && leader.ID() != c.leader:
-		return fmt.Errorf("%w: the leader has changed to %s", ErrUnready, nameOf(leader))
+		return withNext(fmt.Errorf("%w: the leader has changed to %s", ErrUnready, nameOf(leader)), planAgain)
 	}
 	return nil
 }
@@ -178,11 +178,11 @@ func (c *memberChange) moves() bool {
 func (c *memberChange) leaderClient(overview etcd.Overview) (*etcd.Client, error) {
 	leader, ok := leaderOf(overview)
 	if !ok {
-		return nil, fmt.Errorf("%w: there is no clear leader", ErrUnready)
+		return nil, withNext(fmt.Errorf("%w: there is no clear leader", ErrUnready), awaitElection)
 	}
 	client := c.members.client(leader)
 	if client == nil {
-		return nil, fmt.Errorf("%w: the leader, %s, can't be reached", ErrUnready, nameOf(leader))
+		return nil, withNext(fmt.Errorf("%w: the leader, %s, can't be reached", ErrUnready, nameOf(leader)), seeDown)
 	}
 	return client, nil
 }
@@ -222,7 +222,7 @@ func (c *memberChange) move(ctx context.Context, overview etcd.Overview, step Me
 		return err
 	}
 	if state := raftState(ctx, client, step.ToID, c.Timeout); state != "" && state != "StateReplicate" {
-		return fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state)
+		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state), waitMinutes)
 	}
 	if err := c.ask(ctx, func(ctx context.Context) error { return client.MoveLeader(ctx, step.ToID) }); err != nil {
 		return err
@@ -255,7 +255,7 @@ func (c *memberChange) add(ctx context.Context, i int, overview etcd.Overview, s
 func (c *memberChange) remove(ctx context.Context, i int, overview etcd.Overview, step MemberStep) error {
 	view, ok := find(overview, step.ID)
 	if !ok || view.ID() == c.leaderID(overview) {
-		return fmt.Errorf("%w: %s leads", ErrUnready, step.Member)
+		return withNext(fmt.Errorf("%w: %s leads", ErrUnready, step.Member), planAgain)
 	}
 	client, err := c.leaderClient(overview)
 	if err != nil {
