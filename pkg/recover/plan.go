@@ -97,6 +97,8 @@ type State struct {
 	// Known is the revision of the old data when the node joined, and Old after etcd was stopped; 0: there is none.
 	Known int64 `json:"knownRevision,omitempty"`
 	Old   int64 `json:"oldRevision,omitempty"`
+	// Floor is the revision at which an earlier recovery began. Kubelets have seen it, even if all data is lost.
+	Floor int64 `json:"floorRevision,omitempty"`
 	// Damaged means that the old data can't be restored, however new it is.
 	Damaged bool `json:"damaged,omitempty"`
 	// Data identifies what the node has prepared: it must be the same everywhere.

@@ -273,7 +273,7 @@ func (r *run) adopt(plan *Plan) error {
 			return err
 		}
 	}
-	r.journal.State = State{Member: r.Member, Plan: plan}
+	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision)}
 	r.journal.NewRevision, r.journal.Events = 0, nil
 	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
 		r.journal.State.Known = data.Revision

@@ -110,14 +110,22 @@ func TestSurvivor(t *testing.T) {
 	p.wantKeys(configMaps+"saved", configMaps+"none")
 }
 
-// TestAllLost has a snapshot, and nothing else.
+// TestAllLost has a snapshot, and nothing else. Twice: no revision may be used again.
 func TestAllLost(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
-	for _, n := range p.nodes {
-		n.lose()
+	snapshots, seen := []string{takeSnapshot(t, p.nodes[0].open()), snapshot}, int64(0)
+	for _, snapshot := range snapshots {
+		for _, n := range p.nodes {
+			n.lose()
+		}
+		p.recover(Options{}, Options{}, Options{Snapshot: snapshot})
+		journal, _ := ReadJournal(p.nodes[0].Kubernetes)
+		if journal.NewRevision < seen+1e6 {
+			t.Errorf("it begins at revision %d, and clients have seen more than %d", journal.NewRevision, seen)
+		}
+		seen = journal.NewRevision
 	}
-	p.recover(Options{}, Options{}, Options{Snapshot: snapshot})
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 

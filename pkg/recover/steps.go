@@ -190,7 +190,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	known := plan.Highest
 	r.mu.Lock()
 	for _, s := range r.seen {
-		known = max(known, s.Known)
+		known = max(known, s.Known, s.Floor)
 		if plan.Survivor && s.Known > plan.Revision && !s.Damaged {
 			err = refusal{fmt.Errorf("%s has newer data (revision %d) than %s (revision %d): use --from-this-node there", s.Member, s.Known, plan.From, plan.Revision)}
 		}
