@@ -107,7 +107,7 @@ func (s *session) explain(err error, path string) fault {
 	case errors.Is(err, snapshot.ErrDamaged):
 		f.code, hints = exitDamaged, texts("restore another snapshot; list those in this folder: %s", seeSnapshots)
 	case errors.Is(err, recover.ErrRefused):
-		f.code, hints = exitGivenUp, texts("solve this problem, then run this again: %s", sameAgain)
+		f.code, hints = exitGivenUp, texts("fix this on the node that the error names, then run this again: %s", sameAgain)
 	case errors.Is(err, recover.ErrReturned):
 		f.code, hints = exitGivenUp, texts("Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node"))
 	case apierrors.IsForbidden(err):
@@ -269,7 +269,7 @@ func plainHints(err error) []command.Text {
 		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},
 		{remote.ErrNodes, command.Textf("name each running control plane node once: %s", command.Again("--ssh", "root@NODE0,root@NODE1,root@NODE2").Without("--lost"))},
 		{remote.ErrUnknown, command.Textf("make sure that all nodes run, then go on with it: %s", sameAgain)},
-		{recover.ErrLate, command.Textf("to go back to the old data now, run the same command again, on every control plane node")},
+		{recover.ErrLate, command.Textf("to go back to the old data now, run this on every control plane node: %s", command.New(command.Nothing, "recover", "undo", "--on-node"))},
 		{undelete.ErrGone, command.Textf("bring it back: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))},
 		{undelete.ErrOtherCluster, command.Textf("nothing was changed; to copy them into this cluster anyway: %s", throughAPI)},
 		{undelete.ErrTerminating, command.Textf("see what blocks its deletion: kubectl get namespaces -o yaml; once it is gone, run this again: %s", sameAgain)},

@@ -294,7 +294,7 @@ func (m *messagesOf) command(root *cobra.Command) *cobra.Command {
 	if len(words) == 0 {
 		words = strings.Split(name, "_")
 	}
-	if found, _, err := root.Find(words); err == nil && found != root && !found.HasSubCommands() {
+	if found, _, err := root.Find(words); err == nil && found != root && (!found.HasSubCommands() || found.Name() == "recover") {
 		return found
 	}
 	found, _, err := root.Find(strings.Fields(cmp.Or(commandsOfPackages[m.source.Name.Name], "status")))
@@ -311,7 +311,7 @@ var (
 		"recover": "recover", "upkeep": "defrag", "typed_first": "backup", "member": "member remove", "member_plan": "member replace", "member_run": "member replace", "relay": "relay",
 	}
 	commandsOfPackages = map[string]string{
-		"maintain": "defrag", "etcd": "backup", "backup": "backup", "capture": "backup", "discover": "status", "connect": "status", "recover": "recover",
+		"maintain": "defrag", "etcd": "backup", "backup": "backup", "capture": "backup", "discover": "status", "connect": "status", "remote": "recover", "recover": "recover",
 	}
 	linesOfPackages = map[string]string{ // with an archive or an object
 		"store": "restore --archive s3://backups/etcd --to-time 1h --out-dir restored", "segment": "restore --archive s3://backups/etcd --to-time 1h --out-dir restored",

@@ -201,7 +201,7 @@ func ownersWay(err error, more ...command.Text) error {
 }
 
 func (o *recoverOptions) check(ctx context.Context) (err error) {
-	o.notice("this node is etcd's %s, with its data in %s", o.Node.Member, o.Node.DataDir)
+	o.notice("this node runs the member %s, with its data in %s", o.Node.Member, o.Node.DataDir)
 	if !o.source.hasSource() {
 		return nil
 	}

@@ -23,7 +23,7 @@ type Clock struct {
 	Now    time.Time // when it was last renewed: the time by the cluster's clock
 }
 
-// FindClock finds the Lease that was renewed last. Its revision tells, since one that nobody renews any more may
+// FindClock finds the Lease that was renewed last. It compares revisions, because an abandoned Lease may
 // have any time. Those of the control plane come first: the others may be written on a worker node, by its clock.
 // Those of nodes, which any node may write for itself, count only where there are no others.
 // prefix is that of all keys ("/registry/").

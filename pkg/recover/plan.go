@@ -132,7 +132,7 @@ const (
 	Rest
 )
 
-// next tells what a node does, from what it knows about all of them. Nobody gives orders: each node follows this table,
+// next returns what a node does, from what it knows about all of them. There is no conductor: each node follows this table,
 // so that any of them may end, and go on later.
 //
 // Old and new etcd never have a quorum at the same time. A node starts the new one only after every node has stopped

@@ -132,7 +132,7 @@ type Plan struct {
 	Notes   []Note `json:"notes,omitempty"` // on those that come back
 	// OtherCluster: this is the history of another cluster, and Run refuses it.
 	OtherCluster bool `json:"otherCluster,omitempty"`
-	// Say is told why Run has to wait; nil: nobody is.
+	// Say reports why Run has to wait. It may be nil.
 	Say func(string) `json:"-"`
 }
 
