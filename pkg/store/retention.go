@@ -79,14 +79,15 @@ type retention struct {
 	contents *Contents
 	bases    []Base // by revision, newest first
 	readings
-	newest  time.Time        // ages are relative to this time
+	ages    []time.Duration  // of the bases, at least
 	settled segment.Revision // last revision of the newest base older than a day; everything before it is older too
 }
 
 func newRetention(c *Contents, keep Keep, now time.Time) *retention {
 	bases := slices.Clone(c.Bases)
 	slices.Reverse(bases)
-	r := &retention{Keep: keep, contents: c, bases: bases, readings: readTimes(bases, now), newest: c.newest(now)}
+	r := &retention{Keep: keep, contents: c, bases: bases, readings: readTimes(bases, now)}
+	r.ages = ages(r.latest, c.newest(now))
 	for i, b := range bases {
 		if !r.recent(i) {
 			r.settled = b.Info.Last
@@ -163,8 +164,29 @@ func (c *Contents) newest(now time.Time) time.Time {
 	return second
 }
 
+// ages returns how long before newest each time is. times are sorted from the newest. A step that
+// is much longer than the four before it counts only as much as the longest of them: it may be a
+// jump of the one clock that dates the bases, the files and the pruning.
+func ages(times []time.Time, newest time.Time) (all []time.Duration) {
+	steps := make([]time.Duration, len(times))
+	for i, t := range times {
+		if t.Before(newest) {
+			steps[i], newest = min(newest.Sub(t), 100*365*spared), t // t may be zero
+		}
+	}
+	var age time.Duration
+	for i, step := range steps {
+		if before := steps[i+1 : min(i+5, len(steps))]; len(before) > 0 && step > 2*slices.Max(before)+time.Hour {
+			step = slices.Max(before)
+		}
+		age += step
+		all = append(all, age)
+	}
+	return all
+}
+
 // recent reports whether a base may be younger than a day.
-func (r *retention) recent(i int) bool { return r.newest.Sub(r.latest[i]) < spared }
+func (r *retention) recent(i int) bool { return r.ages[i] < spared }
 
 // anchor returns the index of the oldest base that Last and Within need.
 func (r *retention) anchor() int {
@@ -173,10 +195,9 @@ func (r *retention) anchor() int {
 	}
 	anchor := max(min(r.Last, len(r.bases))-1, 0)
 	if r.Within > 0 {
-		start := r.newest.Add(-r.Within)
 		for i := range r.bases {
 			anchor = max(anchor, i)
-			if !r.latest[i].After(start) {
+			if r.ages[i] >= r.Within {
 				break
 			}
 		}

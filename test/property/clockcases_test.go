@@ -173,3 +173,23 @@ func TestKeepWithinAfterAWrongClock(t *testing.T) {
 		})
 	}
 }
+
+// TestPruneByAClockAhead: the writer prunes its own folder, so one wrong clock dates everything.
+func TestPruneByAClockAhead(t *testing.T) {
+	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
+	s.now = s.now.AddDate(10, 0, 0) // later than the files' own times
+	for day := range 40 {
+		if s.now = s.now.AddDate(0, 0, 1); day == 20 {
+			s.now = s.now.AddDate(1, 0, 0)
+		}
+		s.change()
+		s.flush(s.writers[0])
+		s.base(s.writers[0])
+		if err := s.archive.Prune(t.Context(), s.contents().PlanPruning(store.Keep{Within: 14 * 24 * time.Hour}, s.now)); err != nil {
+			t.Fatal(err)
+		}
+		if left := len(s.contents().Bases); left < min(day+1, 15) || left > 17 {
+			t.Fatalf("on day %d, %d bases are left", day, left)
+		}
+	}
+}
