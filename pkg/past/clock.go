@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,10 @@ var ErrNoClock = errors.New("there is no Kubernetes Lease that shows the time")
 // Clock converts between times and revisions. etcd stores no times, but Kubernetes writes the time into the Leases that
 // it renews. Those of the leading controllers are renewed every two seconds.
 type Clock struct {
-	source Source
-	Key    string    // of the Lease
-	Now    time.Time // when it was last renewed: the time by the cluster's clock
+	source    Source
+	witnesses map[string]time.Time // the control plane's Leases, and when each was last renewed
+	Key       string               // of the Lease
+	Now       time.Time            // when it was last renewed: the time by the cluster's clock
 }
 
 // FindClock finds the Lease that was renewed last. It compares revisions, because an abandoned Lease may
@@ -33,14 +35,18 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 		return nil, err
 	}
 	for _, namespace := range []string{"kube-system", "kube-node-lease"} {
-		c, newest, trusted := &Clock{source: s}, int64(0), false
+		c, newest, trusted := &Clock{source: s, witnesses: map[string]time.Time{}}, int64(0), false
 		for kv, err := range s.Range(ctx, Span{From: prefix + "leases/" + namespace + "/", End: prefix + "leases/" + namespace + "0"}, head) {
 			if err != nil {
 				return nil, err
 			}
 			own := ofControlPlane(strings.TrimPrefix(kv.Key, prefix+"leases/"))
 			better := own && !trusted || own == trusted && kv.ModRevision > newest
-			if renewed, ok := RenewedAt(kv.Value); ok && better {
+			renewed, ok := RenewedAt(kv.Value)
+			if ok && own {
+				c.witnesses[kv.Key] = renewed
+			}
+			if ok && better {
 				c.Key, c.Now, newest, trusted = kv.Key, renewed, kv.ModRevision, own
 			}
 		}
@@ -70,19 +76,18 @@ func (c *Clock) TimeOf(ctx context.Context, revision int64) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%w at revision %d", ErrNoClock, revision)
 }
 
-// RevisionAt returns the last revision before the Lease was renewed after a time. So the revision is never newer than
-// the time, and older by at most the time between two renewals.
+// RevisionAt returns the revision of the last renewal before any Lease shows a later time. So it is never newer than
+// the time, even if one node's clock was behind then, and older by at most the time between two renewals.
 func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
-	low, high, err := c.source.Bounds(ctx)
-	if err != nil {
-		return 0, err
+	floor, head, err := c.source.Bounds(ctx)
+	if err != nil || at.Sub(c.Now) > agreement { // the source ended long before
+		return head, err
 	}
-	for first := low; low < high; {
+	low := floor
+	for high := head; low < high; {
 		middle := low + (high-low+1)/2
-		switch renewed, err := c.TimeOf(ctx, middle); {
-		case errors.Is(err, ErrNoClock): // the Lease did not exist yet
-			low = middle
-		case errors.Is(err, ErrForgotten) && middle > first: // etcd was compacted just now
+		switch renewed, _, err := c.latest(ctx, middle); {
+		case errors.Is(err, ErrForgotten): // etcd was compacted just now
 			low = middle
 		case err != nil:
 			return 0, err
@@ -92,10 +97,37 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 			low = middle
 		}
 	}
-	if renewed, err := c.TimeOf(ctx, low); err != nil || renewed.After(at) {
+	renewed, revision, err := c.latest(ctx, low)
+	if err != nil || revision == 0 || renewed.After(at) {
 		return 0, fmt.Errorf("%w: the time %s is further back", ErrForgotten, at.UTC().Format(time.RFC3339))
 	}
-	return low, nil
+	return max(revision, floor), nil
+}
+
+// agreement is how much the last renewals of two Leases may differ, if both are in use and their clocks are right.
+const agreement = time.Minute
+
+// latest returns the latest time at a revision, and the last renewal, among the clock's Lease and those of the control
+// plane that agree with it now. Both are zero if none of them existed.
+func (c *Clock) latest(ctx context.Context, revision int64) (at time.Time, renewal int64, err error) {
+	keys := []string{c.Key}
+	for key, renewed := range c.witnesses {
+		if renewed.Sub(c.Now).Abs() < agreement {
+			keys = append(keys, key)
+		}
+	}
+	span := Span{From: slices.Min(keys), End: slices.Max(keys) + "~"} // etcdctl's arguments can't contain the byte 0
+	for kv, err := range c.source.Range(ctx, span, revision) {
+		if err != nil {
+			return at, 0, err
+		}
+		if renewed, ok := RenewedAt(kv.Value); ok && slices.Contains(keys, kv.Key) {
+			if renewal = max(renewal, kv.ModRevision); renewed.After(at) {
+				at = renewed
+			}
+		}
+	}
+	return at, renewal, nil
 }
 
 // RenewedAt is when a stored Lease was renewed.

@@ -101,16 +101,14 @@ func TestClock(t *testing.T) {
 	left := &coordinationv1.Lease{} // that nobody renews, from when a clock was wrong
 	left.Spec.RenewTime = &metav1.MicroTime{Time: began.AddDate(1, 0, 0)}
 	put(t, raw, "/registry/leases/kube-system/left", string(registrytest.Stored(t, left)))
-	var last int64 // of each second
 	revisions := map[int]int64{}
 	for second := range 20 {
 		lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "leader"}}
 		lease.Spec.RenewTime = &metav1.MicroTime{Time: began.Add(time.Duration(second) * time.Second)}
-		put(t, raw, "/registry/leases/kube-system/leader", string(registrytest.Stored(t, lease)))
+		revisions[second] = put(t, raw, "/registry/leases/kube-system/leader", string(registrytest.Stored(t, lease)))
 		for range second % 4 {
-			last = put(t, raw, "/registry/x", fmt.Sprint(second))
+			put(t, raw, "/registry/x", fmt.Sprint(second)) // perhaps just before the next renewal
 		}
-		revisions[second] = last
 	}
 	clock, err := past.FindClock(t.Context(), s, "/registry/")
 	if err != nil {
@@ -176,5 +174,29 @@ func TestClockOfAWorker(t *testing.T) {
 		if clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/"); err != nil || !clock.Now.Equal(now) {
 			t.Errorf("%+v, %v, want the time of %s", clock, err, name)
 		}
+	}
+}
+
+// TestClockThatWasSet: the clock of the node that renews last was an hour behind until a moment ago.
+func TestClockThatWasSet(t *testing.T) {
+	t.Parallel()
+	client, raw := start(t)
+	renew := func(name string, at time.Time) int64 {
+		lease := &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}}}
+		return put(t, raw, "/registry/leases/kube-system/"+name, string(registrytest.Stored(t, lease)))
+	}
+	now, revisions := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC), []int64{}
+	for range 20 {
+		now = now.Add(10 * time.Second)
+		renew("apiserver-other", now)
+		revisions = append(revisions, renew("kube-scheduler", now.Add(-time.Hour)))
+	}
+	renew("kube-scheduler", now)
+	clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := clock.RevisionAt(t.Context(), now.Add(-2*time.Minute)); err != nil || got != revisions[7] {
+		t.Errorf("revision %d, %v, want %d", got, err, revisions[7])
 	}
 }
