@@ -72,6 +72,15 @@ func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (
 		}
 	}
 	best.unusable = unusable
+	if own := a.Own(); own.Origin().Proven && best.point.Revision > 0 {
+		signed, err := own.Contents(ctx, best.timeline)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(signed.Bases, func(b store.Base) bool { return b.Refused == nil }) {
+			best.lastBase = time.Time{} // its bases may be planted, so a real one is due
+		}
+	}
 	return best, nil
 }
 

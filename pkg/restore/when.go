@@ -127,6 +127,19 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 			}
 		}
 	}
+	for _, one := range c.Segments { // a name without a signature must not date the answer
+		if !a.Origin().Proven || one.First > s.made || one.Last < s.made {
+			continue
+		}
+		if _, err := a.Envelope(ctx, c.Timeline.ID, one); errors.Is(err, store.ErrDamaged) || errors.Is(err, segment.ErrVersion) {
+			if found, otherErr := revisionAt(ctx, a, c.Without(nil, []store.Segment{one}), when); otherErr == nil {
+				return found, nil
+			}
+			return 0, err
+		} else if err != nil {
+			return 0, err
+		}
+	}
 	return s.answer(ctx, a, c)
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -137,6 +138,19 @@ func (a *Archive) dataOf(ctx context.Context, timeline TimelineID, b Base, data 
 	b.Refused = nil
 	err = a.CheckStored(ctx, timeline, b) // b.Sealed is false here, so this checks the plain object
 	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotFound) {
+		return sealed, true, nil
+	}
+	if err != nil {
+		return plain, true, err
+	}
+	const ageHeader = "age-encryption.org/"
+	r, err := a.bucket.NewRangeReader(ctx, a.key(timeline, plain.name), 0, int64(len(ageHeader)), nil)
+	if err != nil {
+		return plain, true, err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	header, err := io.ReadAll(r)
+	if string(header) == ageHeader { // it is a copy of the encrypted one
 		return sealed, true, nil
 	}
 	return plain, true, err
