@@ -119,7 +119,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	if u.direct() {
 		client := u.cluster.Kubernetes.Client.CoreV1()
 		plan.Record(ctx, client, u.log)
-		garbage, err = undelete.CatchUp(ctx, client)
+		garbage, err = undelete.CatchUp(ctx, client, len(plan.Objects))
 		if err == nil && plan.Checked == 0 { // the collector may check the objects later, for example when a Pod is relabeled
 			_, err = undelete.Forget(ctx, client)
 		}
@@ -227,7 +227,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		pause := look
 		if left := time.Until(end); left > 0 {
 			pause = min(left, look)
-		} else if !waits {
+		} else if garbage != nil && !waits {
 			waits = true
 			u.notice("this takes longer, because Kubernetes' garbage collector is still busy")
 		}

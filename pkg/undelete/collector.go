@@ -78,6 +78,12 @@ func (w *world) watchedVersion(ctx context.Context, o *Object) (string, error) {
 // ErrCollector means that the garbage collector did not delete an object without owners.
 var ErrCollector = errors.New("the garbage collector of Kubernetes does not work")
 
+// How long the garbage collector may take. By default it deletes at most 20 objects a second (--kube-api-qps).
+const (
+	patience  = 2 * time.Minute
+	perObject = 100 * time.Millisecond
+)
+
 // Garbage is a ConfigMap whose owners don't exist, so that the garbage collector deletes it.
 type Garbage struct {
 	client coreclient.ConfigMapInterface
@@ -88,15 +94,16 @@ type Garbage struct {
 // Forget makes the garbage collector forget the owners that it found missing: as many others take their places. It
 // has forgotten them when the garbage is gone.
 func Forget(ctx context.Context, configMaps coreclient.ConfigMapsGetter) (*Garbage, error) {
-	return litter(ctx, configMaps, remembered)
+	return litter(ctx, configMaps, remembered, patience)
 }
 
 // CatchUp returns garbage that is gone when the garbage collector has checked all objects that were waiting for it.
-func CatchUp(ctx context.Context, configMaps coreclient.ConfigMapsGetter) (*Garbage, error) {
-	return litter(ctx, configMaps, 1)
+// objects is how many came back: each of them may be waiting.
+func CatchUp(ctx context.Context, configMaps coreclient.ConfigMapsGetter, objects int) (*Garbage, error) {
+	return litter(ctx, configMaps, 1, patience+time.Duration(objects)*perObject)
 }
 
-func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners int) (*Garbage, error) {
+func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners int, limit time.Duration) (*Garbage, error) {
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "kubectl-etcd-undelete-"}}
 	for i := range owners {
 		name := fmt.Sprintf("kubectl-etcd-no-owner-%d", i)
@@ -107,7 +114,7 @@ func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners 
 	if err != nil {
 		return nil, fmt.Errorf("create a ConfigMap for Kubernetes' garbage collector: %w", err)
 	}
-	return &Garbage{client: client, name: made.Name, end: time.Now().Add(2 * time.Minute)}, nil
+	return &Garbage{client: client, name: made.Name, end: time.Now().Add(limit)}, nil
 }
 
 // Gone reports whether the garbage collector has deleted it.
