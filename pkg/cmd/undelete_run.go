@@ -246,7 +246,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 			return err
 		}
 		if !last && !slices.ContainsFunc(missing, func(o undelete.Object) bool { return u.target.Is(o.Object) }) {
-			again, err := u.bringBackCollected(ctx, plan)
+			again, err := u.bringBackCollected(ctx, plan, missing)
 			if err != nil {
 				return err
 			}
@@ -268,8 +268,11 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 }
 
 // bringBackCollected brings back what the garbage collector has deleted since, and reports whether there was any.
-func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan) (bool, error) {
+func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan, missing []undelete.Object) (bool, error) {
 	again, err := u.plan(ctx, plan.Revision)
+	if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNotDeleted) { // etcd was compacted since the first plan
+		again, err = plan.Part(missing), nil
+	}
 	if err != nil {
 		return false, err
 	}

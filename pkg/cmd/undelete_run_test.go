@@ -1,0 +1,57 @@
+package cmd
+
+import (
+	"slices"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// What the garbage collector deletes during the check comes back, also if etcd was compacted since the plan was made.
+func TestUndeleteCollectedAfterCompaction(t *testing.T) {
+	t.Parallel()
+	cluster, _ := upkeepCluster(t, etcdtest.Options{})
+	live := past.Live{Client: cluster.Open(cluster.Leader())}
+	raw, ctx := live.Client.Raw(), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const shop = "/registry/configmaps/shop/"
+	must(raw.Put(ctx, "/registry/namespaces/shop", string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}}))))
+	for name, owners := range map[string][]metav1.OwnerReference{
+		"owner": nil, "lost-by-hand": nil, "lost-to-collector": {{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "owner"}},
+	} {
+		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: types.UID(name), OwnerReferences: owners}}
+		must(raw.Put(ctx, shop+name, string(registrytest.Stored(t, object))))
+	}
+	must(raw.Delete(ctx, "/registry/", clientv3.WithPrefix()))
+	s, _, _ := testSession(nil)
+	u := &undeleter{
+		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, client: live, then: live,
+		target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}),
+	}
+	plan, err := u.plan(ctx, 0)
+	must(plan, err)
+	must(raw.Compact(ctx, plan.Revision+1, clientv3.WithCompactPhysical()))
+	must(plan.Run(ctx, live, nil))
+	must(raw.Delete(ctx, shop+"lost", clientv3.WithPrefix()))
+
+	missing := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return o.Name == "shop" || o.Name == "owner" })
+	must(u.bringBackCollected(ctx, plan, missing))
+	back, err := raw.Get(ctx, shop+"lost", clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	if err != nil || len(back.Kvs) != 1 || string(back.Kvs[0].Key) != shop+"lost-to-collector" {
+		t.Errorf("got %v, %v", back, err)
+	}
+}
