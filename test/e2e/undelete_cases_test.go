@@ -3,7 +3,10 @@
 package e2e
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -151,6 +154,35 @@ func (s *scene) undelete(object string, flags ...string) string {
 	got := runWithCerts(s.T, append([]string{"undelete", object, "-n", s.ns, "--yes", "--wait", "0"}, flags...)...)
 	got.wantExit(s.T, 0)
 	return got.stdout + got.stderr
+}
+
+// undeleteBlocked brings back the namespace while something blocks its deletion. It calls release when the command has
+// named the cause.
+func (s *scene) undeleteBlocked(cause string, release func() error) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
+	defer cancel()
+	c := exec.CommandContext(ctx, plugin, append([]string{"undelete", "namespace/" + s.ns, "--yes", "--wait", "0"}, certFlags()...)...)
+	c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
+	stderr, err := c.StderrPipe()
+	if err != nil {
+		s.Fatal(err)
+	}
+	if err := c.Start(); err != nil {
+		s.Fatal(err)
+	}
+	release = sync.OnceValue(release)
+	var said strings.Builder
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		fmt.Fprintln(&said, lines.Text())
+		if strings.Contains(lines.Text(), cause) && release() != nil {
+			cancel()
+		}
+	}
+	if err := errors.Join(c.Wait(), release()); err != nil { // a data race changes the exit code, too
+		s.Fatalf("%v:\n%s", err, &said)
+	}
+	s.says(said.String(), cause)
 }
 
 func (s *scene) says(text string, parts ...string) {
@@ -518,13 +550,7 @@ metadata: {name: settings, namespace: NS}
 	before := s.uids()
 	kubectl(s.T, "delete", "namespace", s.ns, "--wait=false")
 	s.untilGone("configmap/settings")
-	released := make(chan error, 1)
-	time.AfterFunc(8*time.Second, func() { released <- release() })
-	said := s.undelete("namespace/" + s.ns)
-	if err := <-released; err != nil {
-		s.Fatal(err)
-	}
-	s.says(said, "example.com/hold")
+	s.undeleteBlocked("example.com/hold", release)
 	s.same(before)
 }
 
@@ -652,15 +678,9 @@ spec: {group: dead.example.com, version: v1, groupPriorityMinimum: 100, versionP
 	s.until("apiservice/v1.dead.example.com", ".status.conditions[0].status", "False")
 	kubectl(s.T, "delete", "namespace", s.ns, "--wait=false")
 	s.untilGone("configmap/settings")
-	removed := make(chan error, 1)
-	time.AfterFunc(15*time.Second, func() {
+	s.undeleteBlocked("dead.example.com/v1", func() error {
 		_, err := tryKubectl("delete", "apiservice", "v1.dead.example.com")
-		removed <- err
+		return err
 	})
-	said := s.undelete("namespace/" + s.ns)
-	if err := <-removed; err != nil {
-		s.Fatal(err)
-	}
-	s.says(said, "dead.example.com/v1")
 	s.same(before)
 }
