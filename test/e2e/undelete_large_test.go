@@ -146,7 +146,14 @@ func TestUndeleteLargeDefinition(t *testing.T) {
 func TestUndeleteKilled(t *testing.T) {
 	const owners, each = 200, 9
 	kubectl(t, "create", "namespace", "large")
-	t.Cleanup(func() { kubectl(t, "delete", "namespace", "large", "--wait=false") })
+	t.Cleanup(func() {
+		// If the owners went first, the garbage collector would be busy for a minute of the next test.
+		eventually(t, 3*time.Minute, "what is owned is deleted", func() error {
+			_, err := tryKubectl("delete", "--raw", "/api/v1/namespaces/large/configmaps", "--request-timeout=60s")
+			return err
+		})
+		kubectl(t, "delete", "namespace", "large", "--wait=false")
+	})
 	client := quickClient(t)
 	create := func(resource schema.GroupVersionResource, kind, name string, owner *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 		object := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": kind}}
