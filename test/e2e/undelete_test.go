@@ -23,6 +23,8 @@ const shopTypes = "configmaps,secrets,serviceaccounts,roles,rolebindings,resourc
 // run, and nothing is collected afterwards. A write elsewhere in between stays.
 func TestUndeleteNamespace(t *testing.T) {
 	makeShop(t)
+	finalize := makeHeldCart(t)
+	var back time.Time
 	before := shopObjects(t)
 	if len(before) < 19 {
 		t.Fatalf("only %d objects are there", len(before))
@@ -33,7 +35,12 @@ func TestUndeleteNamespace(t *testing.T) {
 	} {
 		t.Run(cascade, func(t *testing.T) {
 			restarts := controlPlaneRestarts(t)
-			kubectl(t, "delete", "namespace", "boutique", "--cascade="+cascade)
+			kubectl(t, "delete", "namespace", "boutique", "--cascade="+cascade, "--wait=false")
+			kubectl(t, "wait", "-n", "boutique", "--timeout=2m", "--for=jsonpath={.metadata.deletionTimestamp}", "cart/held")
+			if err := finalize(); err != nil {
+				t.Fatal(err)
+			}
+			(&scene{T: t, ns: "boutique"}).untilGone("namespace/boutique")
 			kubectl(t, "create", "configmap", "meanwhile-"+cascade)
 			t.Cleanup(func() { kubectl(t, "delete", "configmap", "meanwhile-"+cascade) })
 
@@ -45,7 +52,8 @@ func TestUndeleteNamespace(t *testing.T) {
 			}
 			got := undelete(t, "undelete", "ns/boutique", "--yes", "--wait", "40s")
 			got.wantExit(t, 0)
-			got.wantStdout(t, "namespace boutique is back")
+			got.wantStdout(t, "namespace boutique is back", "finalizer example.com/checkout")
+			back = time.Now().Add(-40 * time.Second)
 			t.Logf("%s%s", got.stdout, got.stderr)
 
 			waitForShop(t)
@@ -58,6 +66,30 @@ func TestUndeleteNamespace(t *testing.T) {
 			}
 		})
 	}
+	time.Sleep(time.Until(back.Add(2 * time.Minute)))
+	if diff := cmp.Diff(before, shopObjects(t)); diff != "" {
+		t.Errorf("after two minutes (-before +now):\n%s", diff)
+	}
+	if phases := kubectl(t, "get", "pods", "-n", "boutique", "-o", "jsonpath={.items[*].status.phase}"); phases != "Running Running Running Running" {
+		t.Errorf("after two minutes the Pods are: %s", phases)
+	}
+}
+
+// makeHeldCart makes a custom resource with an owner and a finalizer. finalize removes the finalizer, as an operator would.
+func makeHeldCart(t *testing.T) (finalize func() error) {
+	t.Helper()
+	uid := kubectl(t, "get", "cart", "one", "-n", "boutique", "-o", "jsonpath={.metadata.uid}")
+	err := applyText(fmt.Sprintf(`{"apiVersion": "boutique.example.com/v1", "kind": "Cart", "metadata": {"name": "held", "namespace": "boutique",
+		"finalizers": ["example.com/checkout"], "ownerReferences": [{"apiVersion": "boutique.example.com/v1", "kind": "Cart", "name": "one", "uid": %q}]}}`, uid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	finalize = func() error {
+		_, err := tryKubectl("patch", "cart", "held", "-n", "boutique", "--type=merge", "-p", `{"metadata": {"finalizers": null}}`)
+		return err
+	}
+	t.Cleanup(func() { _ = finalize() }) // it comes back with its finalizer
+	return finalize
 }
 
 func makeShop(t *testing.T) {
