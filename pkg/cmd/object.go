@@ -407,6 +407,7 @@ func (o *objectOptions) api() (undelete.API, error) {
 	if err != nil {
 		return undelete.API{}, err
 	}
+	config.QPS = -1 // requests are sent one by one, and the default allows only 5 a second
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return undelete.API{}, fmt.Errorf("make Kubernetes client: %w", err)

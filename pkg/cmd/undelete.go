@@ -166,6 +166,12 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	if plan.OtherCluster && !o.anew {
 		return undelete.ErrOtherCluster
 	}
+	if o.anew {
+		plan.Checked = 0 // the garbage collector remembers only the old UIDs
+		if err := o.rehearse(ctx, plan); err != nil {
+			return err
+		}
+	}
 	plan.Say = func(text string) { o.notice("%s", text) }
 	if o.dryRun || len(plan.Objects)+len(plan.Anew) == 0 {
 		err := o.print(undeletion{Plan: plan})
@@ -178,6 +184,23 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	return u.bringBack(ctx, plan)
+}
+
+// rehearse tries the plan in a server-side dry run. It fails if the one object that the user named is refused: what
+// that owned would come back without it.
+func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) error {
+	api, err := o.api()
+	if err != nil {
+		return err
+	}
+	refused, err := api.Rehearse(ctx, plan)
+	for _, left := range refused {
+		if left.Object.Object == plan.Target.Object {
+			return withHint(fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", nameOfTarget(plan.Target), left.Reason),
+				"remove the cause, then run this again: %s", sameAgain)
+		}
+	}
+	return err
 }
 
 // stillDeleted is an error if something that the user named did not come back.

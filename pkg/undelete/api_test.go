@@ -52,6 +52,41 @@ func TestCreateRefused(t *testing.T) {
 	}
 }
 
+// A dry run tries what has a namespace, and names what is refused.
+func TestRehearse(t *testing.T) {
+	c := newCluster(t)
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: meta("shop", "a")})
+	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
+	c.deleteShop(map[string]bool{"configmaps/shop/a": true, "secrets/shop/b": true})
+	mapper := apimeta.NewDefaultRESTMapper(nil)
+	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
+	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "ConfigMap"}, apimeta.RESTScopeNamespace)
+	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Secret"}, apimeta.RESTScopeNamespace)
+	client := fake.NewSimpleDynamicClient(scheme.Scheme)
+	client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
+	})
+	api := undelete.API{Client: client, Mapper: served{mapper}}
+
+	plan := c.plan(shop)
+	refused, err := api.Rehearse(t.Context(), plan)
+	if err != nil || len(refused) != 0 || len(plan.Notes) != 1 || len(plan.Notes[0].Objects) != 2 {
+		t.Errorf("without the namespace: %+v, %+v, %v", refused, plan.Notes, err)
+	}
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	plan = c.plan(shop)
+	refused, err = api.Rehearse(t.Context(), plan)
+	if err != nil || len(refused) != 1 || refused[0].Name != "a" || len(plan.Notes) != 1 || !strings.Contains(plan.Notes[0].Text, "failed calling webhook") {
+		t.Errorf("with the namespace: %+v, %+v, %v", refused, plan.Notes, err)
+	}
+	for _, action := range client.Actions() {
+		if create, ok := action.(clienttesting.CreateActionImpl); !ok || len(create.CreateOptions.DryRun) == 0 {
+			t.Errorf("this is no dry run: %+v", action)
+		}
+	}
+}
+
 // An etcd that was found through an API server may keep another cluster, as a tenant's does.
 func TestOwns(t *testing.T) {
 	c := newCluster(t)

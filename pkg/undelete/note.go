@@ -25,15 +25,20 @@ func (w *world) notes(ctx context.Context, objects []*Object) (notes []Note, err
 			return nil, err
 		}
 		for _, text := range texts {
-			i := slices.IndexFunc(notes, func(n Note) bool { return n.Text == text })
-			if i < 0 {
-				i = len(notes)
-				notes = append(notes, Note{Text: text})
-			}
-			notes[i].Objects = append(notes[i].Objects, *o)
+			notes = addNote(notes, *o, text)
 		}
 	}
 	return notes, nil
+}
+
+// addNote adds an object to the note that has this text, or to a new one.
+func addNote(notes []Note, o Object, text string) []Note {
+	i := slices.IndexFunc(notes, func(n Note) bool { return n.Text == text })
+	if i < 0 {
+		return append(notes, Note{Text: text, Objects: []Object{o}})
+	}
+	notes[i].Objects = append(notes[i].Objects, o)
+	return notes
 }
 
 func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err error) {

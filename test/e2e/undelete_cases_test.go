@@ -596,6 +596,12 @@ webhooks:
 	s.remove("namespace/" + s.ns)
 	s.undelete("namespace/" + s.ns)
 	s.same(before)
+	s.remove("configmap/settings")
+	refused := runWithCerts(s.T, "undelete", "configmap/settings", "-n", s.ns, "--through-api", "--yes")
+	refused.wantExit(s.T, 1)
+	refused.wantStderr(s.T, "in a dry run", "dead.example.com")
+	s.undelete("configmap/settings")
+	s.same(before)
 	s.remove("validatingwebhookconfiguration/" + s.ns)
 	s.says(s.undelete("validatingwebhookconfiguration/"+s.ns), "its Service "+s.ns+"/nobody does not exist")
 }
@@ -646,6 +652,10 @@ metadata:
 	s.until("deployment/web", ".status.readyReplicas", "1")
 	before := s.uids()
 	s.remove("namespace/" + s.ns)
+	s.says(s.undelete("namespace/"+s.ns, "--through-api", "--dry-run"), "not tried in a dry run")
+	if made := kubectl(s.T, "get", "namespace", s.ns, "--ignore-not-found"); made != "" {
+		s.Fatalf("a dry run created it: %s", made)
+	}
 	s.undelete("namespace/"+s.ns, "--through-api")
 	s.until("pvc/data", ".status.phase", "Bound")
 	s.until("deployment/web", ".status.readyReplicas", "1")
