@@ -97,6 +97,12 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
 		u.notice("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
 	}
+	if !u.anew && len(plan.Objects) > 0 {
+		u.notice("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
+	}
+	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
+		u.notice("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
+	}
 	return u.agreed(ctx, "Bring them back?", u.yes)
 }
 
