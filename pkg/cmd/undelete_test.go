@@ -142,6 +142,12 @@ func TestUndelete(t *testing.T) {
 			t.Fatalf("%q: code %d, %s", args, code, stderr)
 		}
 	}
+	code, _, stderr := upkeep(t.Context(), "restore", []string{"--from-file", file, "--out-dir", filepath.Join(dir, "restored")})
+	members, _ := filepath.Glob(filepath.Join(dir, "restored", "*", "member"))
+	if code != exitOK || len(members) == 0 {
+		t.Fatalf("restore: code %d, %s", code, stderr)
+	}
+	data := filepath.Dir(members[0])
 	remove := func() {
 		t.Helper()
 		namespace.DeletionTimestamp = &metav1.Time{Time: time.Now()}
@@ -153,7 +159,7 @@ func TestUndelete(t *testing.T) {
 		}
 	}
 	undelete := []string{"undelete", "ns/shop", "--yes", "--wait", "0"}
-	for name, flags := range map[string][]string{"etcd": nil, "file": {"--from-file", file}, "archive": {"--archive", archive}} {
+	for name, flags := range map[string][]string{"etcd": nil, "file": {"--from-file", file}, "data directory": {"--from-file", data}, "archive": {"--archive", archive}} {
 		remove()
 		if flags != nil {
 			head, err := raw.Get(t.Context(), key)

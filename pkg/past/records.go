@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"path/filepath"
 	"slices"
 	"sort"
 	"strings"
@@ -43,6 +44,9 @@ type version struct {
 // OpenSnapshot returns a source with a snapshot file, or with the database of a data directory. It has the revisions
 // since the last compaction.
 func OpenSnapshot(ctx context.Context, path string) (*Records, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		path = filepath.Join(path, "member", "snap", "db")
+	}
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)
