@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
 	"github.com/spf13/cobra"
@@ -113,17 +117,15 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
 	}
 	reverted := undelete.Reverted(now, then)
-	text, err := difference(now, reverted, o.change)
+	sides, err := diffSides(now, reverted, o.change)
 	if err != nil {
 		return err
 	}
-	if text == "" {
+	if sides[0].text == sides[1].text {
 		o.notice("nothing to do: %s is as it was at revision %d", nameOfTarget(target), revision)
 		return nil
 	}
-	screen := o.screen()
-	viewDifference(screen, text)
-	if err := screen.Flush(); err != nil || !o.change || o.dryRun {
+	if err := o.showDifference(ctx, sides); err != nil || !o.change || o.dryRun {
 		return err
 	}
 	if err := o.agreed(ctx, fmt.Sprintf("Change %s back?", nameOfTarget(target)), o.yes); err != nil {
@@ -136,10 +138,13 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// difference returns a unified diff of two objects as YAML, from then to now. With revert, it is from now to then. It
-// doesn't show the data of Secrets, only which keys differ.
-func difference(now, then *unstructured.Unstructured, revert bool) (string, error) {
-	texts := make([]string, 2)
+// diffSide is one of two texts to compare.
+type diffSide struct{ name, text string }
+
+// diffSides returns two objects as YAML, first then and then now. With revert, it is the other way round. They don't
+// show the data of Secrets, only which keys differ.
+func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, error) {
+	sides := [2]diffSide{{name: "then"}, {name: "now"}}
 	for i, object := range []*unstructured.Unstructured{then, now} {
 		shown := object.DeepCopy()
 		for _, field := range []string{"managedFields", "resourceVersion", "generation"} {
@@ -151,18 +156,55 @@ func difference(now, then *unstructured.Unstructured, revert bool) (string, erro
 		}
 		encoded, err := yaml.Marshal(shown.Object)
 		if err != nil {
-			return "", fmt.Errorf("write YAML: %w", err)
+			return sides, fmt.Errorf("write YAML: %w", err)
 		}
-		texts[i] = string(encoded)
+		sides[i].text = string(encoded)
 	}
-	names := []string{"then", "now"}
 	if revert {
-		texts[0], texts[1] = texts[1], texts[0]
-		names[0], names[1] = names[1], names[0]
+		sides[0], sides[1] = sides[1], sides[0]
 	}
-	return difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
-		A: difflib.SplitLines(texts[0]), B: difflib.SplitLines(texts[1]), FromFile: names[0], ToFile: names[1], Context: 3,
+	return sides, nil
+}
+
+// showDifference prints a unified diff, or runs the program that "kubectl diff" would run.
+func (s *session) showDifference(ctx context.Context, sides [2]diffSide) error {
+	if program := strings.Fields(s.getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
+		if err := s.externalDiff(ctx, program, sides); err != nil {
+			return withHint(fmt.Errorf("run %s: %w", program[0], err), "correct or unset the variable KUBECTL_EXTERNAL_DIFF")
+		}
+		return nil
+	}
+	text, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
+		A: difflib.SplitLines(sides[0].text), B: difflib.SplitLines(sides[1].text), FromFile: sides[0].name, ToFile: sides[1].name, Context: 3,
 	})
+	if err != nil {
+		return err
+	}
+	screen := s.screen()
+	viewDifference(screen, text)
+	return screen.Flush()
+}
+
+// externalDiff runs a program on two folders, as kubectl does.
+func (s *session) externalDiff(ctx context.Context, program []string, sides [2]diffSide) (err error) {
+	dir, err := os.MkdirTemp("", "kubectl-etcd-diff-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	c := exec.CommandContext(ctx, program[0], program[1:]...)
+	c.Stdout, c.Stderr = s.Out, s.ErrOut
+	for _, side := range sides {
+		folder := filepath.Join(dir, side.name)
+		if err := errors.Join(os.Mkdir(folder, 0o700), os.WriteFile(filepath.Join(folder, "object.yaml"), []byte(side.text), 0o600)); err != nil {
+			return err
+		}
+		c.Args = append(c.Args, folder)
+	}
+	if err := c.Run(); c.ProcessState.ExitCode() != 1 { // 1 means that they differ
+		return err
+	}
+	return nil
 }
 
 // hideData replaces the values of a Secret. Equal values get the same text, and different ones different texts.

@@ -124,6 +124,14 @@ func TestReverted(t *testing.T) {
 	if reverted.GetResourceVersion() != "9" || reverted.GetUID() != "u9" || reverted.Object["status"] != "ready" || reverted.GetLabels()["color"] != "green" || len(reverted.GetFinalizers()) != 0 {
 		t.Errorf("got %v", reverted.Object)
 	}
+	difference := func(now, then *unstructured.Unstructured, revert bool) (string, error) {
+		s, out, _ := testSession(nil)
+		sides, err := diffSides(now, then, revert)
+		if err == nil {
+			err = s.showDifference(t.Context(), sides)
+		}
+		return out.String(), err
+	}
 	text, err := difference(now, reverted, true)
 	if err != nil || !strings.Contains(text, "-    color: red\n+    color: green\n") || strings.Contains(text, "password: red") || strings.Contains(text, "password: green") ||
 		!strings.Contains(text, "(another value, not shown)") {
