@@ -32,6 +32,8 @@ It changes nothing and needs no client certificate: etcdctl in the members' pods
 certificate (--cacert, --cert, --key, the ETCDCTL_ variables or a Secret) the latency is measured, too.
 ETCDCTL_ENDPOINTS is ignored; use --endpoints.
 
+To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
+
 A certificate that expires within 30 days is a warning, within 7 days critical.
 
 With --on-node the API server is not needed: the members are found through the files on the node

@@ -33,6 +33,8 @@ const tailExample = `  # Show changes as they happen
 const tailLong = `Shows changes in etcd, live or from an archive: revision, time, operation, object, and the revision just
 before. Values are not shown.
 
+To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
+
 To go back to just before a change, pass its last column to kubectl etcd restore --to-revision.
 
 With --into the changes are written to an archive, without a new full backup.`

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -161,7 +162,7 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	defer u.nameRetained()
 	plan, err := u.firstPlan(ctx)
 	if err != nil {
-		return o.explainPlan(err, target)
+		return o.explainPlan(u.sinceWhen(ctx, err), target)
 	}
 	if plan.OtherCluster && !o.anew {
 		return undelete.ErrOtherCluster
@@ -233,6 +234,26 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 	return nil
 }
 
+// sinceWhen adds the time at which the history begins to an error that may be due to its shortness.
+func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
+	if u.location != "" || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
+		return cause
+	}
+	floor, _, err := u.then.Bounds(ctx)
+	if err != nil {
+		return cause
+	}
+	clock, err := past.FindClock(ctx, u.then, u.target.Prefix())
+	if err != nil {
+		return cause
+	}
+	since, err := clock.TimeOf(ctx, floor)
+	if err != nil {
+		return cause
+	}
+	return fmt.Errorf("%w (the history has all changes since %s)", cause, render.Time(since))
+}
+
 func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	what, was := nameOfTarget(target), "was"
 	if target.Name == "" {
@@ -244,7 +265,8 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	case errors.Is(err, past.ErrNotDeleted):
 		return withHints(fmt.Errorf("%s %s not deleted in the time that etcd remembers: %w", what, was, err),
 			command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", seeBackups),
-			command.Textf("to keep every change from now on: %s", command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h")))
+			command.Textf("to keep every change from now on: %s", command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h")),
+			command.Textf("to let the cluster itself do that: %s", command.New(command.Nothing, "help", "agent")))
 	case errors.Is(err, past.ErrForgotten):
 		return withHint(fmt.Errorf("%s: %w", what, err), "look for an older state in your backups: %s", seeBackups)
 	case errors.Is(err, undelete.ErrTerminating):

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -129,6 +130,8 @@ func TestUndelete(t *testing.T) {
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}}
 	write(key, registrytest.Stored(t, namespace))
 	write("/registry/namespaces/kube-system", registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "cluster"}}))
+	renewed := metav1.NewMicroTime(time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC))
+	write("/registry/leases/kube-system/kube-scheduler", registrytest.Stored(t, &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &renewed}}))
 	write(settings, registrytest.Stored(t, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "settings", UID: "settings"}}))
 	dir := t.TempDir()
 	file, archive := filepath.Join(dir, "s.db"), filepath.Join(dir, "archive")
@@ -169,7 +172,8 @@ func TestUndelete(t *testing.T) {
 			if _, err := raw.Compact(t.Context(), head.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") {
+			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") ||
+				!strings.Contains(stderr, "since 2026-07-25") || !strings.Contains(stderr, "backup --follow") || !strings.Contains(stderr, "help agent") {
 				t.Errorf("%s: after the compaction: code %d, %s", name, code, stderr)
 			}
 		}
