@@ -29,6 +29,8 @@ func main() {
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
 	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
+	objects := flag.Int("objects", 200_000, "past: objects that are not deleted")
+	segments := flag.Int("segments", daySegments, "past: segments of 10 seconds that history reads")
 	flag.Parse()
 	if *only == "" || *only == "fitness" {
 		if err := benchFitness(ctx, *plugin); err != nil {
@@ -49,7 +51,7 @@ func main() {
 		}
 	}
 	if *only == "" || *only == "past" {
-		if err := benchPast(ctx, &pastBench{archiveBench: archiveBench{plugin: *plugin}, objects: 200_000, rounds: *rounds}); err != nil {
+		if err := benchPast(ctx, &pastBench{archiveBench: archiveBench{plugin: *plugin}, objects: *objects, segments: *segments, rounds: *rounds}); err != nil {
 			fmt.Fprintln(os.Stderr, "bench: past:", err)
 			os.Exit(1)
 		}

@@ -43,8 +43,9 @@ const (
 // objects, and reads the history of one object out of a day of changes.
 type pastBench struct {
 	archiveBench
-	objects int // that are not deleted
-	rounds  int
+	objects  int // that are not deleted
+	segments int // that history reads
+	rounds   int
 }
 
 func benchPast(ctx context.Context, b *pastBench) (err error) {
@@ -201,8 +202,8 @@ func (b *pastBench) history(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(os.Stdout, "history of one object in a day (%d segments, %d changes, %.0f MB) from %s: %s, %.0f MB of anonymous memory\n",
-			daySegments, daySegments*segmentChanges, float64(size)/1e6, name, took.Round(10*time.Millisecond), memory)
+		_, err = fmt.Fprintf(os.Stdout, "history of one object (%d segments, %d changes, %.0f MB) from %s: %s, %.0f MB of anonymous memory\n",
+			b.segments, b.segments*segmentChanges, float64(size)/1e6, name, took.Round(10*time.Millisecond), memory)
 		return err
 	}
 	if err := look("a folder", b.archive, nil); err != nil {
@@ -238,7 +239,7 @@ func (b *pastBench) makeDay(ctx context.Context) (int64, error) {
 	first, begin := contents.Bases[0].Info.Last+1, time.Now().Add(-24*time.Hour)
 	group, all := errgroup.WithContext(ctx)
 	group.SetLimit(8)
-	for i := range daySegments {
+	for i := range b.segments {
 		group.Go(func() error {
 			return putChanges(all, a, timelines[0], first+segment.Revision(i*segmentChanges), begin.Add(time.Duration(i)*10*time.Second))
 		})
