@@ -310,6 +310,16 @@ func TestOnlyCollected(t *testing.T) {
 	}
 }
 
+type countingMapper struct {
+	apimeta.RESTMapper
+	asked int
+}
+
+func (m *countingMapper) ResourceFor(r schema.GroupVersionResource) (schema.GroupVersionResource, error) {
+	m.asked++
+	return m.RESTMapper.ResourceFor(r)
+}
+
 // What the API server does not show afterwards is named.
 func TestMissing(t *testing.T) {
 	c := newCluster(t)
@@ -328,7 +338,11 @@ func TestMissing(t *testing.T) {
 		return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}, ObjectMeta: meta(namespace, name)}
 	}
 	client := metadatafake.NewSimpleMetadataClient(scheme, shown("Namespace", "", "shop"), shown("Secret", "shop", "b"))
-	missing, err := c.plan(shop).Missing(t.Context(), client, mapper)
+	counted := &countingMapper{RESTMapper: mapper}
+	missing, err := c.plan(shop).Missing(t.Context(), client, counted)
+	if counted.asked != 2 {
+		t.Errorf("2 types were looked up %d times", counted.asked)
+	}
 	if err != nil || len(missing) != 1 || missing[0].Name != "a" {
 		t.Errorf("got %+v, %v", missing, err)
 	}

@@ -48,16 +48,20 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 		namespace string
 	}
 	places := map[place][]Object{}
+	resources := map[schema.GroupVersionResource]schema.GroupVersionResource{} // kubectl's mapper reads all types for each answer
 	for _, o := range p.Objects {
 		partial := schema.GroupVersionResource{Group: o.Group, Resource: o.Resource}
 		if o.meta != nil {
 			partial.Group = o.meta.GroupVersionKind().Group
 		}
-		resource, err := mapper.ResourceFor(partial)
-		if err != nil {
-			return nil, fmt.Errorf("find resource %s: %w", o.ResourceName(), err)
+		if resources[partial].Empty() {
+			resource, err := mapper.ResourceFor(partial)
+			if err != nil {
+				return nil, fmt.Errorf("find resource %s: %w", o.ResourceName(), err)
+			}
+			resources[partial] = resource
 		}
-		at := place{resource, o.Namespace}
+		at := place{resources[partial], o.Namespace}
 		places[at] = append(places[at], o)
 	}
 	var missing []Object
