@@ -97,6 +97,12 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
 		u.notice("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
 	}
+	if !u.anew && len(plan.Objects) > 0 {
+		u.notice("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
+	}
+	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
+		u.notice("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
+	}
 	return u.agreed(ctx, "Bring them back?", u.yes)
 }
 
@@ -119,7 +125,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	if u.direct() {
 		client := u.cluster.Kubernetes.Client.CoreV1()
 		plan.Record(ctx, client, u.log)
-		garbage, err = undelete.CatchUp(ctx, client)
+		garbage, err = undelete.CatchUp(ctx, client, len(plan.Objects))
 		if err == nil && plan.Checked == 0 { // the collector may check the objects later, for example when a Pod is relabeled
 			_, err = undelete.Forget(ctx, client)
 		}
@@ -227,7 +233,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		pause := look
 		if left := time.Until(end); left > 0 {
 			pause = min(left, look)
-		} else if !waits {
+		} else if garbage != nil && !waits {
 			waits = true
 			u.notice("this takes longer, because Kubernetes' garbage collector is still busy")
 		}
@@ -246,7 +252,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 			return err
 		}
 		if !last && !slices.ContainsFunc(missing, func(o undelete.Object) bool { return u.target.Is(o.Object) }) {
-			again, err := u.bringBackCollected(ctx, plan)
+			again, err := u.bringBackCollected(ctx, plan, missing)
 			if err != nil {
 				return err
 			}
@@ -268,8 +274,11 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 }
 
 // bringBackCollected brings back what the garbage collector has deleted since, and reports whether there was any.
-func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan) (bool, error) {
+func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan, missing []undelete.Object) (bool, error) {
 	again, err := u.plan(ctx, plan.Revision)
+	if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNotDeleted) { // etcd was compacted since the first plan
+		again, err = plan.Part(missing), nil
+	}
 	if err != nil {
 		return false, err
 	}

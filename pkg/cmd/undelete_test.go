@@ -8,6 +8,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -129,6 +130,8 @@ func TestUndelete(t *testing.T) {
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}}
 	write(key, registrytest.Stored(t, namespace))
 	write("/registry/namespaces/kube-system", registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "cluster"}}))
+	renewed := metav1.NewMicroTime(time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC))
+	write("/registry/leases/kube-system/kube-scheduler", registrytest.Stored(t, &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &renewed}}))
 	write(settings, registrytest.Stored(t, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "settings", UID: "settings"}}))
 	dir := t.TempDir()
 	file, archive := filepath.Join(dir, "s.db"), filepath.Join(dir, "archive")
@@ -142,6 +145,12 @@ func TestUndelete(t *testing.T) {
 			t.Fatalf("%q: code %d, %s", args, code, stderr)
 		}
 	}
+	code, _, stderr := upkeep(t.Context(), "restore", []string{"--from-file", file, "--out-dir", filepath.Join(dir, "restored")})
+	members, _ := filepath.Glob(filepath.Join(dir, "restored", "*", "member"))
+	if code != exitOK || len(members) == 0 {
+		t.Fatalf("restore: code %d, %s", code, stderr)
+	}
+	data := filepath.Dir(members[0])
 	remove := func() {
 		t.Helper()
 		namespace.DeletionTimestamp = &metav1.Time{Time: time.Now()}
@@ -153,7 +162,7 @@ func TestUndelete(t *testing.T) {
 		}
 	}
 	undelete := []string{"undelete", "ns/shop", "--yes", "--wait", "0"}
-	for name, flags := range map[string][]string{"etcd": nil, "file": {"--from-file", file}, "archive": {"--archive", archive}} {
+	for name, flags := range map[string][]string{"etcd": nil, "file": {"--from-file", file}, "data directory": {"--from-file", data}, "archive": {"--archive", archive}} {
 		remove()
 		if flags != nil {
 			head, err := raw.Get(t.Context(), key)
@@ -163,7 +172,8 @@ func TestUndelete(t *testing.T) {
 			if _, err := raw.Compact(t.Context(), head.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") {
+			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") ||
+				!strings.Contains(stderr, "since 2026-07-25") || !strings.Contains(stderr, "backup --follow") || !strings.Contains(stderr, "help agent") {
 				t.Errorf("%s: after the compaction: code %d, %s", name, code, stderr)
 			}
 		}
@@ -173,6 +183,9 @@ func TestUndelete(t *testing.T) {
 		code, out, stderr := run(slices.Concat(undelete, flags)...)
 		if code != exitOK || !strings.Contains(out, "namespace shop is back: 2 objects") {
 			t.Errorf("%s: code %d, %s%s", name, code, out, stderr)
+		}
+		if !strings.Contains(stderr, "audit log") || strings.Contains(stderr, "etcd may forget") != (flags == nil) {
+			t.Errorf("%s: before the question it says: %s", name, stderr)
 		}
 		if got, err := raw.Get(t.Context(), settings); err != nil || len(got.Kvs) != 1 {
 			t.Errorf("%s: what was in the namespace is not back: %v", name, err)

@@ -21,6 +21,12 @@ func (p *Plan) Add(other *Plan) {
 	}
 }
 
+// Part returns a plan for some of the objects. It reads nothing, so it works after etcd has forgotten them.
+func (p *Plan) Part(objects []Object) *Plan {
+	sorted := slices.SortedFunc(slices.Values(objects), func(a, b Object) int { return inOrder(&a, &b) })
+	return &Plan{Target: p.Target, Revision: p.Revision, Objects: sorted}
+}
+
 // OnlyCollected leaves the objects that the garbage collector deleted by mistake: those whose owners exist. The others
 // somebody wanted gone.
 func (p *Plan) OnlyCollected() {
@@ -42,16 +48,20 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 		namespace string
 	}
 	places := map[place][]Object{}
+	resources := map[schema.GroupVersionResource]schema.GroupVersionResource{} // kubectl's mapper reads all types for each answer
 	for _, o := range p.Objects {
 		partial := schema.GroupVersionResource{Group: o.Group, Resource: o.Resource}
 		if o.meta != nil {
 			partial.Group = o.meta.GroupVersionKind().Group
 		}
-		resource, err := mapper.ResourceFor(partial)
-		if err != nil {
-			return nil, fmt.Errorf("find resource %s: %w", o.ResourceName(), err)
+		if resources[partial].Empty() {
+			resource, err := mapper.ResourceFor(partial)
+			if err != nil {
+				return nil, fmt.Errorf("find resource %s: %w", o.ResourceName(), err)
+			}
+			resources[partial] = resource
 		}
-		at := place{resource, o.Namespace}
+		at := place{resources[partial], o.Namespace}
 		places[at] = append(places[at], o)
 	}
 	var missing []Object
