@@ -44,7 +44,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}
 	unseen := slices.DeleteFunc(slices.Clone(nodes), func(n *remote.Node) bool { return n.Request != job.Request })
 	if len(unseen) > 0 && remote.Quorum(nodes) && !o.dryRun {
-		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; this is how it ended:")
+		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
 		proof, err := remote.Follow(ctx, unseen, o.GiveUpAfter, o.tell)
 		return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, unseen[0].State.Plan)))
 	}
@@ -105,7 +105,7 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 		return nil
 	}
 	if !o.Back && busy.Request != job.Request { // it may be somebody else's
-		if err := o.agreed(ctx, "Go on with it?", o.yes); err != nil {
+		if err := o.agreed(ctx, "Finish the recovery that is under way? It stops Kubernetes, and replaces its data.", o.yes); err != nil {
 			return err
 		}
 		job.Request = busy.Request

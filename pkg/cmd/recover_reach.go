@@ -170,5 +170,5 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 		return nil, withHints(usagef("these pods need confirmation, and there is no terminal to ask"),
 			command.Textf("to allow them, and all that the command does: %s", command.Again("--yes")), bySSH)
 	}
-	return shells, o.agreed(ctx, fmt.Sprintf("Start these pods in %s? Nothing is stopped yet.", main.Namespace), o.yes)
+	return shells, o.agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? Nothing is stopped yet.", main.Namespace), o.yes)
 }
