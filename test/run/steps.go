@@ -11,10 +11,13 @@ import (
 const journeys = "^(TestStatusNeedsNothing|TestStatusThroughTheTunnel|TestBackupOfARunningCluster|TestArchiveJourney" +
 	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode)$"
 
-// past are the journeys of undelete, history, revert, diff and at; long are the longest of the others.
+// past are the journeys of undelete, history, revert, diff and at; recovery and matrix are those of recover;
+// long are the longest of the others.
 const (
-	past = "^(TestUndelete.*|TestHistoryAndRevert|TestAtShowsWhatTheServerShows|TestEncryptedAtRest)$"
-	long = "^(TestRecover[SB].*|TestExamples|TestEventsCluster)$"
+	past     = "^(TestUndelete.*|TestHistoryAndRevert|TestAtShowsWhatTheServerShows|TestEncryptedAtRest)$"
+	recovery = "^TestRecover[SB].*$"
+	matrix   = "^TestRecoverInterrupted$"
+	long     = "^(TestExamples|TestEventsCluster)$"
 )
 
 // quick returns what make test runs. Journeys mostly wait, so the other tests run at the same time.
@@ -32,15 +35,17 @@ func quick() []step {
 func rest() []step {
 	return []step{
 		{"the journeys into the past", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
-		{"the other journeys", 27 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, long}, "|"), "./test/e2e"}, again: true}}},
+		{"the other journeys", 27 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
+		{"the journeys of recover", 18 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
 		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
-		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}}}},
+		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}, again: true}}},
 		{"the image and the k9s plugins", time.Minute, []call{
 			{dir: "test/image", args: []string{"-vet=all", "./..."}},
 			{dir: "test/k9s", args: []string{"-vet=all", "./..."}},
 		}},
 		{"the test cluster itself", 6 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-p=1", "./test/cluster/..."}, cached: true, again: true}}},
 		{"the release", 15 * time.Minute, []call{{args: []string{"-vet=all", "-tags=release", "./test/release/..."}}}},
+		{"interrupted recoveries", 15 * time.Minute, []call{{args: []string{"-short", "-tags=e2e", "-run=" + matrix, "./test/e2e"}, again: true}}},
 	}
 }
