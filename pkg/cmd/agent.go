@@ -69,7 +69,7 @@ func newAgentManifestCommand(s *session) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			o.follow = true
 			if o.image == "" {
-				return again(usagef("--image is missing: build the image with make image, and push it to your registry"), "--image", "REGISTRY/kubectl-etcd:TAG")
+				return again(usagef("--image is missing: build the image with make image in this program's source, and push it to your registry"), "--image", "REGISTRY/kubectl-etcd:TAG")
 			}
 			if o.defrag {
 				return o.runDefrag(c.Context(), c.Flags(), args)

@@ -285,7 +285,7 @@ func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan,
 	if again.OnlyCollected(); len(again.Objects) == 0 {
 		return false, nil
 	}
-	u.notice("%s deleted again, and brought back again: %s", etcd.Count(len(again.Objects), "object"), nameSome(again.Objects))
+	u.notice("nothing to do: the garbage collector deleted %s again, and this command has undone that: %s", etcd.Count(len(again.Objects), "object"), nameSome(again.Objects))
 	again.Say = plan.Say
 	_, err = again.Run(ctx, u.client, u.servers)
 	plan.Add(again)

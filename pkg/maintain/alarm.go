@@ -95,7 +95,7 @@ func quotaRefusal(overview etcd.Overview) *Refusal {
 		case view.Status == nil:
 			return &Refusal{nameOf(view) + " does not answer, so the size of its database is unknown", seeHealth}
 		case view.Quota == 0:
-			return &Refusal{"the quota of " + nameOf(view) + " is not known", instead}
+			return &Refusal{"the quota of " + nameOf(view) + " is not known", command.Textf("if you have freed space, disarm anyway: %s", command.Again("--force"))}
 		case float64(view.Status.DBSize) >= disarmBelow*float64(view.Quota):
 			return &Refusal{fmt.Sprintf("the database of %s is at %.0f%% of its quota, and must be below %.0f%%",
 				nameOf(view), 100*float64(view.Status.DBSize)/float64(view.Quota), 100*disarmBelow), instead}
