@@ -151,7 +151,7 @@ func TestAgeByTheClustersClock(t *testing.T) {
 	client := cluster.Clients()[0]
 	now := time.Now()
 	for name, ahead := range map[string]time.Duration{"behind": -3 * time.Minute, "the same": 0, "ahead": 3 * time.Minute} {
-		var want int64 // the last revision before the next renewal
+		var want int64 // the renewal itself: what follows it may be later than the time
 		for _, ago := range []time.Duration{4 * time.Minute, time.Minute, 0} {
 			etcdtest.Put(t, client.Raw(), "/registry/leases/kube-system/"+name, leaseOf(t, now.Add(ahead-ago)))
 			written, err := client.Raw().Put(t.Context(), "/registry/x", name)
@@ -159,7 +159,7 @@ func TestAgeByTheClustersClock(t *testing.T) {
 				t.Fatal(err)
 			}
 			if ago > 2*time.Minute {
-				want = written.Header.Revision
+				want = written.Header.Revision - 1
 			}
 		}
 		s, _, errOut := testSession(nil)
