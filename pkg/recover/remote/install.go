@@ -63,7 +63,7 @@ func probe(ctx context.Context, shell Shell) (installed, error) {
 
 // installScript makes its input the program, if that has the SHA-256 $sum.
 const installScript = `set -e; umask 077; mkdir -p ` + Home + `; cd ` + Home + `; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
-	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ ` + Program
+	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ kubectl-etcd`
 
 func (i installed) install(ctx context.Context, t Target, load func() (*binary, error), notice func(string)) error {
 	b, err := load()
