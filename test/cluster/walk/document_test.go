@@ -26,7 +26,7 @@ func TestDocument(t *testing.T) {
 // Above each block of commands, a reader sees where to run it, in every document that shows the
 // text.
 func TestRecoverySaysWhere(t *testing.T) {
-	blocks := 0
+	blocks := strings.Count(docs.Recovery, "**On your own machine:**\n\n```sh\n")
 	for _, step := range Document(docs.Recovery) {
 		if step.ID != PrintedSteps {
 			blocks++
