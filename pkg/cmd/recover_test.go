@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -85,4 +86,35 @@ func TestRecoveredViews(t *testing.T) {
 			Problems: []string{"a test pod was not scheduled: 0/3 nodes are available"},
 		})
 	}))
+}
+
+func TestRecoverPlanViews(t *testing.T) {
+	golden(t, "recover-plan.txt", drawRestore(t, func(s *render.Screen) {
+		viewNodes(s, []*remote.Node{
+			{Look: recover.Look{Node: recover.Node{Member: "node1", Host: "10.0.0.2"}, Revision: 5200}},
+			{Look: recover.Look{Node: recover.Node{Member: "node0", Host: "10.0.0.1"}, Damage: "no such file"}},
+		})
+		s.Line()
+		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
+		typed := command.Flags{Typed: command.Line{Command: []string{"recover"}, Arguments: []string{"snapshot.db"}}}
+		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
+	}))
+}
+
+// restore names one command, and prints the steps only if it is asked to.
+func TestRestoreLeadsToRecover(t *testing.T) {
+	t.Parallel()
+	c, reach := upkeepCluster(t, etcdtest.Options{})
+	etcdtest.Put(t, c.Open(0).Raw(), "/registry/namespaces/default", "{}")
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	if code, out, errOut := upkeep(t.Context(), "backup -f "+file, reach); code != exitOK {
+		t.Fatalf("%s%s", out, errOut)
+	}
+	_, out, errOut := upkeep(t.Context(), "restore "+file+" --out-dir "+file+".short", nil)
+	if strings.Count(out, "\n") > 15 || !strings.Contains(out, "\n  kubectl etcd recover "+file+"\n") || !strings.Contains(out, "--output wide") {
+		t.Errorf("%s%s", out, errOut)
+	}
+	if _, out, errOut = upkeep(t.Context(), "restore "+file+" --output wide --out-dir "+file+".long", nil); !strings.Contains(out, "by hand, in this order") {
+		t.Errorf("%s%s", out, errOut)
+	}
 }

@@ -21,7 +21,7 @@ func TestUndeleteCollectedAfterCompaction(t *testing.T) {
 	t.Parallel()
 	cluster, _ := upkeepCluster(t, etcdtest.Options{})
 	live := past.Live{Client: cluster.Open(cluster.Leader())}
-	raw, ctx := live.Client.Raw(), t.Context()
+	raw, ctx := live.Raw(), t.Context()
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
