@@ -99,7 +99,7 @@ func viewRecovered(s *render.Screen, p *recover.Proof) {
 	for _, problem := range p.Problems {
 		s.Say(4, render.Cell{Text: "  "}, s.State(problem, render.Bad))
 	}
-	if len(p.Members) > 0 {
+	if len(p.Members) > 1 {
 		fact(s, "etcd", "%s have the same data, up to revision %d", strings.Join(p.Members, ", "), p.Revision)
 	}
 	if p.Node != "" {
