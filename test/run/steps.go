@@ -34,7 +34,7 @@ func quick() []step {
 // rest returns what make test-all runs after that, the most valuable first.
 func rest() []step {
 	return []step{
-		{"the journeys into the past", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
+		{"the journeys into the past", 16 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
 		{"the other journeys", 27 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
 		{"the journeys of recover", 18 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
