@@ -50,7 +50,8 @@ func TestReceive(t *testing.T) {
 		Key: []byte(key), Value: []byte(shop + `,"deletionTimestamp":"2026-01-01T00:00:00Z"}}`), CreateRevision: 3, ModRevision: 4, Version: 2,
 	})
 	deletion := segment.Change{Revision: 4, Lower: time.Now(), Upper: time.Now(), Events: []segment.Event{{Record: record}}}
-	whole := sent(io.EOF, deletion, segment.Progress{Revision: 4, Time: time.Now()})
+	whole := sent(io.EOF, segment.Lease{ID: 1, TTL: 60}, segment.Leases{IDs: []segment.LeaseID{1}}, segment.Leases{}, segment.Compact{Revision: 2},
+		deletion, segment.Progress{Revision: 4, Time: time.Now()})
 	review, err := receive(t.Context(), node, Backup{Revision: 4}, bytes.NewReader(whole))
 	if err != nil || review.Revision != 4 || !slices.Equal(review.Deleting, []string{"namespace/shop"}) || review.Before != 3 {
 		t.Fatalf("%+v, %v", review, err)
