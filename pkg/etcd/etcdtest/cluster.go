@@ -242,16 +242,19 @@ func (c *Cluster) write(name string, content []byte) string {
 }
 
 // ports is the number of ports that each test process has for itself.
-const ports = 200
+const ports = 400
 
 // lastPort is the number of ports that this process has used.
 var lastPort atomic.Uint32
 
+// taken contains the addresses of running tests. Nothing listens on them before a member starts, or while it is stopped.
+var taken sync.Map
+
 // claim reserves a range of ports for this process. It listens on the first one as long as the process
 // runs, so that test processes that run at the same time choose another range.
 var claim = sync.OnceValues(func() (listener net.Listener, err error) {
-	for i := range 100 {
-		listener, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10000+(os.Getpid()+i)%100*ports))
+	for i := range 50 {
+		listener, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10000+(os.Getpid()+i)%50*ports))
 		if err == nil {
 			break
 		}
@@ -269,6 +272,10 @@ func FreeAddr(t testing.TB) string {
 	first := own.Addr().(*net.TCPAddr).Port + 1
 	for range ports {
 		addr := fmt.Sprintf("127.0.0.1:%d", first+int(lastPort.Add(1)%(ports-1)))
+		if _, used := taken.LoadOrStore(addr, true); used {
+			continue
+		}
+		t.Cleanup(func() { taken.Delete(addr) })
 		listener, err := net.Listen("tcp", addr)
 		if err != nil {
 			continue
