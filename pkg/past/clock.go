@@ -36,6 +36,7 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 	}
 	for _, namespace := range []string{"kube-system", "kube-node-lease"} {
 		c, newest, trusted := &Clock{source: s, witnesses: map[string]time.Time{}}, int64(0), false
+		renewals := map[string]int64{}
 		for kv, err := range s.Range(ctx, Span{From: prefix + "leases/" + namespace + "/", End: prefix + "leases/" + namespace + "0"}, head) {
 			if err != nil {
 				return nil, err
@@ -44,17 +45,36 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 			better := own && !trusted || own == trusted && kv.ModRevision > newest
 			renewed, ok := RenewedAt(kv.Value)
 			if ok && own {
-				c.witnesses[kv.Key] = renewed
+				c.witnesses[kv.Key], renewals[kv.Key] = renewed, kv.ModRevision
 			}
 			if ok && better {
 				c.Key, c.Now, newest, trusted = kv.Key, renewed, kv.ModRevision, own
 			}
 		}
 		if c.Key != "" {
-			return c, nil
+			return c, c.preferAhead(ctx, renewals)
 		}
 	}
 	return nil, ErrNoClock
+}
+
+// preferAhead changes to the Lease that is furthest ahead among those still in use, if the nodes' clocks disagree. A
+// clock that is behind would give a later state than asked for. renewals are the revisions of the witnesses.
+func (c *Clock) preferAhead(ctx context.Context, renewals map[string]int64) error {
+	last := *c
+	for key, renewed := range c.witnesses {
+		if renewed.Sub(last.Now) < agreement || !renewed.After(c.Now) {
+			continue
+		}
+		switch then, err := last.TimeOf(ctx, renewals[key]); {
+		case errors.Is(err, ErrForgotten), errors.Is(err, ErrNoClock): // abandoned
+		case err != nil:
+			return err
+		case last.Now.Sub(then).Abs() < agreement:
+			c.Key, c.Now = key, renewed
+		}
+	}
+	return nil
 }
 
 // ofControlPlane reports whether the control plane renews the Lease NAMESPACE/NAME.

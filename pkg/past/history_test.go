@@ -191,12 +191,15 @@ func TestClockThatWasSet(t *testing.T) {
 		renew("apiserver-other", now)
 		revisions = append(revisions, renew("kube-scheduler", now.Add(-time.Hour)))
 	}
-	renew("kube-scheduler", now)
-	clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := clock.RevisionAt(t.Context(), now.Add(-2*time.Minute)); err != nil || got != revisions[7] {
-		t.Errorf("revision %d, %v, want %d", got, err, revisions[7])
+	// First the clock is still behind, so only the other Lease counts. Then it is corrected.
+	for _, want := range []int64{revisions[7] - 1, revisions[7]} {
+		clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := clock.RevisionAt(t.Context(), now.Add(-2*time.Minute)); err != nil || got != want {
+			t.Errorf("revision %d, %v, want %d", got, err, want)
+		}
+		renew("kube-scheduler", now)
 	}
 }
