@@ -197,6 +197,12 @@ func before(c *store.Contents, revision int64) *store.Contents {
 	return c.Without(bases, slices.DeleteFunc(slices.Clone(c.Segments), func(s store.Segment) bool { return int64(s.First) < revision }))
 }
 
+// ErrTooMany means that the versions of a key in one segment are larger than maxVersions.
+var ErrTooMany = errors.New("the versions of this object are too large to keep in memory")
+
+// maxVersions is in bytes. A forged segment may unpack to any size.
+const maxVersions = 128 << 20
+
 // changesOf yields the changes of a key, as one slice for each segment. Values are decrypted as far as there are keys.
 func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID, segments []store.Segment, key string, keys registry.Keys) iter.Seq2[[]Change, error] {
 	return store.ReadAhead(ctx, segments, func(ctx context.Context, s store.Segment) (changes []Change, err error) {
@@ -206,6 +212,7 @@ func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 		}
 		defer func() { err = errors.Join(err, reader.Close()) }()
 		var name []byte
+		size := 0
 		for {
 			record, err := reader.Next()
 			if errors.Is(err, io.EOF) {
@@ -225,6 +232,9 @@ func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 					return nil, err
 				}
 				if string(stored.Key) == key {
+					if size += len(event.Record) + 128; size > maxVersions { // with the size of a Change
+						return nil, fmt.Errorf("%w: revisions %d to %d", ErrTooMany, s.First, s.Last)
+					}
 					changes = append(changes, Change{At: revision.Upper, Deleted: event.Tombstone, KeyValue: decrypted{keys: keys}.decrypt(KeyValue{
 						Key: key, Value: bytes.Clone(stored.Value), CreateRevision: stored.Created, ModRevision: stored.Revision, Lease: stored.Lease,
 					})})
