@@ -51,6 +51,7 @@ type search struct {
 	at    time.Time
 	after segment.Revision // the first revision dated after at
 	made  segment.Revision // the last one before after that is dated not later than at; 0 if there is none
+	by    time.Time        // the latest of these dates of made
 	stray segment.Revision // the last one from after on that is clearly dated before at; 0 if there is none
 }
 
@@ -59,8 +60,8 @@ func (s *search) label(first, last segment.Revision, by time.Time) {
 	if by.After(s.at) {
 		return
 	}
-	if first < s.after {
-		s.made = max(s.made, min(last, s.after-1))
+	if made := min(last, s.after-1); first < s.after && (made > s.made || made == s.made && by.After(s.by)) {
+		s.made, s.by = made, by
 	}
 	if last >= s.after && s.at.Sub(by) > sameClock {
 		s.stray = max(s.stray, last)
@@ -88,7 +89,7 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 			s.after = min(s.after, b.Revision+1)
 		}
 	}
-	last := map[store.Segment]segment.Revision{} // the last revision made by then, for each segment that was read
+	last := map[store.Segment]store.Mark{} // the last revision made by then, for each segment that was read
 	for _, one := range c.Segments {
 		if one.First >= s.after {
 			break
@@ -108,7 +109,7 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 		if err != nil {
 			return 0, err
 		}
-		last[one], s.after = made, min(s.after, made+1)
+		last[one], s.after = made, min(s.after, made.Revision+1)
 	}
 	for _, b := range alone {
 		s.label(b.Revision, b.Revision, b.Time)
@@ -116,8 +117,8 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 	setBack := findSetBack(c.Segments)
 	for _, one := range c.Segments {
 		until := one.Time.Add(time.Millisecond)
-		if made, read := last[one]; read && made >= one.First {
-			s.label(one.First, made, s.at)
+		if made, read := last[one]; read && made.Revision >= one.First {
+			s.label(one.First, min(made.Revision, s.after-1), made.Time)
 		} else if !ahead(one.Time) {
 			s.label(one.First, one.Last, until)
 		}
@@ -185,7 +186,21 @@ func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents
 	case !c.Known(s.made, s.at):
 		return 0, c.Unknown(s.made, s.at)
 	}
+	if certain := s.beforeSetBack(c); certain > 0 {
+		return 0, &ClocksError{s.at, certain, s.made}
+	}
 	return s.made, nil
+}
+
+// beforeSetBack returns the last revision that comes before made, but has a later date; 0 if there is none. The clock
+// was behind after it, so the following revisions may be from after the time.
+func (s *search) beforeSetBack(c *store.Contents) (last segment.Revision) {
+	for _, one := range c.Segments {
+		if one.Last < s.made && !one.Time.After(s.at) && one.Time.Sub(s.by) > sameClock {
+			last = max(last, one.Last)
+		}
+	}
+	return last
 }
 
 // lastPossible returns the last revision that may also be the answer; 0 if only made can be.
@@ -204,10 +219,10 @@ func (s *search) lastPossible(c *store.Contents) (last segment.Revision) {
 	return last
 }
 
-// lastMade returns the last revision of a segment that certainly existed at a time. If none did, it
-// returns the revision before the segment.
-func lastMade(ctx context.Context, a *store.Archive, timeline store.TimelineID, s store.Segment, at time.Time) (segment.Revision, error) {
-	made := s.First - 1
+// lastMade returns the last revision of a segment that certainly existed at a time, with its date. If none
+// did, it returns the revision before the segment.
+func lastMade(ctx context.Context, a *store.Archive, timeline store.TimelineID, s store.Segment, at time.Time) (store.Mark, error) {
+	made := store.Mark{Revision: s.First - 1}
 	e, err := a.Envelope(ctx, timeline, s)
 	if err != nil || e.Summary.FirstTime.After(at) {
 		return made, err
@@ -229,7 +244,7 @@ func lastMade(ctx context.Context, a *store.Archive, timeline store.TimelineID, 
 			if change.Upper.After(at) {
 				return made, nil
 			}
-			made = change.Revision
+			made.Revision, made.Time = change.Revision, change.Upper
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -62,6 +63,21 @@ func TestStateOfATime(t *testing.T) {
 			s.minutes(60, 0)
 			s.minutes(100, -2*time.Hour)
 		}, 0, restore.ErrClocks},
+		{"a clock that was two hours behind from 12:20 to 12:40", func(s *simulated) {
+			s.minutes(20, 0)
+			s.minutes(20, -2*time.Hour)
+			s.minutes(60, 0)
+		}, 0, restore.ErrClocks},
+		{"the same until the end of a segment", func(s *simulated) {
+			s.minutes(20, 0)
+			s.minutes(24, -2*time.Hour)
+			s.minutes(60, 0)
+		}, 0, restore.ErrClocks},
+		{"a clock that was two hours behind from 12:10 to 12:20", func(s *simulated) {
+			s.minutes(10, 0)
+			s.minutes(10, -2*time.Hour)
+			s.minutes(60, 0)
+		}, 30, nil},
 		{"a clock that was wrong until 12:12, and a time before", func(s *simulated) {
 			s.minutes(12, -year)
 			s.minutes(88, 0)
@@ -191,5 +207,15 @@ func TestPruneByAClockAhead(t *testing.T) {
 		if left := len(s.contents().Bases); left < min(day+1, 15) || left > 17 {
 			t.Fatalf("on day %d, %d bases are left", day, left)
 		}
+	}
+}
+
+// TestSegmentThatUnpacksToTooMuch: a small segment contains more versions of one key than history keeps in memory.
+func TestSegmentThatUnpacksToTooMuch(t *testing.T) {
+	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
+	s.value = make([]byte, 12<<20)
+	s.minutes(12, 0)
+	if _, err := past.FindArchivedDeletion(t.Context(), s.archive, s.contents(), "k", false, false, nil, t.TempDir()); !errors.Is(err, past.ErrTooMany) {
+		t.Errorf("%v, want %v", err, past.ErrTooMany)
 	}
 }

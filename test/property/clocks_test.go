@@ -131,6 +131,7 @@ type simulated struct {
 	random  *rand.Rand
 	now     time.Time // the real time
 	writers []*writer
+	value   []byte                                  // of each change
 	floor   func(segment.Revision) segment.Revision // the oldest revision that a base still has
 }
 
@@ -169,7 +170,7 @@ func newSimulated(t *testing.T, random *rand.Rand, writers int) *simulated {
 func (s *simulated) change() {
 	s.made = append(s.made, s.now)
 	revision := segment.Revision(len(s.made))
-	record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("k"), CreateRevision: 1, ModRevision: int64(revision), Version: int64(revision)})
+	record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("k"), Value: s.value, CreateRevision: 1, ModRevision: int64(revision), Version: int64(revision)})
 	if err != nil {
 		s.t.Fatal(err)
 	}
