@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func judge(o Overview) Verdict {
 	if o.Disagree {
 		j.add(AtRisk, LevelCritical, seeHealth, "the members disagree about who is a member")
 	}
-	j.judgeQuorum()
+	j.judgeQuorum(o.Members)
 	j.judgeAlarms(o)
 	j.judgeMembers(o.Members)
 	for _, member := range o.Members {
@@ -173,7 +174,7 @@ func (j *judgement) findLeader(members []MemberView) string {
 	}
 	switch {
 	case len(leaders) > 1:
-		j.add(AtRisk, LevelCritical, seeHealth, "%d members are called leader at term %d", len(leaders), term)
+		j.add(AtRisk, LevelCritical, seeHealth, "%d members claim to be the leader at term %d", len(leaders), term)
 	case leader == 0:
 		return ""
 	}
@@ -189,7 +190,30 @@ func nameOf(members []MemberView, id ID) string {
 	return id.String()
 }
 
-func (j *judgement) judgeQuorum() {
+// RegainQuorum returns the fix for a lost quorum. Kubernetes is down then, so recover needs SSH. Peer URLs of
+// another form than kubeadm's may not be those of control plane nodes, so they lead to the manual.
+func RegainQuorum(members []MemberView) command.Text {
+	const fix = "start one of the members that are down; if that is impossible: %s"
+	manual := command.Textf(fix, command.New(command.Nothing, "help", "recovery"))
+	var hosts []string
+	for _, m := range members {
+		if m.Member == nil || len(m.Member.PeerURLs) == 0 {
+			continue
+		}
+		peer, err := netip.ParseAddrPort(strings.TrimPrefix(m.Member.PeerURLs[0], "https://"))
+		if err != nil || peer.Port() != 2380 || peer.Addr().IsLoopback() || peer.Addr().Zone() != "" {
+			return manual
+		}
+		hosts = append(hosts, "root@"+peer.Addr().String())
+	}
+	if len(hosts) == 0 {
+		return manual
+	}
+	slices.Sort(hosts)
+	return command.Textf(fix, command.New(command.Nothing, "recover", "--ssh", strings.Join(slices.Compact(hosts), ",")))
+}
+
+func (j *judgement) judgeQuorum(members []MemberView) {
 	switch {
 	case j.HasQuorum == nil && j.reached:
 		j.add(Unknown, LevelCritical, seeHealth, "members answer, but reads do not come back in time")
@@ -198,8 +222,7 @@ func (j *judgement) judgeQuorum() {
 	case !*j.HasQuorum && j.answer >= j.Quorum:
 		j.add(Down, LevelCritical, seeHealth, "no quorum: %d of %d members answer, but can't agree; nothing can be changed", j.answer, j.Voters)
 	case !*j.HasQuorum:
-		j.add(Down, LevelCritical, command.Textf("start one of the members that are down; if that is impossible: %s", command.New(command.Nothing, "help", "recovery")),
-			"quorum lost, %d of %d members left; nothing can be changed", j.answer, j.Voters)
+		j.add(Down, LevelCritical, RegainQuorum(members), "quorum lost, %d of %d members left; nothing can be changed", j.answer, j.Voters)
 	}
 	if j.Voters > 0 && j.Voters%2 == 0 {
 		j.add(Attention, LevelWarning, command.Textf("add one more member, with the name and IP address of a new machine: %s", command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380")),
@@ -254,7 +277,7 @@ func (j *judgement) judgeMembers(members []MemberView) {
 	var down []string
 	listed := slices.ContainsFunc(members, func(m MemberView) bool { return m.Member != nil })
 	if !listed && j.reached {
-		j.add(Attention, LevelWarning, seeHealth, "no member says who is a member")
+		j.add(Attention, LevelWarning, seeHealth, "no member reported the member list")
 	}
 	for _, m := range members {
 		switch {

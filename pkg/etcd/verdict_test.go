@@ -81,7 +81,7 @@ func TestVerdict(t *testing.T) {
 			"attention: 4 members are no safer than 3", ""},
 		{"one knows no leader", []reading{healthy(1, 3), healthy(2, 3), leaderless(3, 3)}, LevelWarning,
 			"degraded: c is not healthy: knows no leader; no further member may fail", ""},
-		{"two leaders at a term", three(func(r *reading) { r.status.Leader = 3 }), LevelCritical, "at risk: 2 members are called leader at term 5", ""},
+		{"two leaders at a term", three(func(r *reading) { r.status.Leader = 3 }), LevelCritical, "at risk: 2 members claim to be the leader at term 5", ""},
 		{"an older leader is no second one", three(func(r *reading) { r.status.Leader, r.status.RaftTerm = 3, 4 }), LevelOK,
 			"healthy: 3 of 3 members, leader a; 1 more can fail", ""},
 		{"linearizable read fails", []reading{healthy(1, 3), healthy(2, 3), unread(3, 3, context.DeadlineExceeded)}, LevelWarning,
@@ -167,7 +167,7 @@ func TestVerdictOnQuorum(t *testing.T) {
 			[]reading{change(healthy(1, 1), func(r *reading) { r.alarms = []Alarm{{1, "CORRUPT"}} })},
 			has, "members hold different data (alarm CORRUPT: a)"},
 		{"reads passed, no member list was to be had", []reading{unlisted(1), unlisted(2), unlisted(3)},
-			has, "no member says who is a member"},
+			has, "no member reported the member list"},
 		{"one passed, two are late", []reading{healthy(1, 3), unread(2, 3, timedOut), unread(3, 3, timedOut)},
 			has, "b is not healthy: answers, but a linearizable read failed: no answer in 5s; no further member may fail"},
 		{"all late", []reading{unread(1, 3, timedOut), unread(2, 3, timedOut), unread(3, 3, timedOut)},
@@ -319,5 +319,25 @@ func TestErrorsAreShort(t *testing.T) {
 	words := errors.New(strings.Repeat("no route to host; ", 20))
 	if got := explainShortly(words, time.Second); len(got) > maxError+len(" …") || !strings.HasSuffix(got, "no route to …") {
 		t.Errorf("%d bytes, not in whole words: %q", len(got), got)
+	}
+}
+
+func TestRegainQuorum(t *testing.T) {
+	for peers, want := range map[string]string{
+		"https://10.0.0.2:2380 https://10.0.0.1:2380": "recover --ssh root@10.0.0.1,root@10.0.0.2",
+		"https://[fd00::1]:2380":                      "recover --ssh root@fd00::1",
+		"":                                            "help recovery",
+		"https://10.0.0.1:2381":                       "help recovery", // a second etcd on the node
+		"https://10.0.0.1:2380 https://etcd-1.etcd.svc:2380": "help recovery",
+		"https://[fe80::1%$(id)]:2380":                       "help recovery",
+		"https://127.0.0.1:2380":                             "help recovery",
+	} {
+		members := []MemberView{{Name: "not in the list"}}
+		for peer := range strings.FieldsSeq(peers) {
+			members = append(members, MemberView{Member: &Member{PeerURLs: []string{peer}}})
+		}
+		if got := RegainQuorum(members).String(); !strings.HasSuffix(got, ": kubectl etcd "+want) {
+			t.Errorf("%q: %s, want %s", peers, got, want)
+		}
 	}
 }

@@ -163,7 +163,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	switch margin := v.Healthy - v.Quorum; {
 	case !*v.HasQuorum:
 		o.critical("quorum is lost: writes are refused")
-		o.fix("start one of the members that are down; if that is impossible: %s", command.New(command.Nothing, "help", "recovery"))
+		o.fix("%s", etcd.RegainQuorum(f.Overview.Members))
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))
 		o.fix("some of them run, but can't be reached from here; log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
@@ -216,7 +216,7 @@ func judgeLearners(f *Facts, limits Limits, o *outcome) {
 
 func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	ready, share := f.caughtUp(m, limits.at("learner-ready"))
-	where := "how far it is behind the leader is not known"
+	where := "its lag is unknown"
 	if ready.Known() {
 		where = fmt.Sprintf("it has %.0f%% of the leader's log", share*100)
 	}
@@ -225,7 +225,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 		o.fix("start it, and don't promote it while it is down; if it is not needed, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
 		return
 	}
-	age := "how long it runs is not known"
+	age := "its uptime is unknown"
 	running := f.running(m)
 	if running.Known() {
 		age = "it runs for " + running.Value.Round(time.Second).String()

@@ -122,7 +122,7 @@ func judgeSplit(f *Facts, _ Limits, o *outcome) {
 		showEach(o, "cluster", clusters)
 	}
 	if len(leaders) > 1 {
-		o.critical("%d members are called leader at term %d", len(leaders), term)
+		o.critical("%d members claim to be the leader at term %d", len(leaders), term)
 		if odd := outvoted(leaders); odd != "" {
 			o.fixSummary("stop etcd on %s, which follows another leader; with kubeadm, on its node: %s", odd, stopEtcd)
 		}

@@ -20,7 +20,7 @@ func shapeCases() []checkCase {
 
 		{id: "H02", name: "all well", change: resize(3), level: OK, says: "1 more may fail"},
 		{id: "H02", name: "one down", change: func(f *Facts) { kill(f, 1) }, level: Warning, says: "no further voter"},
-		{id: "H02", name: "two down", change: func(f *Facts) { kill(f, 1); kill(f, 2) }, level: Critical, says: "quorum is lost", fix: "help recovery"},
+		{id: "H02", name: "two down", change: func(f *Facts) { kill(f, 1); kill(f, 2) }, level: Critical, says: "quorum is lost", fix: "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3"},
 		{id: "H02", name: "none answers", change: killAll, level: Unmeasured, says: "no linearizable read"},
 		{id: "H02", name: "single", change: resize(1), level: OK, says: "the only voter"},
 		{id: "H02", name: "passes, but few are seen", level: Warning, says: "only 1 voter can", change: func(f *Facts) {
@@ -57,7 +57,7 @@ func shapeCases() []checkCase {
 			f.Members[2].Pod = nil
 			f.Members[2].Now = Known(metrics(fmt.Sprintf("process_start_time_seconds %d\n", noon.Add(-time.Minute).Unix()), noon))
 		}},
-		{id: "H04", name: "of an unknown age", level: Info, says: "how long it runs is not known", change: func(f *Facts) {
+		{id: "H04", name: "of an unknown age", level: Info, says: "its uptime is unknown", change: func(f *Facts) {
 			asLearner(2)(f)
 			f.Members[2].Pod, f.Members[2].Now = nil, Unknown[*etcd.Metrics]("403")
 		}},
@@ -67,12 +67,12 @@ func shapeCases() []checkCase {
 			f.Members[2].View.Source = "etcd-node2"
 			f.Members[0].Vars.Value.Raft.Progress[0x12] = etcd.Progress{Match: 4500, State: "StateProbe"}
 		}},
-		{id: "H04", name: "one that no way leads to", level: Info, says: "how long it runs is not known", change: func(f *Facts) {
+		{id: "H04", name: "one that no way leads to", level: Info, says: "its uptime is unknown", change: func(f *Facts) {
 			asLearner(2)(f)
 			kill(f, 2)
 			f.Members[2].Pod = nil
 		}},
-		{id: "H04", name: "the leader is silent", level: Warning, says: "not known", change: func(f *Facts) {
+		{id: "H04", name: "the leader is silent", level: Warning, says: "lag is unknown", change: func(f *Facts) {
 			asLearner(2)(f)
 			f.Members[0].Vars = Unknown[etcd.Vars]("403")
 		}},
@@ -137,7 +137,7 @@ func shapeCases() []checkCase {
 		{id: "H08", name: "two clusters", level: Critical, says: "cluster c2: etcd-node1", change: func(f *Facts) {
 			f.Members[1].Statuses[0].ClusterID = 0xc2
 		}},
-		{id: "H08", name: "two leaders", level: Critical, says: "2 members are called leader at term 4", change: func(f *Facts) {
+		{id: "H08", name: "two leaders", level: Critical, says: "2 members claim to be the leader at term 4", change: func(f *Facts) {
 			f.Members[1].Statuses[0].Leader = 0x11
 		}},
 		{id: "H08", name: "an election between two answers", level: OK, says: "one cluster", change: func(f *Facts) {

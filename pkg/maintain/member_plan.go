@@ -226,7 +226,7 @@ func (p *memberPlanner) steady() {
 	case has == nil:
 		p.refuse(seeHealth, "it is unknown whether there is quorum")
 	case !*has:
-		p.refuse(command.Textf("start one of the members that are down; if that is impossible: %s", command.New(command.Nothing, "help", "recovery")), "quorum is lost: %s", p.plan.Before)
+		p.refuse(etcd.RegainQuorum(p.overview.Members), "quorum is lost: %s", p.plan.Before)
 	case p.plan.Leader == 0:
 		p.refuse(awaitElection, "there is no clear leader among the members that answer")
 	}

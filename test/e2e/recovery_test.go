@@ -36,7 +36,7 @@ func TestRecovery(t *testing.T) {
 	eventuallyAlone(t, survivor)
 	lost := pluginOnNode(t, survivor, "status", "--on-node", "--timeout", "3s")
 	lost.wantExit(t, 3)
-	lost.wantStdout(t, "quorum lost", "kubectl etcd help recovery")
+	lost.wantStdout(t, "quorum lost", "kubectl etcd recover --ssh root@")
 
 	for _, n := range shared.Nodes() {
 		if _, err := n.Run(ctx, "mkdir -p /run/walk && cp "+plugin+" /run/walk/kubectl-etcd"); err != nil {
