@@ -150,7 +150,8 @@ func TestReplaceMember(t *testing.T) {
 	planned := runWithCerts(t, "member", "replace", "node2", "--dry-run", "--timeout", "3s")
 	planned.wantExit(t, 0)
 	planned.wantStdout(t, "remove", "add", "node2")
-	got := runWithCerts(t, "member", "replace", "node2", "--yes", "--timeout", "3s", "-o", "json")
+	fix := printedFix(t, runWithCerts(t, "status", "--timeout", "3s"), "node2 is down")
+	got := run(t, append(fix, "--yes", "--timeout", "3s", "-o", "json")...)
 	got.wantExit(t, 0)
 	var report struct {
 		Steps []walk.Step `json:"nextSteps"`
