@@ -129,7 +129,7 @@ func sameAuthority(sources []etcd.Source, failures []Failure, options Options) e
 	if verified := len(sources) - len(failures); len(untrusted) == 0 || verified == 0 || 2*verified > members {
 		return nil // if none is verified, the caller's authority is wrong, and each failure says so
 	}
-	return fmt.Errorf("%w: %s has another one than that of --cacert", ErrAuthority, strings.Join(untrusted, ", "))
+	return fmt.Errorf("%w: %s is not signed by the CA in --cacert", ErrAuthority, strings.Join(untrusted, ", "))
 }
 
 // rank sorts by how good a snapshot will be and how little it disturbs: members without a CORRUPT

@@ -124,7 +124,7 @@ func (o *agentOptions) run(ctx context.Context) error {
 		o.notice("warning: this folder is on the same node as etcd: mount storage from another machine there, or use --archive s3://BUCKET/PREFIX")
 	}
 	if o.signKey != "" && o.signFrom == "" {
-		o.notice("warning: the agent can't read %s, so backups are not signed; put the key into a Secret, and add --sign-key-from SECRET: kubectl create secret generic SECRET -n %s --from-file=sign-key=%s",
+		o.notice("warning: the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
 			o.signKey, command.Quote(o.space), command.Quote(o.signKey))
 	}
 	return o.printYAML(agent.Objects(options))

@@ -224,7 +224,7 @@ func (f *archiveFlags) read(ctx context.Context, s *session, etcdName string, ke
 	}
 	s.notice("reading archive %s in %s", id, bucket)
 	if f.writesBack && !a.Origin().Proven {
-		s.notice("note: it is not checked who wrote it; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
+		s.notice("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
 	}
 	return a, bucket.Close, nil
 }

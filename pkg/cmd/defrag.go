@@ -130,7 +130,7 @@ func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error
 		o.plan.Speed = float64(speed)
 	}
 	if o.settle < 0 || o.plan.MaxPause < 0 || o.healthyWithin <= 0 {
-		return againWithout(usagef("--settle and --max-pause must not be less than 0, and --healthy-within more than 0"), "--settle", "--max-pause", "--healthy-within")
+		return againWithout(usagef("--settle and --max-pause can't be negative, and --healthy-within must be more than 0"), "--settle", "--max-pause", "--healthy-within")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (o *defragOptions) facts(ctx context.Context, c *connect.Cluster) (f mainta
 	}
 	f.Around = map[etcd.ID]maintain.Around{}
 	archive := o.archived(ctx, o.session, c)
-	f.Backup = maintain.Backup{Newest: latest(archive.Value.LastCapture, archive.Value.LastBase), Because: archive.Reason}
+	f.Backup = maintain.Backup{Newest: latest(archive.Value.LastCapture, archive.Value.LastBase), Reason: archive.Reason}
 	var (
 		asked sync.WaitGroup
 		mu    sync.Mutex

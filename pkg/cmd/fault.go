@@ -107,7 +107,7 @@ func (s *session) explain(err error, path string) fault {
 	case errors.Is(err, snapshot.ErrDamaged):
 		f.code, hints = exitDamaged, texts("restore another snapshot; list those in this folder: %s", seeSnapshots)
 	case errors.Is(err, recover.ErrRefused):
-		f.code, hints = exitGivenUp, texts("fix this on the node that the error names, then run this again: %s", sameAgain)
+		f.code, hints = exitGivenUp, texts("remove the cause, then run this again: %s", sameAgain)
 	case errors.Is(err, recover.ErrReturned):
 		f.code, hints = exitGivenUp, texts("Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node"))
 	case apierrors.IsForbidden(err):
@@ -135,7 +135,10 @@ func (s *session) explain(err error, path string) fault {
 	if next := connectHints(err); next != nil {
 		hints = next
 	}
-	hints = slices.Concat(causeHints(err), hints, thenHints(err, path, s.hintFlags))
+	hints = append(hints, thenHints(err, path, s.hintFlags)...)
+	if next := causeHints(err); next != nil {
+		hints = next
+	}
 	if errors.As(err, &hinted) {
 		hints = hinted.hints
 	}
@@ -146,7 +149,7 @@ func (s *session) explain(err error, path string) fault {
 	return f
 }
 
-// causeHints returns what to try first, for causes that share their sentinel with others.
+// causeHints returns the hints for causes that share their sentinel with others.
 func causeHints(err error) []command.Text {
 	is := func(sentinel error, words string) bool {
 		return errors.Is(err, sentinel) && strings.Contains(err.Error(), words)
@@ -154,10 +157,22 @@ func causeHints(err error) []command.Text {
 	switch {
 	case is(store.ErrKeys, ": identity "):
 		return texts("a new key can't open an existing archive; pass its own private key file: %s", command.Again("--identity", "FILE"))
+	case is(store.ErrKeys, ": writer's key "), is(store.ErrKeys, ": trusted writer "):
+		return []command.Text{signerHint}
+	case is(registry.ErrNoKeys, "KMS plugin"):
+		return texts("only the API server can decrypt these objects; run this without the file: %s", command.Again().Without("--encryption-config"))
+	case is(recover.ErrRefused, "no other node has connected"):
+		return texts("open that port between the control plane nodes, then run this on each of them: %s", sameAgain)
+	case is(recover.ErrRefused, "start its kubelet"):
+		return texts("on that node: systemctl start kubelet; then run this again: %s", sameAgain)
+	case is(recover.ErrRefused, "not all nodes could go back"):
+		return texts("start all control plane nodes, then run this again: %s", sameAgain)
+	case is(store.ErrNoBase, ": take --latest"):
+		return texts("restore the newest state: %s", command.Again("--latest").Without("--to-time"))
 	case is(restore.ErrNoSpace, "base of revision"):
 		return texts("put the temporary files on a disk with more space: %s", command.Again("--scratch-dir", "DIR"))
 	case is(snapshot.ErrNotSnapshot, "gzip"):
-		return texts("unpack it first: gunzip <FILE >unpacked.db")
+		return texts("unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db")
 	}
 	return nil
 }
@@ -254,16 +269,17 @@ func plainHints(err error) []command.Text {
 		{maintain.ErrFull, command.Textf("delete old history first: %s; then free the space: %s", command.New(command.Cluster, "compact", "--keep", "5m"), command.New(command.Cluster, "defrag"))},
 		{past.ErrForgotten, command.Textf("look for an older state in your backups: %s", seeBackups)},
 		{past.ErrNotDeleted, command.Textf("look for an older state in your backups: %s", seeBackups)},
+		{past.ErrTooMany, command.Textf("look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h"))},
 		{past.ErrNoPrefix, command.Textf("choose the etcd of your control plane; if its API server has a special --etcd-prefix, leave out --endpoints and --on-node")},
 		{past.ErrNoClock, command.Textf("use a revision instead of a time; this shows the current one: %s", seeRevision)},
 		{registry.ErrEncrypted, command.Textf("pass the API server's encryption configuration, a file on the control plane nodes: %s", command.Again("--encryption-config", "FILE"))},
-		{registry.ErrNoKeys, command.Textf("copy the file from a control plane node; its path is in: grep encryption-provider-config /etc/kubernetes/manifests/kube-apiserver.yaml")},
+		{registry.ErrNoKeys, command.Textf("copy the file from a control plane node again, and pass the copy: %s", command.Again("--encryption-config", "FILE"))},
 		{recover.ErrUnsupported, command.Textf("do the steps by hand: %s", recoverySteps)},
 		{recover.ErrQuorum, command.Textf("to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "snapshot.db"))},
 		{recover.ErrOther, command.Textf("see what this node takes part in: %s; to end that: %s",
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},
 		{recover.ErrPartial, command.Textf("use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "snapshot.db", "--live", "--etcd", "events"))},
-		{remote.ErrProgram, command.Textf("take it from the release for Linux, and pass it: %s", command.Again("--program", "FILE"))},
+		{remote.ErrProgram, command.Textf("download this version of kubectl-etcd for Linux and the node's CPU, and pass that file: %s", command.Again("--program", "FILE"))},
 		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
 		{remote.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
 		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},

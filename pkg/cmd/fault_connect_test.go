@@ -83,8 +83,8 @@ func TestOffer(t *testing.T) {
 			access connect.Access
 			said   []string
 		}{
-			{connect.Access{Transport: connect.Relay, Cluster: "main", Image: "i:1", Places: places("node0", "node1")}, []string{"node0, node1", "Start these pods? [y/N]"}},
-			{connect.Access{Transport: connect.Helper, Cluster: "main", Image: "i:1", Places: places("node0")}, []string{"read from node node0", "Read the certificate from this node? [y/N]"}},
+			{connect.Access{Transport: connect.Relay, Cluster: "main", Image: "i:1", Places: places("node0", "node1")}, []string{"node0, node1", "Start these temporary pods, to reach etcd? [y/N]"}},
+			{connect.Access{Transport: connect.Helper, Cluster: "main", Image: "i:1", Places: places("node0")}, []string{"read from node node0", "Read etcd's client certificate from this node? [y/N]"}},
 		} {
 			s, _, errOut := testSession(nil)
 			s.In = strings.NewReader(answer)

@@ -44,7 +44,7 @@ var sentinels = map[string]error{
 	"etcd.ErrServerName": etcd.ErrServerName, "etcd.ErrUntrusted": etcd.ErrUntrusted, "etcd.ErrExpired": etcd.ErrExpired,
 	"etcd.ErrClientCert": etcd.ErrClientCert, "etcd.ErrPermission": etcd.ErrPermission, "etcd.ErrLogin": etcd.ErrLogin,
 	"maintain.ErrUnready": maintain.ErrUnready, "maintain.ErrFull": maintain.ErrFull, "maintain.ErrLocked": maintain.ErrLocked, "maintain.ErrNoClock": maintain.ErrNoClock, "maintain.ErrNoMember": maintain.ErrNoMember,
-	"past.ErrForgotten": past.ErrForgotten, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
+	"past.ErrForgotten": past.ErrForgotten, "past.ErrTooMany": past.ErrTooMany, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate,

@@ -99,14 +99,14 @@ func (o *healthOptions) complete(args []string) (err error) {
 	}
 	o.take(o.getenv)
 	if o.sample < 0 {
-		return again(usagef("--sample must not be less than 0"), "--sample", "10s")
+		return again(usagef("--sample can't be negative"), "--sample", "10s")
 	}
 	switch level := health.Level(o.failOn); level {
 	case health.Info, health.Warning, health.Critical:
 		o.level = level
 	case "never":
 	default:
-		return again(usagef("--fail-on %q is none of these: use info, warning, critical or never", o.failOn), "--fail-on", "warning")
+		return again(usagef("--fail-on %q is not valid: use info, warning, critical or never", o.failOn), "--fail-on", "warning")
 	}
 	if o.chosen, err = chooseChecks(o.checks, o.skip); err != nil {
 		return err

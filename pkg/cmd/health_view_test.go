@@ -131,9 +131,9 @@ func TestHealthFlags(t *testing.T) {
 		{healthOptions{checks: []string{"H99"}}, `no check "H99"`},
 		{healthOptions{skip: []string{"x"}}, `no check "x"`},
 		{healthOptions{checks: []string{"H01"}, skip: []string{"h01"}}, "no check is left"},
-		{healthOptions{set: []string{"no-such=1"}}, `no limit is called "no-such"`},
+		{healthOptions{set: []string{"no-such=1"}}, `there is no limit named "no-such"`},
 		{healthOptions{set: []string{"learner-age=soon"}}, `"soon" is no duration`},
-		{healthOptions{failOn: "bad"}, `"bad" is none of`},
+		{healthOptions{failOn: "bad"}, `"bad" is not valid`},
 		{healthOptions{sample: -time.Second}, "--sample"},
 		{healthOptions{checks: []string{"h01"}, set: []string{"learner-age=5m"}}, ""},
 	} {

@@ -112,7 +112,7 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 	screen := o.screen()
 	viewHistory(screen, found)
 	if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
-		o.notice("note: to see which fields changed, pass the API server's encryption configuration: --encryption-config FILE")
+		o.notice("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", command.Again("--encryption-config", "FILE").With(o.hintFlags))
 	}
 	return screen.Flush()
 }

@@ -595,6 +595,10 @@ func (m *messagesOf) called(call *ast.CallExpr, source string) any {
 		if list, ok := samples["Join("+types.ExprString(call.Args[0])+")"]; ok {
 			return list
 		}
+	case "o.sameWay":
+		return command.New(command.Nothing, append([]string{"recover"}, m.list(call.Args)...)...)
+	case "errors.Join":
+		return m.value(call.Args[0])
 	case "errors.New":
 		return fmt.Errorf("%v", m.value(call.Args[0]))
 	case "usagef", "fmt.Errorf", "fmt.Sprintf", "command.Textf", "texts":
@@ -670,12 +674,12 @@ var samples = map[string]any{
 	"path": "/backup/snapshot.db", "Path": "/backup/snapshot.db", "file": "/backup/snapshot.db", "fromFile": "/backup/snapshot.db", "dir": "/restored/node1", "Dir": "/restored/node1", "DataDir": "/restored/node1",
 	"bucket": "s3://backups/etcd", "location": "backups", "host": "https://10.0.0.10:6443", "url": "https://10.0.0.2:2379", "u": "https://10.0.0.2:2379", "Scheme": "ftp",
 	"text": "much", "value": "much", "part": "much", "pair": "much", "key": "speed", "setting": "much", "format": "much", "arg": "main", "args[0]": "main", "args[1]": "events", "rest[1]": "events",
-	"err": errors.New("connection refused"), "Err": errors.New("connection refused"), "Error": "connection refused", "Error()": "connection refused", "Reason": "etcd-node1 is not healthy", "Because": "it does not answer",
+	"err": errors.New("connection refused"), "Err": errors.New("connection refused"), "Error": "connection refused", "Error()": "connection refused", "Reason": "etcd-node1 is not healthy", "b.Reason": "no --archive is given",
 	"every": "30m0s", "flush": "100ms", "within": "much", "failOn": "much", "output": "much", "diskSpeed": "much", "schedule": "much", "targetVersion": "much", "object": "shop", "certSecret": "much", "wanted": "prod",
 	"down[0]": "etcd-node1", "pause": "12s", "left": "1 of 3 voters healthy, quorum 2", "After": "2 voters, quorum 2, 1 healthy: can lose 0", "Before": "3 voters, quorum 2, 1 healthy", "busy": "is sending a snapshot",
 	"humanPause": "12s", "Round": "2m0s", "Duration": "12s", "Bytes": "1.2 GiB", "Size": "1.2 GiB", "Format": "2026-07-12T06:00:00Z", "Time": "2026-07-12T06:00:00Z", "because": "", "describeOwn": "",
 	"calledAs": "etcd-node1", "nameOf": "etcd-node1", "argument": "etcd-node1", "Join": "etcd-node1, etcd-node2", "place": `etcd "main" of context "prod"`, "Location": "s3://backups/etcd",
-	"kubeconfigPlace": "~/.kube/config", "nameOfTarget": "configmap shop", "nameSome": "configmap shop", "alarmTypes": "NOSPACE", "Or": "restart rke2-server on one node after the other", "withoutPassword": "ftp://10.0.0.1",
+	"kubeconfigPlace": "~/.kube/config", "nameOfTarget": "configmap shop", "nameSome": "configmap shop", "alarmTypes": "NOSPACE", "Or": "restart rke2-server on one node after the other: it defragments its member and disarms alarms when it starts", "withoutPassword": "ftp://10.0.0.1",
 	// Of functions and packages.
 	"judgeQuorum.Voters": 4, "archiveIdentity.UID": errors.New("forbidden"),
 	"string": "20260712T060000Z", "history.Join": "the archive has 2 timelines: 20260711T060000Z, 20260712T060000Z",
@@ -691,12 +695,12 @@ var samples = map[string]any{
 	"explainBackup.err": errors.New("no member gave a snapshot"), "noKubeconfig.err": errors.New("no kubeconfig: ~/.kube/config does not exist"), "run.err": errors.New("etcdserver: request timed out"),
 	// Of functions that return an error.
 	"parseBytes": errors.New(`"much" is not a size such as 1GiB`), "parseShare": errors.New(`"much" is not a share such as 90%`), "check": errors.New(`"much" is not a size such as 1GiB`),
-	"parseMoment": wrong(`"soon" is no time: write 14:03, 1h (one hour ago), or 2026-07-25T14:30:00Z`), "parseWhen": wrong(`"soon" is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z`),
+	"parseMoment": wrong(`"soon" is not a time: write 14:03, 1h (one hour ago), or 2026-07-25T14:30:00Z`), "parseWhen": wrong(`"soon" is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z`),
 	"bound": wrong(`"soon" is neither a revision nor a time, such as 2026-07-25T14:30:00Z or 2h`), "nameOfMember": wrong(`"a=b" can't be a member's name: leave out spaces, commas and =`),
 	"ParseMinor": errors.New(`"much" is not a version such as 3.8`), "parseSimulation": errors.New(`"fast" is not like rtt=130ms`), "parseInitialCluster": errors.New(`"much" is not a peer URL such as https://10.0.0.1:2380`),
-	"With": errors.New(`no limit is called "much"`), "parseEndpoint": errors.New("scheme ftp is neither http nor https"),
-	"ParseFormat": errors.New(`output format "much" is none of wide, json, yaml, name`), "ParseColor": errors.New(`"much" is none of auto, always and never`), "ParseStandard": errors.New("expected exactly 5 fields, found 1"),
-	"Parse": errors.New("unable to parse requirement"), "ReadSigner": errors.New("archive key: writer's key sign-key: it has a public key only"), "ParseWriters": errors.New(`archive key: trusted writer "much": it is no public key`),
+	"With": errors.New(`there is no limit named "much"`), "parseEndpoint": errors.New("scheme ftp is neither http nor https"),
+	"ParseFormat": errors.New(`output format "much" is not one of wide, json, yaml, name`), "ParseColor": errors.New(`color "much" is not one of auto, always, never`), "ParseStandard": errors.New("expected exactly 5 fields, found 1"),
+	"Parse": errors.New("unable to parse requirement"), "ReadSigner": errors.New("archive key: writer's key sign-key: it has a public key only"), "ParseWriters": errors.New(`archive key: trusted writer "much": it is not a public key`),
 	"Timelines": errors.New("timeline 20260712T060000Z: archive is damaged"), "ChangeMembers": errors.New("etcdserver: request timed out"), "waitHealthy": errors.New("not all voters are healthy after a minute"),
 	"notOnNode.places": "/etc/kubernetes/manifests", "notOnNode.Join": "/etc/kubernetes/manifests", "Join(notes)": "etcd.yaml there is not valid YAML", "systemService.at": "/etc/etcd.env", "k3s.at": "/var/lib/rancher/k3s/server/tls/etcd/",
 	"stopped.name": "/etc/kubernetes/etcd.yaml", "stopped.where": "; its data is in /var/lib/etcd", "stopped.at": "/etc/kubernetes/manifests",
@@ -705,7 +709,13 @@ var samples = map[string]any{
 	"Join(view.Member.PeerURLs)": "https://10.0.0.3:2380", "Join(m.PeerURLs)": "https://10.0.0.3:2380", "Join(names)": "prod, staging", "Argument": "etcd-node1",
 	"cluster.Name": "main", "r.cluster.Name": "events", "access.Cluster": "main", "at.args[0]": "1h", "target.args[0]": "events", "typed_first.arg": "b.db", "object.args[1]": "configmap/blog", "maintain.text": "etcd-node9",
 	"completion_install.Dir": "/usr/local/bin", "completion_install.path": "/usr/local/bin/kubectl_complete-etcd",
-	"ownersWay.Restore": "k3s server --cluster-reset --cluster-reset-restore-path=FILE", "ownersWay.append": "rke2 server --cluster-reset --cluster-reset-restore-path=FILE",
+	"ownersWay.Restore": "stop k3s on every server node, then run on one: k3s server --cluster-reset --cluster-reset-restore-path=FILE",
+	"ownersWay.append":  "stop rke2-server on every server node, then run on one: rke2 server --cluster-reset --cluster-reset-restore-path=FILE",
+	"choose":            errors.New("can't reach the node of node2; nothing was changed"), "Join(slices.Concat(o.Lost, missing.Members))": "node2", `Join(append(slices.Clone(o.ssh), "root@NODE"))`: "root@node0,root@node1,root@NODE",
+	"RegainQuorum": etcd.RegainQuorum([]etcd.MemberView{
+		{Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.1:2380"}}}, {Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.2:2380"}}}, {Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.3:2380"}}},
+	}),
+	"Port": 2378, "machine": "arm64", "Op": "look", "program[0]": "meld", "remote.Or": "connection timed out", "remote.err": errors.New("no space left on device"), "recover.Member": "node1", "remote.Member": "node1",
 	// Other names.
 	"why": "it is signed with another key", "state": "StateProbe", "redacted": "ftp://backups", "names[0]": "prod", "cause": "connection reset by peer", "detail": "the archive has none", "what": "restore", "how": "use its own procedure",
 	"voters": 4, "Voters": 3, "Healthy": 2, "alarm": "NOSPACE", "listName": "etcd-node1", "found": "/usr/local/bin/kubectl_complete-etcd", "other": "etcd-node0", "got": "http/1.1", "authority": "x509: unknown authority", "invalid": "x509: certificate has expired",
@@ -713,7 +723,7 @@ var samples = map[string]any{
 	"Image": "busybox:1.37", "CA": "/etc/kubernetes/pki/etcd/ca.crt", "Cert": "/etc/kubernetes/pki/etcd/client.crt", "Key": "/etc/kubernetes/pki/etcd/client.key", "Only": "etcd-node1", "Token": "kubectl-etcd-5f2c", "Wait": "10m0s",
 	"at": "/etc/kubernetes/manifests", "reason": "etcd is a system service", "Refusal": "etcd's manifest is not in /etc/kubernetes/manifests", "hints": "find the cause: kubectl etcd status", "Manifest": "/etc/kubernetes/manifests/etcd.yaml", "Distro": "kubeadm", "FromCert": "client.crt", "KubeSystemUID": "5f2c", "provider": "aescbc", "kind": "a gzip file",
 	"secret": "etcd-client", "reference": "kube-system/etcd-client", "targetFlag": "endpoints", "labels": "app in (", "simulate": "rtt=fast", "option": "snapshot.db", "Snapshot": "snapshot.db", "minEvery": "5m0s", "ofKind": "secret", "matches[0]": "etcd-node1", "command": "get", "args": "get",
-	"archiveAgain": command.Again("--archive-name", "prod", "--etcd", "main"), "note": "node node1 could not be read", "hint": "kubectl etcd status", "UID": "5f2c", "NodeName": "node2", "uid": "7d1e",
+	"archiveAgain": command.Again("--archive-name", "prod", "--etcd", "main"), "note": "pod kube-system/etcd-node1 is not counted as etcd: its node node1 was deleted from the cluster", "hint": "kubectl etcd status", "UID": "5f2c", "NodeName": "node2", "uid": "7d1e",
 	"stopped.Next": "see which members are down, and how to fix that: kubectl etcd status", "m.ID().String": "8e9e05c52164694d", "path.Base": "shop", "regexp.MustCompile": "kube-system/etcd-client",
 	"directly": "kubectl etcd status --endpoints https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key",
 }

@@ -27,6 +27,9 @@ var placeholders = []struct {
 	{words: "--cacert FILE", meaning: command.Textf("with kubeadm, FILE is a copy of /etc/kubernetes/pki/etcd/ca.crt from a control plane node"), unless: "--cert FILE"},
 	{words: "--encryption-config FILE", meaning: command.Textf("to find FILE, run on a control plane node: grep encryption-provider-config /etc/kubernetes/manifests/kube-apiserver.yaml")},
 	{words: "--initial-cluster NAME=", meaning: command.Textf("write one NAME=URL for each control plane node: NAME is the node's name, and HOST its IP address")},
+	{words: "root@NODE", meaning: command.Textf("for each NODE, write a control plane node's name or IP address, as you would for ssh")},
+	{words: "--scratch-dir DIR", meaning: command.Textf("DIR is any folder on that disk; to see which disk has space: df -h")},
+	{words: "--archive s3://BUCKET/PREFIX", meaning: command.Textf("write your own bucket and path, or a folder such as /mnt/backups")},
 	{words: "--from-data-dir DIR", meaning: command.Textf("with kubeadm, DIR is /var/lib/etcd on a control plane node, or a copy of it")},
 }
 

@@ -52,7 +52,7 @@ func newPruneCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.keep.rules.IsZero() {
-				return again(usagef("nothing says what to keep"), "--keep-within", "48h", "--keep-daily", "14")
+				return again(usagef("a rule for what to keep is missing"), "--keep-within", "48h", "--keep-daily", "14")
 			}
 			return o.run(c.Context())
 		},
@@ -85,7 +85,7 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	if err := o.print(plans, goes); err != nil || o.dryRun || !goes {
 		return err
 	}
-	if err := o.agreed(ctx, fmt.Sprintf("delete this from %s?", a.Location()), o.yes); err != nil {
+	if err := o.agreed(ctx, fmt.Sprintf("delete these old backups from %s?", a.Location()), o.yes); err != nil {
 		return err
 	}
 	for _, p := range plans {

@@ -214,7 +214,7 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 	if source.snapshot == nil {
 		return o.source.printArchivePlan(source)
 	}
-	o.notice("what is restored is intact, up to revision %d", source.snapshot.Contents.Revision)
+	o.notice("the backup is intact, up to revision %d", source.snapshot.Contents.Revision)
 	return o.review(ctx)
 }
 

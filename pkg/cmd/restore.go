@@ -129,7 +129,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 	}
 	if !o.hasSource() {
 		if o.dataDir != "" || o.outDir != "" || o.member != "" || o.dryRun {
-			return again(usagef("nothing says which backup to restore: add --from-file FILE, or --archive LOCATION"), "--from-file", "snapshot.db")
+			return again(usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), "--from-file", "snapshot.db")
 		}
 		return nil
 	}

@@ -52,7 +52,7 @@ func (f *momentFlags) given() int {
 func (f *momentFlags) completeMoment(now time.Time) (err error) {
 	if f.given() != 1 {
 		if f.given() == 0 {
-			return again(usagef("nothing says which state to restore: add --latest, or a time, such as --to-time 1h"), "--latest")
+			return again(usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), "--latest")
 		}
 		err := usagef("--latest, --to-time and --to-revision can't be combined: keep only one of them")
 		if f.toTime != "" {
@@ -91,7 +91,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usagef("%q is no time: write 14:03, 1h (one hour ago), or %s", text, now.UTC().Format(time.RFC3339))
+	return time.Time{}, usagef("%q is not a time: write 14:03, 1h (one hour ago), or %s", text, now.UTC().Format(time.RFC3339))
 }
 
 // archiveSource is the state that an archive restores.

@@ -72,7 +72,7 @@ func (o *restoreOptions) completeSource(args []string) error {
 	case o.fromFile != "" && (o.latest || o.toTime != ""):
 		return withHint(usagef("--latest and --to-time work only with --archive; for a snapshot file, use --to-revision"), "run this: %s", toRevision)
 	case o.fromFile == "" && o.location == "" && o.given() > 0:
-		return again(usagef("nothing says which backup to restore: add --archive LOCATION, or --from-file FILE with --to-revision"), "--archive", "s3://BUCKET/PREFIX")
+		return again(usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE with --to-revision"), "--archive", "s3://BUCKET/PREFIX")
 	case o.location != "" && o.fromFile == "":
 		return o.completeMoment(o.now())
 	}

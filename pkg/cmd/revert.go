@@ -170,7 +170,7 @@ func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, 
 func (s *session) showDifference(ctx context.Context, sides [2]diffSide) error {
 	if program := strings.Fields(s.getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
 		if err := s.externalDiff(ctx, program, sides); err != nil {
-			return withHint(fmt.Errorf("run %s: %w", program[0], err), "correct or unset the variable KUBECTL_EXTERNAL_DIFF")
+			return withHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
 		}
 		return nil
 	}

@@ -150,7 +150,7 @@ func (s *session) refuseNamespace(what string, way []string) error {
 // refuseSpecial refuses an output format that only another command has.
 func (s *session) refuseSpecial(c *cobra.Command) error {
 	if s.format.Special != c.Annotations[specialFormat] && s.format.Special != "" {
-		return again(usagef("output format %q is none of %s", s.output, render.Formats), "--output", "json")
+		return again(usagef("output format %q is not one of %s", s.output, render.Formats), "--output", "json")
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func (o *statusOptions) complete(args []string) error {
 	switch o.failOn {
 	case string(etcd.LevelWarning), string(etcd.LevelCritical), "never":
 	default:
-		return again(usagef("--fail-on %q is none of these: use warning, critical or never", o.failOn), "--fail-on", "warning")
+		return again(usagef("--fail-on %q is not valid: use warning, critical or never", o.failOn), "--fail-on", "warning")
 	}
 	if o.interval <= 0 {
 		return again(usagef("--interval must be more than 0"), "--interval", "2s")

@@ -334,18 +334,19 @@ func (t *target) offer(ctx context.Context, access connect.Access) (bool, error)
 		nodes[i] = place.Node
 	}
 	first := access.Places[0]
-	t.notice("etcd %q needs a client certificate.", access.Cluster)
 	if access.Transport == connect.Relay {
-		t.notice("The nodes have one. While this command runs, a temporary pod %s/kubectl-etcd-relay-… on each of %s\n"+
+		t.notice("etcd %q needs a client certificate.\n"+
+			"The nodes have one. While this command runs, a temporary pod %s/kubectl-etcd-relay-… on each of %s\n"+
 			"(image %s) can use it:\n"+
 			"%s, %s and %s.\n"+
 			"The keys stay on the nodes. The pods are deleted when this command ends, or stop within a minute if it is killed.",
-			first.Namespace, strings.Join(nodes, ", "), access.Image, first.CA, first.Cert, first.Key)
-		return t.confirm(ctx, "Start these pods?")
+			access.Cluster, first.Namespace, strings.Join(nodes, ", "), access.Image, first.CA, first.Cert, first.Key)
+		return t.confirm(ctx, "Start these temporary pods, to reach etcd?")
 	}
-	t.notice("It can be read from node %s: %s, %s and %s.\n"+
+	t.notice("etcd %q needs a client certificate.\n"+
+		"It can be read from node %s: %s, %s and %s.\n"+
 		"This may start a temporary pod %s/kubectl-etcd-helper-… (image %s).\n"+
 		"The key stays in this program's memory, and is never written to a disk here.",
-		first.Node, first.CA, first.Cert, first.Key, first.Namespace, access.Image)
-	return t.confirm(ctx, "Read the certificate from this node?")
+		access.Cluster, first.Node, first.CA, first.Cert, first.Key, first.Namespace, access.Image)
+	return t.confirm(ctx, "Read etcd's client certificate from this node?")
 }

@@ -85,7 +85,7 @@ func (o *tuneOptions) complete(args []string) error {
 		return err
 	}
 	if o.sample < 0 {
-		return again(usagef("--sample must not be less than 0"), "--sample", "10s")
+		return again(usagef("--sample can't be negative"), "--sample", "10s")
 	}
 	if o.forVersion != "" {
 		version, err := tune.ParseMinor(o.forVersion)
@@ -95,7 +95,7 @@ func (o *tuneOptions) complete(args []string) error {
 		o.version = &version
 	}
 	if o.simulate != "" && (o.name != "" || len(o.endpoints) > 0 || o.onNode || o.forVersion != "") {
-		return againWithout(usagef("--simulate asks no cluster: leave out --for-version and the flags that choose a cluster"), "--for-version", "--endpoints", "--etcd", "--on-node", o.name)
+		return againWithout(usagef("--simulate doesn't use a cluster: leave out --for-version and the flags that choose a cluster"), "--for-version", "--endpoints", "--etcd", "--on-node", o.name)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (s *simulation) set(key, value string) (err error) {
 			return fmt.Errorf("members=%s is no number from 1 to %d", value, maxSimulated)
 		}
 	default:
-		return fmt.Errorf("%q is none of rtt, fsync, members", key)
+		return fmt.Errorf("%q is not one of rtt, fsync, members", key)
 	}
 	return err
 }

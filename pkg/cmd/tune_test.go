@@ -35,7 +35,7 @@ func TestParseSimulation(t *testing.T) {
 		"rtt=1ms,fsync=":        "fsync= is not a duration",
 		"rtt=1ms,members=0":     "members=0 is no number from 1 to 99",
 		"rtt=1ms,members=three": "members=three is no number from 1 to 99",
-		"rtt=1ms,nodes=3":       `"nodes" is none of rtt, fsync, members`,
+		"rtt=1ms,nodes=3":       `"nodes" is not one of rtt, fsync, members`,
 	} {
 		if _, err := parseSimulation(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
@@ -49,10 +49,10 @@ func TestTuneUsage(t *testing.T) {
 		want string
 	}{
 		{[]string{"tune", "--for-version", "x"}, "it is not like 3.7"},
-		{[]string{"tune", "--sample", "-1s"}, "--sample must not be less than 0"},
+		{[]string{"tune", "--sample", "-1s"}, "--sample can't be negative"},
 		{[]string{"tune", "--simulate="}, "error: --simulate is empty: give it a value, or leave it out\n"},
 		{[]string{"tune", "--simulate", "rtt=fast"}, "error: --simulate rtt=fast: rtt=fast is not a duration such as 8ms or 1.5s\n"},
-		{[]string{"tune", "main", "--simulate", "rtt=1ms"}, "--simulate asks no cluster"},
+		{[]string{"tune", "main", "--simulate", "rtt=1ms"}, "--simulate doesn't use a cluster"},
 	} {
 		s, out, errOut := testSession(nil)
 		if code := s.execute(t.Context(), newRootCommand(s), test.args); code != exitUsage || !strings.Contains(errOut.String(), test.want) || out.Len() > 0 {

@@ -40,7 +40,7 @@ func TestTypedFirst(t *testing.T) {
 		"restore -f snapshot.db --dry-run --out-dir x": "snapshot.db",
 		"restore snapshot --dry-run":                   "snapshot: no such file",
 		"snapshot restore snapshot.db --out-dir two":   "two/",
-		"restore s3://bucket/etcd":                     "nothing says which state to restore",
+		"restore s3://bucket/etcd":                     "the state to restore is missing",
 		"recover":                                      "quorum",
 	} {
 		if _, out, errOut := upkeep(t.Context(), line, nil); !strings.Contains(out+errOut, want) {

@@ -103,7 +103,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
 		u.notice("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
 	}
-	return u.agreed(ctx, "Bring them back?", u.yes)
+	return u.agreed(ctx, "Bring the deleted objects back?", u.yes)
 }
 
 // bringBack writes the objects, and checks that they stay.

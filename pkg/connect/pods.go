@@ -104,7 +104,7 @@ type Access struct {
 	Places    []relay.Place // the nodes and files
 }
 
-// offer asks for permission to use the nodes' own certificates, and then does so. If nobody can be
+// offer asks for permission to use the nodes' own certificates, and then does so. If the user can't be
 // asked, or the answer is no, the error is that there is no certificate.
 func (o *opener) offer(ctx context.Context, k *Kubernetes, cluster discover.Cluster) (*Cluster, error) {
 	none := fmt.Errorf("etcd %q %w", cluster.Name, ErrNeedsCertificate)

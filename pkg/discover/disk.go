@@ -16,7 +16,7 @@ import (
 type disk struct{ root string }
 
 // errNoFile means that a path is a directory, a pipe, a socket or a device.
-var errNoFile = errors.New("it is no regular file")
+var errNoFile = errors.New("it is not a regular file")
 
 // maxLinks is the largest number of symbolic links in a path, as in Linux (path_resolution(7)).
 const maxLinks = 40

@@ -9,7 +9,7 @@ import (
 // defaultClientPort is etcd's default port for clients.
 const defaultClientPort = 2379
 
-// commandTimeout ends an etcdctl that nobody waits for any more. A later --command-timeout in the same
+// commandTimeout ends an etcdctl whose caller is gone. A later --command-timeout in the same
 // command line overrides it.
 const commandTimeout = "10s"
 

@@ -61,7 +61,7 @@ func TestPipeAmongManifests(t *testing.T) {
 		t.Fatal(err)
 	}
 	local, _ := readOne(t, root)
-	if len(local.Notes) != 1 || !strings.Contains(local.Notes[0], pipe+": it is no regular file") {
+	if len(local.Notes) != 1 || !strings.Contains(local.Notes[0], pipe+": it is not a regular file") {
 		t.Errorf("notes %q", local.Notes)
 	}
 }

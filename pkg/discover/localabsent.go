@@ -30,7 +30,7 @@ func (d disk) notOnNode(manifests []manifest, servers []APIServer, looked, notes
 		}
 	}
 	return &NotFoundError{
-		Reason:  "there is no static pod in " + places + ": this is no control plane node, or its manifests were moved away",
+		Reason:  "there is no static pod in " + places + ": this is not a control plane node, or its manifests were moved away",
 		Instead: command.Textf("run it on a control plane node, as root: %s; if its disk is mounted in a folder here: %s", command.New(command.Nothing, "status", "--on-node"), command.Again("--node-root", "DIR")),
 	}
 }

@@ -48,7 +48,7 @@ func (d disk) stopped(s sighting, name, dir string) *NotFoundError {
 		where = "; its data is in " + d.at(hostPath(s.object, containerOf(s), data))
 	}
 	return &NotFoundError{
-		Reason: "etcd's manifest was moved away, which stops this node's member: it lies at " + name + ", not in " + d.at(dir) + where,
+		Reason: "etcd's manifest was moved away, which stops this node's member: it is at " + name + ", not in " + d.at(dir) + where,
 		Instead: command.Textf("%s; to start this member again: mv %s %s",
 			elsewhere, command.Quote(name), command.Quote(d.at(dir)+"/")),
 	}

@@ -122,7 +122,7 @@ func (f *File) reserve() error {
 // Discard removes the temporary file if it is still there. After Commit it does nothing.
 func (f *File) Discard() {
 	if f.file != nil {
-		_ = f.file.Close() // nobody needs its content any more
+		_ = f.file.Close() // its content is no longer needed
 	}
 	if f.temp != "" {
 		_ = os.Remove(f.temp) // if this fails, the name ends with .part

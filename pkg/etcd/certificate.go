@@ -24,7 +24,7 @@ func certificateError(err error, config *tls.Config) error {
 	case errors.As(err, &authority):
 		return fmt.Errorf("%w: %w", ErrUntrusted, authority)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("%w: the member's: %w", ErrExpired, invalid)
+		return fmt.Errorf("%w: etcd's server certificate: %w", ErrExpired, invalid)
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		return alertError(remote, config)
 	}
@@ -36,7 +36,7 @@ func certificateError(err error, config *tls.Config) error {
 func alertError(remote *net.OpError, config *tls.Config) error {
 	switch remote.Err.Error() {
 	case "tls: expired certificate":
-		return fmt.Errorf("%w: the member refused ours%s: %w", ErrExpired, describeOwn(config), remote.Err)
+		return fmt.Errorf("%w: etcd refused the client certificate%s: %w", ErrExpired, describeOwn(config), remote.Err)
 	case "tls: certificate required", "tls: bad certificate", "tls: unsupported certificate",
 		"tls: revoked certificate", "tls: unknown certificate", "tls: unknown certificate authority", "tls: access denied":
 		return fmt.Errorf("%w%s: %w", ErrClientCert, describeOwn(config), remote.Err)

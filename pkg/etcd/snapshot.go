@@ -143,10 +143,10 @@ func (r *snapshotReader) fill() error {
 func (r *snapshotReader) finish() error {
 	switch got := r.check.total; {
 	case r.size > 0 && got < r.size:
-		return fmt.Errorf("%w: %d of %d bytes came", ErrIncomplete, got, r.size)
+		return fmt.Errorf("%w: %d of %d bytes arrived", ErrIncomplete, got, r.size)
 	// The size of a bbolt database is a multiple of 512 bytes. The SHA-256 adds 32.
 	case got%512 != sha256.Size:
-		return fmt.Errorf("%w: %d bytes came, without a sha256 behind them", ErrIncomplete, got)
+		return fmt.Errorf("%w: %d bytes arrived, without the final sha256", ErrIncomplete, got)
 	case !r.check.agrees():
 		return ErrHashMismatch
 	}

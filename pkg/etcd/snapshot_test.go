@@ -123,7 +123,7 @@ func TestSnapshotCutMidway(t *testing.T) {
 		t.Errorf("reading ended with %v, want ErrIncomplete and the connection's own error", err)
 	}
 	if n == 0 || n >= stream.Size {
-		t.Errorf("%d of %d bytes came", n, stream.Size)
+		t.Errorf("%d of %d bytes arrived", n, stream.Size)
 	}
 	atOnce(ctx, t, err)
 }

@@ -28,7 +28,7 @@ func integrityChecks() []Check {
 			Remedy:   command.Textf("finish the upgrade of the older members; with kubeadm, on each of their nodes: kubeadm upgrade node"),
 		},
 		{
-			ID: "H42", Title: "sound versions", Category: Integrity, judge: judgeFaults,
+			ID: "H42", Title: "safe versions", Category: Integrity, judge: judgeFaults,
 			Measures: "the version of each member against known faults",
 			Source:   "etcd blog (3.5 data inconsistency, zombie members 3.5.26); " + kubeClusters,
 			Remedy:   command.Textf("upgrade etcd to the newest patch of a supported version, one member at a time; with kubeadm, start with: kubeadm upgrade plan"),

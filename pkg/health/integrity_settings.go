@@ -116,7 +116,7 @@ func dangerous(flag, value string) (level Level, text string) {
 	case flag == "force-new-cluster" && isTrue(value):
 		return Critical, "it removes the other members at every start"
 	case flag == "pre-vote" && !isTrue(value):
-		return Warning, "a member that comes back may depose the leader"
+		return Warning, "a member that comes back may force an election"
 	case flag == "strict-reconfig-check" && !isTrue(value):
 		return Warning, "a member change can lose the quorum"
 	case flag == "max-wals" && value == "0", flag == "max-snapshots" && value == "0":

@@ -118,11 +118,11 @@ func faults() []fault {
 	return []fault{
 		{"0.0.0", "3.4.0", Warning, "has been out of support for years"},
 		{"3.4.0", "3.5.0", Warning, "has had no fixes since May 2026: upgrade to 3.5"},
-		{"3.4.0", "3.4.29", Warning, "is older than 3.4.29, the least that Kubernetes asks for"},
+		{"3.4.0", "3.4.29", Warning, "is older than 3.4.29, the minimum for Kubernetes"},
 		{"3.4.0", "3.4.31", Info, "cannot serve consistent lists from the API server's cache (3.4.31 can)"},
 		{"3.5.0", "3.5.3", Critical, "may lose consistency when it is killed under load"},
 		{"3.5.0", "3.5.6", Warning, "may be corrupted by a crash while it is defragmented online"},
-		{"3.5.0", "3.5.11", Warning, "is older than 3.5.11, the least that Kubernetes asks for"},
+		{"3.5.0", "3.5.11", Warning, "is older than 3.5.11, the minimum for Kubernetes"},
 		{"3.5.0", "3.5.13", Info, "cannot serve consistent lists from the API server's cache (3.5.13 can)"},
 		{"3.5.0", "3.5.26", Info, "may bring removed members back when it is upgraded to 3.6: upgrade to 3.5.26 or later first"},
 	}

@@ -38,7 +38,7 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 	}
 	if slowest != "" {
 		o.graded(worst.Seconds(), limits.at("linearizable-read"), never,
-			"a linearizable read takes %s at the most, without the way there (%s)", brief(worst.Seconds()), slowest)
+			"a linearizable read takes %s at most, not counting the network from here (%s)", brief(worst.Seconds()), slowest)
 	}
 }
 
@@ -94,7 +94,7 @@ func judgeFailedCalls(f *Facts, limits Limits, o *outcome) {
 	}
 	if where != "" {
 		o.graded(worst.value(), limits.at("failed-calls"), limits.at("failed-calls-critical"),
-			"%s of the calls failed at the most (%s)", percent(worst.value()), where)
+			"%s of the calls failed on the worst member (%s)", percent(worst.value()), where)
 	}
 }
 
@@ -137,7 +137,7 @@ func judgeWatches(f *Facts, limits Limits, o *outcome) {
 		// measurement is not enough.
 		slowBefore, _ := m.before.Value(slowWatchers)
 		if lasting := min(slow, slowBefore); lasting >= limits.at("slow-watchers") {
-			o.warn("%s: %.0f watchers were behind at both looks, %s apart", m.Name(), lasting, f.Sample)
+			o.warn("%s: %.0f watchers were behind in both samples, %s apart", m.Name(), lasting, f.Sample)
 		}
 		pending, _ := m.now.Value(pendingEvents)
 		pendingBefore, _ := m.before.Value(pendingEvents)

@@ -231,8 +231,8 @@ func readCases() []checkCase {
 	oneSlow := append(times(39, 2*time.Millisecond), 3*time.Second)
 	return []checkCase{
 		{id: "H33", name: "fast", change: resize(3), level: OK, says: "linearizable p50 2ms, p99 2ms; serializable p50 1ms"},
-		{id: "H33", name: "slow", change: reads(1, slow, fast), level: Warning, says: "takes 148ms at the most, without the way there (etcd-node1)"},
-		{id: "H33", name: "far away", change: reads(1, slow, times(40, 149*time.Millisecond)), level: OK, says: "takes 1ms at the most"},
+		{id: "H33", name: "slow", change: reads(1, slow, fast), level: Warning, says: "takes 148ms at most, not counting the network from here (etcd-node1)"},
+		{id: "H33", name: "far away", change: reads(1, slow, times(40, 149*time.Millisecond)), level: OK, says: "takes 1ms at most"},
 		{id: "H33", name: "one slow read is none", change: reads(1, oneSlow, fast), level: OK, says: "p99 3s"},
 		{id: "H33", name: "too few", change: reads(1, slow[:29], fast), level: OK, says: "etcd-node1: only 29 reads"},
 		{id: "H33", name: "no linearizable one", change: reads(1, nil, fast), level: OK, says: "etcd-node1: only 0 reads"},
@@ -257,7 +257,7 @@ func readCases() []checkCase {
 func callCases() []checkCase {
 	return []checkCase{
 		{id: "H34", name: "none failed", change: resize(3), level: OK, says: "0 of 5009 (0%) since it started"},
-		{id: "H34", name: "some failed", level: Warning, says: "2% of the calls failed at the most (etcd-node1)", change: sampled(1, calls(5000, 0, 0), calls(5980, 20, 0))},
+		{id: "H34", name: "some failed", level: Warning, says: "2% of the calls failed on the worst member (etcd-node1)", change: sampled(1, calls(5000, 0, 0), calls(5980, 20, 0))},
 		{id: "H34", name: "by which code", level: Warning, says: "etcd-node1: 20 Unavailable in the last 10s", change: sampled(1, calls(5000, 0, 0), calls(5980, 20, 0))},
 		{id: "H34", name: "many failed", level: Critical, says: "(etcd-node1)", change: sampled(1, calls(5000, 0, 0), calls(5900, 100, 0))},
 		{id: "H34", name: "long ago", level: OK, says: "0 of 1000", change: sampled(1, calls(5000, 900, 0), calls(6000, 900, 0))},

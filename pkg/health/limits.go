@@ -65,7 +65,7 @@ func (l Limits) With(setting string) (Limits, error) {
 	table := LimitTable()
 	i := slices.IndexFunc(table, func(limit Limit) bool { return limit.Name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("no limit is called %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(l)), ", "))
+		return nil, fmt.Errorf("there is no limit named %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(l)), ", "))
 	}
 	value, err := table[i].Unit.parse(text)
 	if err != nil {

@@ -296,7 +296,7 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 		case m.Value < 0:
 			o.warn("%s has no quota: its database may grow past what etcd is made for, until the disk is full", m.Name())
 		case float64(m.Value) > limits.at("quota-size"):
-			o.warn("%s has a quota of %s, more than the %s that etcd is made for", m.Name(), etcd.Size(m.Value), etcd.Size(limits.at("quota-size")))
+			o.warn("%s has a quota of %s (%d bytes), more than the %s that etcd is made for", m.Name(), etcd.Size(m.Value), int64(m.Value), etcd.Size(limits.at("quota-size")))
 		case memory == 0:
 			o.unknown(m.Name(), "its node's memory is not known")
 		case m.Value > memory:

@@ -34,7 +34,7 @@ func judgeEncryption(f *Facts, _ Limits, o *outcome) {
 // on the file's content and on when a Secret was written.
 func judgeUnsampled(servers []APIServer, o *outcome) {
 	if len(servers) > 0 && !slices.ContainsFunc(servers, func(s APIServer) bool { return !isPlain(s) }) {
-		o.info("no API server has --encryption-provider-config: Secrets are stored as they are")
+		o.info("no API server has --encryption-provider-config: Secrets are stored unencrypted")
 	}
 }
 
@@ -46,9 +46,9 @@ func judgeSample(e Encryption, servers []APIServer, o *outcome) {
 	}
 	switch {
 	case e.Plain == e.Sampled:
-		o.warn("Secrets are stored as they are: all %d that were looked at", e.Sampled)
+		o.warn("Secrets are stored unencrypted: all %d that were looked at", e.Sampled)
 	case e.Plain > 0:
-		o.warn("%d of %d Secrets are stored as they are, the others are encrypted", e.Plain, e.Sampled)
+		o.warn("%d of %d Secrets are stored unencrypted, the others are encrypted", e.Plain, e.Sampled)
 		if !slices.ContainsFunc(servers, isPlain) {
 			o.fix("write all Secrets again: " + rewriteSecrets)
 		}
@@ -67,7 +67,7 @@ func restoreNeeds(e Encryption) string {
 	if slices.ContainsFunc(sortedKeys(e.By), func(provider string) bool { return strings.HasPrefix(provider, "kms") }) {
 		return "a restore needs the KMS key: in etcd, and so in its backups, there is none"
 	}
-	return "a restore needs the keys of --encryption-provider-config: in etcd, and so in its backups, there are none"
+	return "a restore needs the keys of --encryption-provider-config: they are not in etcd or its backups"
 }
 
 // shownResources is how many resources or objects are shown.

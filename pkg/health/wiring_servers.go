@@ -38,7 +38,7 @@ func (f *Facts) judgePlaces(server APIServer, places []place, o *outcome) bool {
 			o.critical("%s is given %s, and no member of this etcd is there", server.name(), p.url)
 			o.fixSummary("remove %s from --etcd-servers of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml%s; nothing to do if it is a proxy of yours", p.url, server.name(), f.replacement(places))
 		case p.member.View.Member.Learner:
-			o.critical("%s is given %s, which is learner %s: it refuses what API servers ask", server.name(), p.url, p.member.Name())
+			o.critical("%s is given %s, which is learner %s: a learner refuses its requests", server.name(), p.url, p.member.Name())
 			o.fixSummary("promote it: %s; if it must stay a learner, remove %s from --etcd-servers of %s", command.New(command.Cluster, "member", "promote", p.member.View.Argument()), p.url, server.name())
 		default:
 			continue

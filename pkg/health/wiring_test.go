@@ -442,7 +442,7 @@ func backupsCases() []checkCase {
 		{id: "H57", name: "job without an interval", change: jobs(backupJob(26*time.Hour, 0)), level: Warning, says: "how often it is due is not known"},
 		{id: "H57", name: "job that never succeeded", change: jobs(BackupJob{Kind: "CronJob", Namespace: "a", Name: "b"}), level: Warning, says: "CronJob a/b has never succeeded"},
 		{id: "H57", name: "none", change: jobs(), level: Warning, says: "Velero, can't be seen", fix: "kubectl etcd backup --follow"},
-		{id: "H57", name: "none of the events'", level: Info, says: "what is lost with it are events", change: func(f *Facts) {
+		{id: "H57", name: "none of the events'", level: Info, says: "only events would be lost", change: func(f *Facts) {
 			asEvents(f)
 			jobs()(f)
 		}},

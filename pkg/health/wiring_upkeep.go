@@ -78,7 +78,7 @@ func (f *Facts) judgeJobs(limits Limits, o *outcome) {
 func sayNoBackup(k *Kubernetes, o *outcome) {
 	o.shows("cron jobs of nodes, and Velero, can't be seen from here")
 	if k.Serves == "events" {
-		o.info("no backup of it was found: what is lost with it are events")
+		o.info("no backup of it was found: only events would be lost")
 		return
 	}
 	o.warn("no backup was found")

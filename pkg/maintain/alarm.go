@@ -35,7 +35,7 @@ type DisarmPlan struct {
 func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	p := DisarmPlan{Alarms: []etcd.Alarm{}}
 	if has := overview.Verdict.HasQuorum; has == nil || !*has {
-		p.Refusals = append(p.Refusals, Refusal{"there is no quorum, or none was seen, so etcd can't disarm anything", seeHealth})
+		p.Refusals = append(p.Refusals, Refusal{"there is no quorum, or too few members can be reached, so etcd can't disarm anything", seeHealth})
 	}
 	noSpace, corrupt := alarmsOf(overview, NoSpace), alarmsOf(overview, Corrupt)
 	p.Alarms = append(p.Alarms, noSpace...)

@@ -61,7 +61,7 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 		refuse(keepMinutes, "%d is the newest revision: every running list and watch of Kubernetes would have to start again", revision)
 	}
 	if has := facts.Overview.Verdict.HasQuorum; has == nil || !*has {
-		refuse(seeHealth, "there is no quorum, or none was seen")
+		refuse(seeHealth, "there is no quorum, or too few members can be reached")
 	}
 	if len(alarmsOf(facts.Overview, Corrupt)) > 0 {
 		refuse(seeCorrupt, "the alarm CORRUPT is active: the history may be needed to find the damaged member")

@@ -38,8 +38,8 @@ type Around struct {
 
 // Backup is the newest moment that can be restored.
 type Backup struct {
-	Newest  time.Time
-	Because string // why Newest is unknown; empty if it is known
+	Newest time.Time
+	Reason string // why Newest is unknown; empty if it is known
 }
 
 // Rule decides which members are worth defragmenting. The zero value selects all.

@@ -171,7 +171,7 @@ func (p *planner) margin() {
 	case voters == 1:
 		p.refuse(acceptOutage, "there is only one member, so etcd doesn't answer for about %s", humanPause(p.longest()))
 	default:
-		p.refuse(acceptOutage, "%d voters can't do without one, so etcd may refuse writes for about %s", voters, humanPause(p.longest()))
+		p.refuse(acceptOutage, "%d voters have no quorum while one pauses, so etcd may refuse writes for about %s", voters, humanPause(p.longest()))
 	}
 }
 
@@ -220,8 +220,8 @@ func (p *planner) judge(step DefragStep) {
 func (p *planner) warnOfBackup() {
 	b := p.facts.Backup
 	switch age := p.facts.At.Sub(b.Newest); {
-	case b.Because != "":
-		p.warn("no recent backup is known: %s; take one first: %s", b.Because, command.New(command.Cluster, "backup", "-f", "snapshot.db"))
+	case b.Reason != "":
+		p.warn("no recent backup is known: %s; take one first: %s", b.Reason, command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case b.Newest.IsZero():
 		p.warn("there is no backup; take one first: %s", command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case age < -recent:

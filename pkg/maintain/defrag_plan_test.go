@@ -177,7 +177,7 @@ func TestPlanDefrag(t *testing.T) {
 		{name: "they disagree", steps: "b c a>b a", refuses: "disagree", change: func(f *DefragFacts) { f.Overview.Disagree = true }},
 		{name: "alone", steps: "a", refuses: "doesn't answer for about 10s", instead: "--force", warns: "while a is defragmented, requests to it fail", change: (*DefragFacts).alone},
 		{name: "alone by force", options: DefragOptions{Force: true, Speed: 1 << 40}, steps: "a", change: (*DefragFacts).alone},
-		{name: "two voters", options: DefragOptions{Speed: 1 << 40}, steps: "b a>b a", refuses: "2 voters can't do without one", instead: "--force", change: func(f *DefragFacts) {
+		{name: "two voters", options: DefragOptions{Speed: 1 << 40}, steps: "b a>b a", refuses: "2 voters have no quorum while one pauses", instead: "--force", change: func(f *DefragFacts) {
 			f.Overview.Members, f.Overview.Verdict.Voters = f.Overview.Members[:2], 2
 		}},
 		{name: "3.5.5", steps: "b c a>b a", refuses: "b runs etcd 3.5.5", instead: "upgrade etcd", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "3.5.5" }},
@@ -217,7 +217,7 @@ func TestPlanDefrag(t *testing.T) {
 		{name: "a backup of the future", steps: "b c a>b a", warns: "its time is 1h1m0s in the future", change: func(f *DefragFacts) { f.Backup.Newest = noon.Add(61 * time.Minute) }},
 		{name: "an old backup", steps: "b c a>b a", warns: "the newest backup is 1h1m0s old", change: func(f *DefragFacts) { f.Backup.Newest = noon.Add(-61 * time.Minute) }},
 		{name: "no backup", steps: "b c a>b a", warns: "there is no backup", change: func(f *DefragFacts) { f.Backup = Backup{} }},
-		{name: "no archive", steps: "b c a>b a", warns: "no recent backup is known: no --archive", change: func(f *DefragFacts) { f.Backup = Backup{Because: "no --archive was given"} }},
+		{name: "no archive", steps: "b c a>b a", warns: "no recent backup is known: no --archive", change: func(f *DefragFacts) { f.Backup = Backup{Reason: "no --archive was given"} }},
 	} {
 		f := calm()
 		if test.change != nil {

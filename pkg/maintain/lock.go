@@ -60,7 +60,7 @@ type lock struct {
 func takeLock(ctx context.Context, members Members, overview etcd.Overview, run DefragRun) (taken *lock, without string, err error) {
 	client, _ := members.voter(overview, 0)
 	if client == nil {
-		return nil, "", withNext(fmt.Errorf("%w: no voter grants the lock", ErrUnready), seeDown)
+		return nil, "", withNext(fmt.Errorf("%w: no member could take the lock that prevents a second run", ErrUnready), seeDown)
 	}
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), run.Timeout) // if this were interrupted, it would be unknown whether the lock is taken
 	defer cancel()

@@ -20,7 +20,7 @@ import (
 
 var (
 	// ErrUnready means that the cluster is not in the state that a step needs.
-	ErrUnready = errors.New("can't continue, because the cluster is not ready")
+	ErrUnready = errors.New("can't continue")
 	// ErrFull means that a database is too near its quota for NOSPACE to be disarmed.
 	ErrFull = errors.New("the alarm NOSPACE stays, because a database is too full")
 	// ErrNoClock means that no value in the key space shows when a revision was written.
@@ -172,7 +172,7 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 		refuse(seeCorrupt, "the alarm CORRUPT is active: a member has different data")
 	}
 	if has := overview.Verdict.HasQuorum; has == nil || !*has {
-		refuse(seeHealth, "there is no quorum, or none was seen")
+		refuse(seeHealth, "there is no quorum, or too few members can be reached")
 	}
 	for _, view := range overview.Members {
 		switch name := nameOf(view); {

@@ -76,13 +76,13 @@ func (p *memberPlanner) warnOfURLs(peers []string) {
 			continue
 		}
 		if ip := net.ParseIP(u.Hostname()); u.Hostname() == "localhost" || ip != nil && (ip.IsLoopback() || ip.IsUnspecified()) {
-			p.warn("the other members can't reach %s from their machines: use an address of the new member's machine", text)
+			p.warn("the other members can't reach %s from their machines: answer no, and put the new machine's address into --peer-urls", text)
 		}
 		same := func(v etcd.MemberView) bool {
 			return slices.ContainsFunc(v.Member.PeerURLs, func(other string) bool { return strings.HasPrefix(other, u.Scheme+"://") })
 		}
 		if len(p.list) > 0 && !slices.ContainsFunc(p.list, same) {
-			p.warn("%s is %s, and the other members' peer URLs are not: use the same scheme", text, u.Scheme)
+			p.warn("%s is %s, and the other members' peer URLs are not: answer no, and use the same scheme in --peer-urls", text, u.Scheme)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -102,7 +103,7 @@ func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
 		return err
 	}
 	if locked { // it may pause a voter that the quorum needs after this step
-		return fmt.Errorf("%w: a defragmentation is running; wait until it has finished (if it was killed, wait 2 minutes)", ErrUnready)
+		return withNext(fmt.Errorf("%w: a defragmentation is running", ErrUnready), command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", command.Again()))
 	}
 	c.known = listOf(overview)
 	c.notify(i, false, "")
@@ -159,7 +160,7 @@ func (c *memberChange) asPlanned(overview etcd.Overview) error {
 	case overview.Disagree:
 		return fmt.Errorf("%w: the members disagree about the member list", ErrUnready)
 	case has == nil || !*has:
-		return withNext(fmt.Errorf("%w: there is no quorum, or none was seen", ErrUnready), seeDown)
+		return withNext(fmt.Errorf("%w: there is no quorum, or too few members can be reached", ErrUnready), seeDown)
 	case !slices.Equal(memberIDs(overview), c.list):
 		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", ErrUnready), planAgain)
 	}

@@ -86,7 +86,7 @@ func Get(ctx context.Context, s Source, key string, revision int64) (*KeyValue, 
 
 // Deletion is the most recent deletion of an object.
 type Deletion struct {
-	// Whole is the last revision at which the object existed and nobody had begun to delete it.
+	// Whole is the last revision at which the object existed and its deletion had not begun.
 	Whole int64
 	// Gone is the revision that removed it; 0: its deletion has begun and has not ended.
 	Gone int64

@@ -32,7 +32,7 @@ const (
 )
 
 // sharedConfig is TLS between nodes that have the private key of etcd's authority, which kubeadm copies to every
-// control plane node. Both ends prove that they have it, and nobody has to copy a password.
+// control plane node. Both ends prove that they have it, so no password has to be copied.
 func sharedConfig(kubernetes string) (*tls.Config, error) {
 	path := filepath.Join(kubernetes, "pki", "etcd", "ca.key")
 	text, err := os.ReadFile(path)

@@ -33,7 +33,7 @@ func ParseKeys(config []byte) (Keys, error) {
 		}
 	}
 	if err == nil {
-		err = fmt.Errorf("%w: a KMS plugin keeps its keys to itself", ErrNoKeys)
+		err = fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", ErrNoKeys)
 	}
 	return nil, err
 }

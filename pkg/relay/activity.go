@@ -46,7 +46,7 @@ func (a *activity) remaining(idle, alone time.Duration) time.Duration {
 	return limit - time.Since(a.last)
 }
 
-// awaitIdle waits until nobody has used the relay for too long, and returns errIdle. If ctx ends
+// awaitIdle waits until the relay has been idle for too long, and returns errIdle. If ctx ends
 // before that, it returns ctx's error.
 func (a *activity) awaitIdle(ctx context.Context, idle, alone time.Duration) error {
 	tick := time.NewTicker(min(idle, alone, 4*time.Second) / 4)

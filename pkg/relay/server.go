@@ -35,10 +35,10 @@ type Server struct {
 	activity activity
 }
 
-// errIdle is the reason if a relay ends because nobody uses it.
+// errIdle is the reason if a relay ends because it is idle.
 var errIdle = errors.New("no byte for too long")
 
-// Serve accepts connections from listener until ctx ends or nobody has used the relay for too
+// Serve accepts connections from listener until ctx ends or the relay has been idle for too
 // long. In both cases it returns nil. It closes listener.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	ctx, end := context.WithCancelCause(ctx)

@@ -36,7 +36,7 @@ func sweep(ctx context.Context, client Client, namespace string, now time.Time) 
 	return errors.Join(errs...)
 }
 
-// isLeft reports whether nobody can be using the pod any more.
+// isLeft reports whether the pod can no longer be in use.
 func isLeft(pod *corev1.Pod, now time.Time) bool {
 	if pod.DeletionTimestamp != nil {
 		return false // it is being deleted

@@ -30,7 +30,7 @@ func ParseFormat(text string) (Format, error) {
 		return templateFormat(name, argument)
 	}
 	if hasArgument {
-		return Format{}, fmt.Errorf("output format %q is none of %s", text, Formats)
+		return Format{}, fmt.Errorf("output format %q is not one of %s", text, Formats)
 	}
 	switch name {
 	case "", "text":
@@ -46,7 +46,7 @@ func ParseFormat(text string) (Format, error) {
 	case "name":
 		return Format{printer: &printers.NamePrinter{ShortOutput: true}}, nil
 	}
-	return Format{}, fmt.Errorf("output format %q is none of %s", text, Formats)
+	return Format{}, fmt.Errorf("output format %q is not one of %s", text, Formats)
 }
 
 func templateFormat(name, text string) (Format, error) {

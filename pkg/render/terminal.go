@@ -33,7 +33,7 @@ func ParseColor(text string) (Color, error) {
 	case "":
 		return ColorAuto, nil
 	}
-	return "", fmt.Errorf("color %q is none of auto, always, never", text)
+	return "", fmt.Errorf("color %q is not one of auto, always, never", text)
 }
 
 // Terminal describes where the output goes.

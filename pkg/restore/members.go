@@ -115,12 +115,12 @@ func checkVacant(dir string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Lstat(dir); err == nil {
-			return fmt.Errorf("%s %w, as a link to nothing", dir, ErrExists)
+			return fmt.Errorf("%s %w, as a broken link", dir, ErrExists)
 		}
 		return nil
 	case err != nil:
 		if info, statErr := os.Stat(dir); statErr == nil && !info.IsDir() {
-			return fmt.Errorf("%s %w, and is no directory", dir, ErrExists)
+			return fmt.Errorf("%s %w, and is not a directory", dir, ErrExists)
 		}
 		return err
 	case len(entries) > 0:

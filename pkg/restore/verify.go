@@ -93,7 +93,7 @@ func (v *verifier) unreachable() {
 			reached = reached || hole.First <= s.Last && s.Last <= hole.Last
 		}
 		if before && !reached {
-			v.out.fault(s.String(), fmt.Errorf("%w: nothing leads to it, segments before it are missing", store.ErrGap))
+			v.out.fault(s.String(), fmt.Errorf("%w: segments before it are missing", store.ErrGap))
 		}
 	}
 }
@@ -194,7 +194,7 @@ func checkPredecessors(e *segment.Envelope, before []*segment.Envelope) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: it follows another segment than the one that is there", store.ErrDamaged)
+	return fmt.Errorf("%w: the segment before it was replaced", store.ErrDamaged)
 }
 
 // sameEnd checks that segments with the same last revision have the same events in it.

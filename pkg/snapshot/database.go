@@ -72,7 +72,7 @@ func OpenDatabase(ctx context.Context, r io.ReaderAt, size int64) (*Database, er
 	}
 	for _, name := range []string{keyBucket, metaBucket} {
 		if _, ok := d.buckets[name]; !ok {
-			return nil, fmt.Errorf("%w: a bbolt database of something else, it has no bucket %q", ErrNotSnapshot, name)
+			return nil, fmt.Errorf("%w: another kind of bbolt database, without the bucket %q", ErrNotSnapshot, name)
 		}
 	}
 	if d.meta, err = d.small(ctx, metaBucket); err != nil {

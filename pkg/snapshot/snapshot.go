@@ -168,7 +168,7 @@ func openRegular(path string) (*os.File, int64, error) {
 	case info.IsDir():
 		return nil, 0, fmt.Errorf("%w: it is a directory", ErrNotSnapshot)
 	case !info.Mode().IsRegular():
-		return nil, 0, fmt.Errorf("%w: it is no regular file", ErrNotSnapshot)
+		return nil, 0, fmt.Errorf("%w: it is not a regular file", ErrNotSnapshot)
 	}
 	file, err := os.Open(path)
 	if err != nil {

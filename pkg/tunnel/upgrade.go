@@ -36,7 +36,7 @@ func (w wire) kill() {
 	if over, ok := network.(interface{ NetConn() net.Conn }); ok {
 		network = over.NetConn() // TLS's own Close may block, because it sends an alert
 	}
-	_ = network.Close() // nobody uses it any more
+	_ = network.Close() // it is no longer used
 }
 
 // upgrade opens the port-forward at path. It uses SPDY over WebSocket, or plain SPDY if the server or a

@@ -81,7 +81,7 @@ func TestHelperIsAskedForAtATerminal(t *testing.T) {
 		c.Stdin = strings.NewReader(answer + "\n")
 		got := finish(t, c, []string{"backup, answered with", answer})
 		got.wantExit(t, code)
-		got.wantStdout(t, "needs a client certificate", "healthcheck-client.key", cluster.BusyboxImage, "Read the certificate from this node? [y/N]")
+		got.wantStdout(t, "needs a client certificate", "healthcheck-client.key", cluster.BusyboxImage, "Read etcd's client certificate from this node? [y/N]")
 		if _, err := os.Stat(path); (err == nil) != (code == 0) {
 			t.Errorf("answered with %s: the file: %v", answer, err)
 		}

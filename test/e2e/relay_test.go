@@ -160,7 +160,7 @@ func TestRelayIsAskedForAtATerminal(t *testing.T) {
 		c.Stdin = strings.NewReader(answer + "\n")
 		got := finish(t, c, []string{"backup, answered with", answer})
 		got.wantExit(t, code)
-		got.wantStdout(t, "needs a client certificate", "node0, node1, node2", "healthcheck-client.key", "Start these pods? [y/N]")
+		got.wantStdout(t, "needs a client certificate", "node0, node1, node2", "healthcheck-client.key", "Start these temporary pods, to reach etcd? [y/N]")
 		if _, err := os.Stat(path); (err == nil) != (code == 0) {
 			t.Errorf("answered with %s: the file: %v", answer, err)
 		}
