@@ -206,11 +206,11 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	if err != nil {
 		return 0, when.Time, err
 	}
-	if _, err := parseDays(strings.TrimPrefix(text, "-")); err == nil {
-		when.Time = clock.Now.Add(when.Time.Sub(when.Now))
-	}
 	if when.Now.Sub(clock.Now).Abs() > time.Minute {
 		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(clock.Now), render.Time(when.Now), text)
+	}
+	if _, err := parseDays(strings.TrimPrefix(text, "-")); err == nil {
+		return clock.RevisionAgo(ctx, when.Now.Sub(when.Time))
 	}
 	revision, err := clock.RevisionAt(ctx, when.Time)
 	return revision, when.Time, err

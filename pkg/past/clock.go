@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +23,7 @@ var ErrNoClock = errors.New("there is no Kubernetes Lease that shows the time")
 type Clock struct {
 	source    Source
 	witnesses map[string]time.Time // the control plane's Leases, and when each was last renewed
+	clocks    map[string]time.Time // of the Leases in use: the one that was renewed last, and those that disagree with it
 	Key       string               // of the Lease
 	Now       time.Time            // when it was last renewed: the time by the cluster's clock
 }
@@ -62,8 +65,9 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 // clock that is behind would give a later state than asked for. renewals are the revisions of the witnesses.
 func (c *Clock) preferAhead(ctx context.Context, renewals map[string]int64) error {
 	last := *c
+	c.clocks = map[string]time.Time{c.Key: c.Now}
 	for key, renewed := range c.witnesses {
-		if renewed.Sub(last.Now) < agreement || !renewed.After(c.Now) {
+		if renewed.Sub(last.Now).Abs() < agreement {
 			continue
 		}
 		switch then, err := last.TimeOf(ctx, renewals[key]); {
@@ -71,7 +75,9 @@ func (c *Clock) preferAhead(ctx context.Context, renewals map[string]int64) erro
 		case err != nil:
 			return err
 		case last.Now.Sub(then).Abs() < agreement:
-			c.Key, c.Now = key, renewed
+			if c.clocks[key] = renewed; renewed.After(c.Now) {
+				c.Key, c.Now = key, renewed
+			}
 		}
 	}
 	return nil
@@ -122,6 +128,21 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 		return 0, fmt.Errorf("%w: the time %s is further back", ErrForgotten, at.UTC().Format(time.RFC3339))
 	}
 	return max(revision, floor), nil
+}
+
+// RevisionAgo is RevisionAt for an age, and also returns the time. If the nodes' clocks disagree, one may have been set
+// meanwhile, so it counts back on each, and returns the earliest result.
+func (c *Clock) RevisionAgo(ctx context.Context, age time.Duration) (int64, time.Time, error) {
+	at, revision := slices.MinFunc(slices.Collect(maps.Values(c.clocks)), time.Time.Compare).Add(-age), int64(math.MaxInt64)
+	for key, now := range c.clocks {
+		one := Clock{source: c.source, witnesses: c.witnesses, Key: key, Now: now}
+		found, err := one.RevisionAt(ctx, now.Add(-age))
+		if err != nil {
+			return 0, at, err
+		}
+		revision = min(revision, found)
+	}
+	return revision, at, nil
 }
 
 // agreement is how much the last renewals of two Leases may differ, if both are in use and their clocks are right.

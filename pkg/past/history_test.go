@@ -203,3 +203,32 @@ func TestClockThatWasSet(t *testing.T) {
 		renew("kube-scheduler", now)
 	}
 }
+
+// TestClockThatJumpedAhead: one node's clock was set an hour ahead 30 seconds ago.
+func TestClockThatJumpedAhead(t *testing.T) {
+	t.Parallel()
+	for _, wrong := range []string{"apiserver-other", "kube-scheduler"} {
+		client, raw := start(t)
+		now, want := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC), int64(0)
+		for i := range 20 {
+			now = now.Add(10 * time.Second)
+			for _, name := range []string{"apiserver-other", "kube-scheduler"} {
+				at := now
+				if name == wrong && i > 16 {
+					at = now.Add(time.Hour)
+				}
+				lease := &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}}}
+				if revision := put(t, raw, "/registry/leases/kube-system/"+name, string(registrytest.Stored(t, lease))); i == 7 && name != wrong {
+					want = revision
+				}
+			}
+		}
+		clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, at, err := clock.RevisionAgo(t.Context(), 2*time.Minute); err != nil || got != want || !at.Equal(now.Add(-2*time.Minute)) {
+			t.Errorf("%s: revision %d of %s, %v, want %d", wrong, got, at, err, want)
+		}
+	}
+}
