@@ -53,6 +53,8 @@ type search struct {
 	made  segment.Revision // the last one before after that is dated not later than at; 0 if there is none
 	by    time.Time        // the latest of these dates of made
 	stray segment.Revision // the last one from after on that is clearly dated before at; 0 if there is none
+
+	labels []store.Mark // all that are not after at
 }
 
 // label adds the record that the revisions first to last existed at the time by.
@@ -60,6 +62,7 @@ func (s *search) label(first, last segment.Revision, by time.Time) {
 	if by.After(s.at) {
 		return
 	}
+	s.labels = append(s.labels, store.Mark{Revision: last, Time: by})
 	if made := min(last, s.after-1); first < s.after && (made > s.made || made == s.made && by.After(s.by)) {
 		s.made, s.by = made, by
 	}
@@ -176,28 +179,27 @@ func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents
 	if err := a.VerifyRevisionOrigin(ctx, c, s.made); err != nil {
 		return 0, err
 	}
-	open := s.lastPossible(c)
+	open, certain := s.lastPossible(c), s.beforeSetBack()
 	switch {
 	case open > 0:
 		return 0, &ClocksError{s.at, max(s.made, c.Spans()[0].First), open}
+	case certain > 0:
+		return 0, &ClocksError{s.at, certain, s.made}
 	case s.at.After(until):
 		return 0, fmt.Errorf("%w: %s is after the last that was captured, revision %d at %s: take --latest",
 			store.ErrNoBase, asked, newest, until.UTC().Format(time.RFC3339))
 	case !c.Known(s.made, s.at):
 		return 0, c.Unknown(s.made, s.at)
 	}
-	if certain := s.beforeSetBack(c); certain > 0 {
-		return 0, &ClocksError{s.at, certain, s.made}
-	}
 	return s.made, nil
 }
 
 // beforeSetBack returns the last revision that comes before made, but has a later date; 0 if there is none. The clock
 // was behind after it, so the following revisions may be from after the time.
-func (s *search) beforeSetBack(c *store.Contents) (last segment.Revision) {
-	for _, one := range c.Segments {
-		if one.Last < s.made && !one.Time.After(s.at) && one.Time.Sub(s.by) > sameClock {
-			last = max(last, one.Last)
+func (s *search) beforeSetBack() (last segment.Revision) {
+	for _, label := range s.labels {
+		if label.Revision < s.made && label.Time.Sub(s.by) > sameClock {
+			last = max(last, label.Revision)
 		}
 	}
 	return last

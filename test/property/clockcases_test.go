@@ -68,7 +68,17 @@ func TestStateOfATime(t *testing.T) {
 			s.minutes(20, -2*time.Hour)
 			s.minutes(60, 0)
 		}, 0, restore.ErrClocks},
-		{"the same until the end of a segment", func(s *simulated) {
+		{"a clock that is still behind", func(s *simulated) {
+			s.minutes(20, 0)
+			s.minutes(20, -time.Hour)
+		}, 0, restore.ErrClocks},
+		{"a clock that was behind from the first base on", func(s *simulated) {
+			s.made = append(s.made, s.now)
+			s.base(s.writers[0])
+			s.minutes(45, -time.Hour)
+			s.minutes(20, 0)
+		}, 0, restore.ErrClocks},
+		{"a clock that was behind until the end of a segment", func(s *simulated) {
 			s.minutes(20, 0)
 			s.minutes(24, -2*time.Hour)
 			s.minutes(60, 0)
