@@ -169,7 +169,7 @@ func causeHints(err error) []command.Text {
 		return texts("start all control plane nodes, then run this again: %s", sameAgain)
 	case is(store.ErrNoBase, ": take --latest"):
 		return texts("restore the newest state: %s", command.Again("--latest").Without("--to-time"))
-	case is(restore.ErrNoSpace, "base of revision"):
+	case !errors.Is(err, recover.ErrRefused) && (is(restore.ErrNoSpace, "base of revision") || is(restore.ErrNoSpace, "of the changes")):
 		return texts("put the temporary files on a disk with more space: %s", command.Again("--scratch-dir", "DIR"))
 	case is(snapshot.ErrNotSnapshot, "gzip"):
 		return texts("unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db")

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
@@ -114,6 +115,7 @@ func (r *Records) Append(ctx context.Context, scratchDir string, next func() (se
 		r.closers = append(r.closers, r.changes.Close)
 	}
 	defer r.sort()
+	next = restore.LeaveRoom(next, cmp.Or(scratchDir, os.TempDir()))
 	for {
 		record, err := next()
 		if errors.Is(err, io.EOF) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -46,6 +47,9 @@ type Moment struct {
 	Attestations []segment.Hash `json:"-"`
 }
 
+// maxAttestations is how many of the newest hashes are kept. A forged segment may contain any number.
+const maxAttestations = 100_000
+
 // batchBytes is how much one transaction writes to the database.
 const batchBytes = 2 << 20
 
@@ -82,10 +86,30 @@ func SnapshotAtInPlace(ctx context.Context, base *snapshot.File, revision int64,
 // replayTo changes the base's database in file to the state at a revision.
 func replayTo(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
 	m := &Moment{Revision: revision, Base: base.Contents.Revision}
-	if err := m.write(ctx, file, floor(base), changes); err != nil {
+	if err := m.write(ctx, file, floor(base), LeaveRoom(changes, filepath.Dir(file.Name()))); err != nil {
 		return nil, fmt.Errorf("write revision %d: %w", revision, err)
 	}
 	return m, snapshot.Seal(ctx, file)
+}
+
+// LeaveRoom ends changes with ErrNoSpace before they fill the disk of dir, which may be that of a running etcd. Their
+// size is not known in advance.
+func LeaveRoom(changes Changes, dir string) Changes {
+	const every, reserve = 4 << 20, 192 << 20 // etcd allocates its log in files of 64 MB
+	size := int64(0)                          // since the last check
+	return func() (segment.Record, error) {
+		record, err := changes()
+		size += 64 // each record takes some space
+		if change, ok := record.(segment.Change); ok {
+			for _, event := range change.Events {
+				size += int64(len(event.Record))
+			}
+		}
+		if err == nil && size > every {
+			size, err = 0, CheckFree("the next part of the changes", size+reserve, dir)
+		}
+		return record, err
+	}
 }
 
 // floor returns the oldest revision that can be made from a base.
@@ -225,7 +249,7 @@ func (w *replayer) take(record segment.Record) (done bool, err error) {
 			return false, fmt.Errorf("%w: the source had reached revision %d, and the changes only %d", ErrGap, r.Revision, w.last)
 		}
 	case segment.Hash:
-		w.Attestations = append(w.Attestations, r)
+		w.Attestations = append(w.Attestations[max(0, len(w.Attestations)-maxAttestations):], r)
 	}
 	return false, nil
 }

@@ -151,32 +151,12 @@ func (b Backup) apply(ctx context.Context, file *os.File, changes restore.Change
 	if err != nil {
 		return err
 	}
-	moment, err := restore.SnapshotAtInPlace(ctx, base, b.Revision, leaveRoom(changes, b.Size, filepath.Dir(file.Name())))
+	moment, err := restore.SnapshotAtInPlace(ctx, base, b.Revision, changes)
 	if err != nil {
 		return err
 	}
 	_, err = restore.Prove(ctx, file, moment.Attestations, b.Voters)
 	return err
-}
-
-// leaveRoom ends changes with an error before they fill the disk of the running etcd. Their size is not known in
-// advance. size is that of the snapshot.
-func leaveRoom(changes restore.Changes, size int64, dir string) restore.Changes {
-	const every, reserve = 4 << 20, 128 << 20 // etcd allocates its log in files of 64 MB
-	checked := size
-	return func() (segment.Record, error) {
-		record, err := changes()
-		size += 64 // each record takes some space
-		if change, ok := record.(segment.Change); ok {
-			for _, event := range change.Events {
-				size += int64(len(event.Record))
-			}
-		}
-		if err == nil && size-checked > every {
-			checked, err = size, restore.CheckFree("the new data", size+reserve, dir)
-		}
-		return record, err
-	}
 }
 
 // receive is the node's side of Send. The file gets its SHA-256 as its name, so that a job restores only what its user
