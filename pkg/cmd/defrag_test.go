@@ -36,7 +36,7 @@ func TestUpkeepUsage(t *testing.T) {
 		{"defrag --min-fragmentation 200%", "--min-fragmentation"},
 		{"defrag --min-quota-usage x", "--min-quota-usage"},
 		{"defrag --disk-speed 0", `--disk-speed "0" is not a size such as 200MiB`},
-		{"defrag --settle -1s", "--settle and --max-pause must not be less than 0"},
+		{"defrag --settle -1s", "--settle and --max-pause can't be negative"},
 		{"defrag --healthy-within 0s", "--healthy-within more than 0"},
 		{"compact", "run this: kubectl etcd compact --keep 5m\n"},
 		{"compact --revision 5 --keep 5m", "run this: kubectl etcd compact --keep 5m\n"},

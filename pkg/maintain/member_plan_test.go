@@ -140,7 +140,7 @@ func TestMemberPlans(t *testing.T) {
 		{name: "one of two lost ones, with old servers", n: 5, change: func(o *etcd.Overview) { fell(o, 2, 3); o.Members[0].Status.Version = "3.6.10" }, plan: replace("c", ReplaceOptions{With: again}),
 			refuses: "takes no new member while any voter is down"},
 
-		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Verdict.HasQuorum = new(false) }, plan: of(PlanRemove, "c"), refuses: "quorum is lost", instead: "kubectl etcd help recovery"},
+		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Verdict.HasQuorum = new(false) }, plan: of(PlanRemove, "c"), refuses: "quorum is lost", instead: "kubectl etcd recover --ssh root@10.0.0.1,"},
 		{name: "quorum not seen", change: func(o *etcd.Overview) { o.Verdict.HasQuorum = nil }, plan: add(d), refuses: "it is unknown whether there is quorum"},
 		{name: "two lists", change: func(o *etcd.Overview) { o.Disagree = true }, plan: add(d), refuses: "disagree"},
 		{name: "the leader is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: add(d), refuses: "there is no clear leader"},

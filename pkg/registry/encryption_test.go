@@ -114,8 +114,8 @@ func TestParseKeysOfOthers(t *testing.T) {
 	for text, want := range map[string]string{
 		"a: b":                         "not a valid EncryptionConfiguration",
 		"\t":                           "not a valid EncryptionConfiguration",
-		fmt.Sprintf(config, ""):        "a KMS plugin keeps its keys to itself",
-		fmt.Sprintf(config, "kms: {}"): "a KMS plugin keeps its keys to itself",
+		fmt.Sprintf(config, ""):        "the keys are in a KMS plugin",
+		fmt.Sprintf(config, "kms: {}"): "the keys are in a KMS plugin",
 		fmt.Sprintf(config, "aescbc: {keys: [{name: a, secret: c2VjcmV0}]}"):    `key "a" of aescbc`,
 		fmt.Sprintf(config, "secretbox: {keys: [{name: a, secret: c2VjcmV0}]}"): "6 bytes, not 32",
 		fmt.Sprintf(config, "other: {keys: [{name: a, secret: "+key+"}]}"):      "unknown",

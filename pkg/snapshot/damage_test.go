@@ -153,7 +153,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"cut at a page", good[:(len(good)/2)&^4095], ErrDamaged, "cut off"},
 		{"sha256 lost", good[:len(good)-sealSize], ErrNoChecksum, "no sha256"},
 		{"db of a data directory", copied, ErrNoChecksum, "no sha256"},
-		{"another bbolt database", sealed(foreign(t)), ErrNotSnapshot, "something else"},
+		{"another bbolt database", sealed(foreign(t)), ErrNotSnapshot, "another kind"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "file")
