@@ -117,17 +117,20 @@ func (w *Waited) retain(ctx context.Context, namespace string) error {
 	if err != nil {
 		return fmt.Errorf("list volumes: %w", err)
 	}
+	var failed []error // the other volumes must still be kept
 	for _, volume := range list.Items {
 		claim := volume.Spec.ClaimRef
 		if claim == nil || claim.Namespace != namespace || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
 			continue
 		}
-		if err := w.setPolicy(ctx, volume.Name, corev1.PersistentVolumeReclaimRetain); err != nil {
-			return err
+		switch err := w.setPolicy(ctx, volume.Name, corev1.PersistentVolumeReclaimRetain); {
+		case err == nil:
+			w.retained = append(w.retained, volume.Name)
+		case !apierrors.IsNotFound(err):
+			failed = append(failed, err)
 		}
-		w.retained = append(w.retained, volume.Name)
 	}
-	return nil
+	return errors.Join(failed...)
 }
 
 func (w *Waited) setPolicy(ctx context.Context, volume string, policy corev1.PersistentVolumeReclaimPolicy) error {

@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -733,8 +734,13 @@ func TestAfterDeletion(t *testing.T) {
 			Status:     corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
 		}
 	}
-	volumes := fake.NewClientset(claimed("ours", "shop", corev1.PersistentVolumeReclaimDelete), claimed("going", "shop", corev1.PersistentVolumeReclaimDelete),
-		claimed("other", "other", corev1.PersistentVolumeReclaimDelete)).CoreV1().PersistentVolumes()
+	api := fake.NewClientset(claimed("ours", "shop", corev1.PersistentVolumeReclaimDelete), claimed("going", "shop", corev1.PersistentVolumeReclaimDelete),
+		claimed("other", "other", corev1.PersistentVolumeReclaimDelete), claimed("already-gone", "shop", corev1.PersistentVolumeReclaimDelete))
+	api.PrependReactor("patch", "*", func(a clienttesting.Action) (bool, runtime.Object, error) {
+		_ = api.Tracker().Delete(a.GetResource(), "", "already-gone") // after it was listed
+		return false, nil, nil
+	})
+	volumes := api.CoreV1().PersistentVolumes()
 	policy := func(name string) corev1.PersistentVolumeReclaimPolicy {
 		volume, err := volumes.Get(t.Context(), name, metav1.GetOptions{})
 		if err != nil {
