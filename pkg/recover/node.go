@@ -78,18 +78,59 @@ func findNode() (*Node, error) {
 	n := &Node{
 		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
 		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)),
-		Health:     "http://" + net.JoinHostPort("127.0.0.1", strconv.Itoa(pod.MetricsPort)) + "/health",
 	}
 	if pod.MetricsPort == 0 || n.DataDir == "" || n.Member == "" || n.Host == "" || c.Manifest != n.manifest(etcdPod) {
 		return nil, fmt.Errorf("%w: %s lacks --name, --data-dir, --initial-advertise-peer-urls or --listen-metrics-urls", ErrUnsupported, c.Manifest)
 	}
-	for _, name := range allPods {
-		if _, err := os.Stat(n.manifest(name)); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
-		}
+	if err := n.checkManifests(); err != nil {
+		return nil, err
+	}
+	if n.Health, err = healthURL(c.Manifest, pod.MetricsPort); err != nil {
+		return nil, err
 	}
 	n.APIServer, err = apiServerAddress(n.manifest(apiServerPod))
 	return n, err
+}
+
+// checkManifests returns an error unless each pod has exactly one manifest. The kubelet would run a copy, such as
+// etcd.yaml.bak, as soon as the original is moved away.
+func (n *Node) checkManifests() error {
+	dir := filepath.Dir(n.manifest(etcdPod))
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range allPods {
+		own, err := readManifest(n.manifest(name))
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrUnsupported, err)
+		}
+		for _, file := range files {
+			path := filepath.Join(dir, file.Name())
+			if path == n.manifest(name) || strings.HasPrefix(file.Name(), ".") { // the kubelet ignores hidden files
+				continue
+			}
+			if other, err := readManifest(path); err == nil && other.Name == own.Name && other.Namespace == own.Namespace {
+				return fmt.Errorf("%w: %s is a second manifest of %s; move it out of that folder", ErrRefused, path, name)
+			}
+		}
+	}
+	return nil
+}
+
+// healthURL returns where etcd reports its health. With IPv6, kubeadm lets it listen only on ::1.
+func healthURL(manifest string, port int) (string, error) {
+	text, err := os.ReadFile(manifest)
+	url := "http://[::1]:" + strconv.Itoa(port)
+	if !bytes.Contains(text, []byte(url)) {
+		url = "http://127.0.0.1:" + strconv.Itoa(port)
+	}
+	return url + "/health", err
+}
+
+// CheckFree returns an error unless etcd's disk has room for a snapshot of this size, and for the data built from it.
+func (n *Node) CheckFree(size int64) error {
+	return restore.CheckFree("the new data", 2*size, n.DataDir)
 }
 
 var apiServerFlag = regexp.MustCompile(`--(advertise-address|secure-port)=([0-9a-fA-F.:]+)`)

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -106,5 +107,30 @@ func TestHold(t *testing.T) {
 	put(t, n.Kubernetes, map[string]string{"recover/etcd.yaml": "another"})
 	if _, err := n.hold(etcdPod); err == nil {
 		t.Error("it has two manifests, and chose one")
+	}
+}
+
+func TestSecondManifest(t *testing.T) {
+	n := &Node{Kubernetes: t.TempDir()}
+	pod := func(name string) string { return "metadata: {name: " + name + "}" }
+	for _, name := range append([]string{"etcd-events", "kube-vip"}, allPods...) {
+		put(t, n.Kubernetes, map[string]string{"manifests/" + name + ".yaml": pod(name), "manifests/." + name + ".swp": pod(name)})
+	}
+	if err := n.checkManifests(); err != nil {
+		t.Fatal(err)
+	}
+	put(t, n.Kubernetes, map[string]string{"manifests/etcd.yaml.bak": pod("etcd")})
+	if err := n.checkManifests(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "etcd.yaml.bak") {
+		t.Errorf("with a copy: %v", err)
+	}
+}
+
+func TestHealthURL(t *testing.T) {
+	for listens, want := range map[string]string{"[::1]": "[::1]", "127.0.0.1": "127.0.0.1", "0.0.0.0": "127.0.0.1"} {
+		dir := t.TempDir()
+		put(t, dir, map[string]string{"etcd.yaml": "- --listen-metrics-urls=http://" + listens + ":2381"})
+		if got, err := healthURL(filepath.Join(dir, "etcd.yaml"), 2381); err != nil || got != "http://"+want+":2381/health" {
+			t.Errorf("%s: %s, %v", listens, got, err)
+		}
 	}
 }
