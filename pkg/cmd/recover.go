@@ -227,6 +227,10 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
+	if left, _ := o.Node.Look(ctx, nil); left.Revision < review.Revision { // unreadable data has revision 0
+		o.notice("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
+			strings.Join(review.Members, ", "))
+	}
 	screen := o.planScreen()
 	viewReview(screen, review, o.hintFlags)
 	return errors.Join(screen.Flush(), o.refuseOwner(review.Owner))
@@ -249,6 +253,9 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, source.done()) }()
+	if err := o.Node.CheckFree(source.snapshot.Size); err != nil {
+		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
+	}
 	file, err := durable.Create(path, true)
 	if err != nil {
 		return err

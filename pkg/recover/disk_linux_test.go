@@ -74,4 +74,12 @@ func TestDiskFull(t *testing.T) {
 		t.Errorf("node0 has not noticed:\n%s", &parts[0].said)
 	}
 	p.wantKeys(configMaps+"before", configMaps+"after")
+
+	// A copy of the old data would fill the disk of the running etcd.
+	if err := os.Truncate(database(p.nodes[0].old()), 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.nodes[0].recover(Options{Back: true}).wait(t); err == nil || !strings.Contains(err.Error(), "not enough disk space") {
+		t.Errorf("undo ends with %v", err)
+	}
 }

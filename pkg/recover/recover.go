@@ -146,7 +146,9 @@ func (r *run) begin(ctx context.Context) error {
 	case r.Back && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
 		id, dir := r.journal.undoable()
 		r.Back, r.undoing = false, id // that is a recovery too: others have seen the new data
-		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); err != nil {
+		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); errors.Is(err, restore.ErrNoSpace) {
+			return err
+		} else if err != nil {
 			r.say("this node's old data can't be used, so it waits for another node's: %s", err)
 			r.idle = plan.ID
 		}
@@ -208,6 +210,11 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	if err := os.Remove(r.SnapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if info, err := os.Stat(database(dir)); err == nil { // Salvage explains a missing file
+		if err := r.CheckFree(info.Size()); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+	}
 	if _, err := restore.Salvage(ctx, dir, 0, r.SnapshotPath()); err != nil {
 		return err
 	}
@@ -243,6 +250,9 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 		return fmt.Errorf("%w: this node's %s is not among them", restore.ErrMembers, r.Member)
 	}
 	if file.Path != r.SnapshotPath() {
+		if err := r.CheckFree(file.Size); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
 		from, err := os.Open(file.Path)
 		if err != nil {
 			return err
@@ -340,7 +350,7 @@ func (r *run) loop(ctx context.Context) error {
 		if other != nil {
 			return other
 		}
-		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != ""); {
+		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != "" || len(own.Plan.Members) == 1); {
 		case alone && r.Back:
 			return r.release(allPods...)
 		case alone && r.Unattended && r.late(passed(&r.since.began)):
@@ -402,6 +412,9 @@ func (r *run) gaveUp(plan *Plan) error {
 	}
 	if plan.Undoes != "" {
 		return fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused)
+	}
+	if r.Unattended && r.late(passed(&r.since.began)) && !slices.ContainsFunc(r.journal.Events, func(e Event) bool { return e.Phase == Stopped }) {
+		return fmt.Errorf("%w: not all nodes were ready within %s; a large database needs a longer --give-up-after", ErrReturned, r.GiveUpAfter)
 	}
 	return ErrReturned
 }

@@ -431,7 +431,7 @@ func TestUnattended(t *testing.T) {
 		t.Errorf("without a plan, it ends with %v", err)
 	}
 	o.Snapshot = snapshot
-	if err := p.nodes[0].recover(o).wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+	if err := p.nodes[0].recover(o).wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()+": not all nodes were ready") {
 		t.Errorf("without the other nodes, it ends with %v", err)
 	}
 	before, _ := ReadJournal(p.nodes[0].Kubernetes)
@@ -472,4 +472,14 @@ func TestOneAPIServerBroken(t *testing.T) {
 		}
 	}
 	p.wantKeys(configMaps+"before", configMaps+"after")
+}
+
+// TestOnceAlone: a node that was the only member in its last recovery waits for the next one.
+func TestOnceAlone(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 1)
+	client := p.nodes[0].open()
+	write(t, client, configMaps+"before")
+	p.recover(Options{Snapshot: takeSnapshot(t, client)})
+	p.interrupt([]string{"waiting for the node that has the snapshot"}, Options{})[0].kill()
 }

@@ -165,7 +165,7 @@ func receive(ctx context.Context, n *recover.Node, b Backup, r io.Reader) (*reco
 	if err := errors.Join(os.RemoveAll(inbox(n)), os.MkdirAll(inbox(n), 0o700)); err != nil {
 		return nil, err
 	}
-	if err := restore.CheckFree("the new data", 2*b.Size, inbox(n)); err != nil { // etcd still needs its disk
+	if err := n.CheckFree(b.Size); err != nil { // etcd still needs its disk
 		return nil, err
 	}
 	path := filepath.Join(inbox(n), fmt.Sprint(os.Getpid(), ".part"))
