@@ -153,6 +153,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
+	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
 	seen := map[string]bool{}
 	for _, file := range goFiles(t, "..") {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {

@@ -109,6 +109,8 @@ var examples = map[string][]any{
 
 	"%w: %s and %s belong to different clusters": {keep, "node1", "node2"},
 
+	"%w: %s is a second manifest of %s; move it out of that folder": {keep, "/etc/kubernetes/manifests/etcd.yaml.bak", "etcd"},
+
 	// Objects.
 	"%w: revisions %d to %d":                                {keep, 184000, 184467},
 	"see what it waits for: kubectl get %s %s -o yaml":      {"configmaps", "shop"},
@@ -142,6 +144,7 @@ var typedLines = map[string]string{
 	"too large for a segment":             "backup --follow --archive s3://backups/etcd --recipient age1 --keep-within 48h",
 	"lose this one private key":           "backup --archive s3://backups/etcd --recipient age1",
 	"--from-data-dir, --from-file and":    "restore --from-data-dir /var/lib/etcd --from-file snapshot.db --out-dir restored",
+	"already undone":                      "recover undo",
 	"use --to-revision":                   "restore --from-file snapshot.db --to-time 1h --out-dir restored",
 	"identity archive-key.txt":            "restore --archive s3://backups/etcd --latest --out-dir restored --identity archive-key.txt",
 	"recipient \"age1abc":                 "backup --archive s3://backups/etcd --recipient age1abc",

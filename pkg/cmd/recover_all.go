@@ -138,8 +138,17 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 	}
 	switch {
 	case o.Back:
-		old := slices.MaxFunc(nodes, func(a, b *remote.Node) int { return cmp.Compare(a.Old, b.Old) }).Old
-		plan.Sources = append(plan.Sources, recoverSource{"the data from before the recovery", old, true})
+		old := slices.MaxFunc(nodes, func(a, b *remote.Node) int { return cmp.Compare(a.Old, b.Old) })
+		name = "the data from before the recovery"
+		if last := old.State; old.Old > 1 && last.Phase == recover.Returned && last.Plan.Undoes == "" {
+			if o.yes && !o.dryRun {
+				return withHint(errors.New("the last recovery was given up, so it is already undone"),
+					"nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
+			}
+			o.notice("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
+			name = "the data from before an earlier recovery"
+		}
+		plan.Sources = append(plan.Sources, recoverSource{name, old.Old, true})
 		plan.jobs, err = remote.Undo(nodes, job)
 	case named:
 		if plan.Backup, err = o.send(ctx, first, plan.archive); err != nil {
