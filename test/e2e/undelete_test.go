@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +13,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // shopTypes is everything that testdata/boutique.yaml makes and Kubernetes does not make by itself.
@@ -35,7 +39,11 @@ func TestUndeleteNamespace(t *testing.T) {
 	} {
 		t.Run(cascade, func(t *testing.T) {
 			restarts := controlPlaneRestarts(t)
-			kubectl(t, "delete", "namespace", "boutique", "--cascade="+cascade, "--wait=false")
+			raw := member(t, "etcd-node0").Raw()
+			stored := deleteShop(t, raw, cascade)
+			if len(stored) < len(before)+3 { // with the namespace, the bare Pod and the EndpointSlice
+				t.Fatalf("only %d objects were in etcd", len(stored))
+			}
 			kubectl(t, "wait", "-n", "boutique", "--timeout=2m", "--for=jsonpath={.metadata.deletionTimestamp}", "cart/held")
 			if err := finalize(); err != nil {
 				t.Fatal(err)
@@ -56,6 +64,7 @@ func TestUndeleteNamespace(t *testing.T) {
 			back = time.Now().Add(-40 * time.Second)
 			t.Logf("%s%s", got.stdout, got.stderr)
 
+			wantWrittenBack(t, raw, stored)
 			waitForShop(t)
 			if diff := cmp.Diff(before, shopObjects(t)); diff != "" {
 				t.Errorf("it is not as it was (-before +after):\n%s", diff)
@@ -73,6 +82,57 @@ func TestUndeleteNamespace(t *testing.T) {
 	if phases := kubectl(t, "get", "pods", "-n", "boutique", "-o", "jsonpath={.items[*].status.phase}"); phases != "Running Running Running Running" {
 		t.Errorf("after two minutes the Pods are: %s", phases)
 	}
+}
+
+// deleteShop starts the deletion of the namespace. It returns the keys and values that have to come back, as etcd
+// stored them one revision earlier.
+func deleteShop(t *testing.T, raw *clientv3.Client, cascade string) map[string][]byte {
+	t.Helper()
+	const namespace = "/registry/namespaces/boutique"
+	head, err := raw.Get(t.Context(), namespace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	kubectl(t, "delete", "namespace", "boutique", "--cascade="+cascade, "--wait=false")
+	deletion := <-raw.Watch(t.Context(), namespace, clientv3.WithRev(head.Header.Revision+1))
+	if len(deletion.Events) == 0 {
+		t.Fatalf("watch the namespace: %v", deletion.Err())
+	}
+	all, err := raw.Get(t.Context(), "/registry/", clientv3.WithPrefix(), clientv3.WithRev(deletion.Events[0].Kv.ModRevision-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := map[string][]byte{}
+	for _, kv := range all.Kvs {
+		o, _ := registry.ParseKey(kv.Key)
+		rebuilt := o.Resource == "events" || o.Resource == "pods" && o.Name != "bare" ||
+			strings.HasPrefix(o.Resource, "endpoints") && strings.HasPrefix(o.Name, "web")
+		if string(kv.Key) == namespace || o.Namespace == "boutique" && !rebuilt {
+			stored[string(kv.Key)] = kv.Value
+		}
+	}
+	return stored
+}
+
+// wantWrittenBack compares whole values, with status and managedFields; a value contains no resourceVersion. It reads
+// each at the revision that created it again, before any controller could change it.
+func wantWrittenBack(t *testing.T, raw *clientv3.Client, stored map[string][]byte) {
+	t.Helper()
+	for key, before := range stored {
+		now, err := raw.Get(t.Context(), key)
+		if err != nil || len(now.Kvs) == 0 {
+			t.Errorf("%s is not back: %v", key, err)
+			continue
+		}
+		written, err := raw.Get(t.Context(), key, clientv3.WithRev(now.Kvs[0].CreateRevision))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if after := written.Kvs[0].Value; !bytes.Equal(before, after) {
+			t.Errorf("%s is not as it was (-before +after):\n%s", key, cmp.Diff(before, after))
+		}
+	}
+	t.Logf("compared %d objects byte for byte", len(stored))
 }
 
 // makeHeldCart makes a custom resource with an owner and a finalizer. finalize removes the finalizer, as an operator would.
@@ -138,7 +198,7 @@ func waitForShop(t *testing.T) {
 	kubectl(t, "wait", "-n", "boutique", "--timeout=2m", "--for=condition=Ready", "pod/bare")
 }
 
-// shopObjects are the objects of the namespace without what changes from write to write.
+// shopObjects are the objects of the namespace without what controllers change while new Pods start.
 func shopObjects(t *testing.T) map[string]any {
 	t.Helper()
 	var list struct{ Items []map[string]any }
