@@ -151,6 +151,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--from", "1", "--to", "2"})
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
+	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}

@@ -725,5 +725,6 @@ var samples = map[string]any{
 	"secret": "etcd-client", "reference": "kube-system/etcd-client", "targetFlag": "endpoints", "labels": "app in (", "simulate": "rtt=fast", "option": "snapshot.db", "Snapshot": "snapshot.db", "minEvery": "5m0s", "ofKind": "secret", "matches[0]": "etcd-node1", "command": "get", "args": "get",
 	"archiveAgain": command.Again("--archive-name", "prod", "--etcd", "main"), "note": "pod kube-system/etcd-node1 is not counted as etcd: its node node1 was deleted from the cluster", "hint": "kubectl etcd status", "UID": "5f2c", "NodeName": "node2", "uid": "7d1e",
 	"stopped.Next": "see which members are down, and how to fix that: kubectl etcd status", "m.ID().String": "8e9e05c52164694d", "path.Base": "shop", "regexp.MustCompile": "kube-system/etcd-client",
+	"undo": command.New(command.Cluster, "undelete", "namespaces/shop"), "noteDeletion.namespace": "shop",
 	"directly": "kubectl etcd status --endpoints https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key",
 }

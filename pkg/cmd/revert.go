@@ -113,6 +113,10 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	now, client, err := api.Now(ctx, then)
+	if errors.Is(err, undelete.ErrGone) {
+		undo := undeleteCommand(target.Object, o.sourceFlags()...)
+		return withHint(fmt.Errorf("%s: %w", nameOfTarget(target), err), "bring it back: %s", undo)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
 	}
@@ -136,6 +140,18 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 	}
 	o.notice("done: %s is again as it was at revision %d", nameOfTarget(target), revision)
 	return nil
+}
+
+// sourceFlags returns the flags with which another command reads the same snapshot or archive.
+func (o *revertOptions) sourceFlags() []string {
+	flags := o.readAgain()
+	if o.file != "" {
+		flags = []string{"--from-file", o.file}
+	}
+	if o.config != "" {
+		flags = append(flags, "--encryption-config", o.config)
+	}
+	return flags
 }
 
 // diffSide is one of two texts to compare.

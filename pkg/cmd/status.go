@@ -3,14 +3,17 @@ package cmd
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -119,11 +122,24 @@ func (o *statusOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	o.noteDeletion(ctx, reached)
 	if err := o.print(clusters, false); err != nil {
 		return err
 	}
 	o.hint(clusters)
 	return o.verdict(clusters)
+}
+
+// noteDeletion leads a user at a terminal to undelete while a namespace is being deleted.
+func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Cluster) {
+	i := slices.IndexFunc(reached, ownEtcd)
+	if i < 0 || o.format.Structured() || !render.Detect(o.ErrOut, o.getenv, o.colors).TTY {
+		return
+	}
+	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
+		undo := undeleteCommand(registry.Object{Resource: "namespaces", Name: namespace})
+		o.notice("%s", command.Textf("note: namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo).With(o.hintFlagsFor(reached[i].Cluster)))
+	}
 }
 
 // repeat shows the status again and again, until ctx ends.

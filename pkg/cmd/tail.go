@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -52,7 +54,8 @@ type tailOptions struct {
 	flush     time.Duration
 	scratch   string
 
-	now func() time.Time
+	now  func() time.Time
+	lost registry.Object // the deleted object for the hint at the end
 }
 
 // newTailCommand builds "kubectl etcd tail".
@@ -117,6 +120,7 @@ func (o *tailOptions) complete(args []string) error {
 }
 
 func (o *tailOptions) run(ctx context.Context) error {
+	defer o.hintUndelete()
 	switch {
 	case o.into != "":
 		return o.capture(ctx)
@@ -124,6 +128,19 @@ func (o *tailOptions) run(ctx context.Context) error {
 		return o.read(ctx)
 	}
 	return o.live(ctx)
+}
+
+// hintUndelete prints how to undo a deletion that was shown. It does so at the end, because a namespace or a CRD is
+// deleted after its contents.
+func (o *tailOptions) hintUndelete() {
+	if o.lost.Name == "" || o.format.Structured() {
+		return
+	}
+	undo := undeleteCommand(o.lost)
+	if o.location != "" {
+		undo = undeleteCommand(o.lost, o.readAgain()...)
+	}
+	o.notice("%s", command.Textf("hint: to bring back a deleted object, run for example: %s", undo).With(o.hintFlags))
 }
 
 // capture stores changes in an archive that has a full backup.

@@ -45,6 +45,9 @@ func (o *tailOptions) print(record segment.Record) error {
 		if err != nil {
 			return err
 		}
+		if e.Tombstone {
+			o.rememberDeletion(line)
+		}
 		if !o.wants(line) {
 			continue
 		}
@@ -53,6 +56,16 @@ func (o *tailOptions) print(record segment.Record) error {
 		}
 	}
 	return nil
+}
+
+// rememberDeletion keeps the last deletion of the highest rank. The namespace of that object counts even if it is not
+// shown, because the object can't come back without it.
+func (o *tailOptions) rememberDeletion(line shown) {
+	object, _ := registry.ParseKey([]byte(line.Key))
+	itsNamespace := object == registry.Object{Resource: "namespaces", Name: o.lost.Namespace}
+	if itsNamespace || o.wants(line) && deletionRank(object) >= max(1, deletionRank(o.lost)) {
+		o.lost = object
+	}
 }
 
 func newShown(c segment.Change, e segment.Event) (shown, error) {
