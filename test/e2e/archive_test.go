@@ -301,4 +301,6 @@ func TestAgent(t *testing.T) {
 		}
 		return nil
 	})
+	run(t, "tail", "--archive", archive, "--identity", key, "--name", "seen-by-*").wantStderr(t,
+		"kubectl etcd undelete configmaps/seen-by-the-agent -n default --archive "+archive+" --identity "+key)
 }

@@ -45,6 +45,9 @@ func TestUndeleteNamespace(t *testing.T) {
 				t.Fatalf("only %d objects were in etcd", len(stored))
 			}
 			kubectl(t, "wait", "-n", "boutique", "--timeout=2m", "--for=jsonpath={.metadata.deletionTimestamp}", "cart/held")
+			status := exec.Command("script", "--quiet", "--return", "--command", plugin+" status", "/dev/null") // at a terminal
+			status.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
+			finish(t, status, []string{"status"}).wantStdout(t, "kubectl etcd undelete namespaces/boutique")
 			if err := finalize(); err != nil {
 				t.Fatal(err)
 			}
