@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -9,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -53,5 +56,20 @@ func TestUndeleteCollectedAfterCompaction(t *testing.T) {
 	back, err := raw.Get(ctx, shop+"lost", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil || len(back.Kvs) != 1 || string(back.Kvs[0].Key) != shop+"lost-to-collector" {
 		t.Errorf("got %v, %v", back, err)
+	}
+}
+
+// Types in another etcd are named before the question, except those that never come back.
+func TestUndeleteNamesOtherEtcds(t *testing.T) {
+	server := discover.APIServer{EtcdOverrides: map[string][]string{"/events": nil, "batch/jobs": nil}}
+	k := &connect.Kubernetes{Found: discover.Found{APIServers: []discover.APIServer{server}}}
+	s, _, errOut := testSession(nil)
+	u := &undeleter{
+		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true},
+		cluster:         &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k},
+	}
+	err := u.ask(t.Context(), &undelete.Plan{Target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})})
+	if said := errOut.String(); err != nil || !strings.Contains(said, "jobs") || strings.Contains(said, "events") {
+		t.Errorf("%v: %s", err, said)
 	}
 }
