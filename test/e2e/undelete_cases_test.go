@@ -28,6 +28,7 @@ func TestUndeleteCases(t *testing.T) {
 	t.Run("cases", func(all *testing.T) {
 		for name, play := range map[string]func(*scene){
 			"work":        undeleteWork,
+			"orphan":      undeleteWithOrphan,
 			"tokens":      undeleteTokens,
 			"made-again":  undeleteMadeAgain,
 			"addresses":   undeleteAddresses,
@@ -291,6 +292,18 @@ subsets: [{addresses: [{ip: 192.0.2.1}], ports: [{port: 80}]}]
 	if address := s.get("endpoints/outside", ".subsets[0].addresses[0].ip"); address != "192.0.2.1" {
 		s.Errorf("the endpoints that somebody set are %q", address)
 	}
+}
+
+// A Deployment that was deleted without its ReplicaSet adopts it again, and creates no second one.
+func undeleteWithOrphan(s *scene) {
+	kubectl(s.T, "create", "deployment", "web", "-n", s.ns, "--image", "registry.k8s.io/pause:3.10.2")
+	s.until("deployment/web", ".status.readyReplicas", "1")
+	before := s.uids()
+	kubectl(s.T, "delete", "deployment/web", "-n", s.ns, "--cascade=orphan", "--wait=false")
+	s.untilGone("deployment/web")
+	s.undelete("deployment/web")
+	s.until("replicasets", ".items[*].metadata.ownerReferences[*].uid", before["Deployment web"])
+	s.same(before)
 }
 
 // Tokens are valid again, those in Secrets and those that Pods hold.
