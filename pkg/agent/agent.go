@@ -7,6 +7,7 @@ package agent
 
 import (
 	"path"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -41,9 +42,24 @@ const (
 	Scratch = "/scratch"
 )
 
+const appName = "kubectl-etcd-agent"
+
+// Selector is the label selector for the pods of backup agents.
+const Selector = "app.kubernetes.io/name=" + appName
+
+// Flag returns the value of a flag of an agent's pod, such as "--archive", or "" if it has none.
+func Flag(pod corev1.PodSpec, name string) string {
+	for _, c := range pod.Containers {
+		if i := slices.Index(c.Args, name); i >= 0 && i+1 < len(c.Args) {
+			return c.Args[i+1]
+		}
+	}
+	return ""
+}
+
 // Objects returns the Deployment that backs up continuously.
 func Objects(o Options) []runtime.Object {
-	labels := map[string]string{"app.kubernetes.io/name": "kubectl-etcd-agent", "app.kubernetes.io/instance": o.Name}
+	labels := map[string]string{"app.kubernetes.io/name": appName, "app.kubernetes.io/instance": o.Name}
 	one, none := int32(1), int32(0)
 	return []runtime.Object{&appsv1.Deployment{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},

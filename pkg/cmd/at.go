@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -52,8 +53,9 @@ type atOptions struct {
 
 	at      string // the moment, as it was given
 	when    restore.When
-	command []string       // empty for a shell
-	closers []func() error // for everything that run opened
+	command []string         // empty for a shell
+	live    *connect.Cluster // nil until the running etcd is opened
+	closers []func() error   // for everything that run opened
 }
 
 // newAtCommand builds "kubectl etcd at".
@@ -135,10 +137,13 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	o.take(o.getenv)
 	server, err := o.start(searching, archived)
 	if errors.Is(err, past.ErrForgotten) && !archived && o.file == "" {
-		if o.location == "" {
+		found, findErr := o.findArchive(searching, &o.target, o.live)
+		if findErr != nil {
+			return findErr
+		}
+		if !found {
 			return withHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", command.Again("--archive", "LOCATION"))
 		}
-		o.notice("etcd no longer remembers that time, so it is read from the archive")
 		server, err = o.start(searching, true)
 	}
 	if err != nil {
@@ -210,7 +215,7 @@ func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, er
 		if err != nil {
 			return nil, err
 		}
-		o.closers = append(o.closers, c.Close)
+		o.live, o.closers = c, append(o.closers, c.Close)
 		if types := inOtherEtcds(c); len(types) > 0 {
 			o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
 		}

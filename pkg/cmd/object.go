@@ -101,7 +101,7 @@ func (o *objectOptions) completeType(kind string) error {
 	if o.file != "" && o.location != "" {
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	}
-	if o.location != "" { // an archive from the environment is not used
+	if o.location != "" { // an archive from the environment is used only for what etcd has forgotten
 		o.take(o.getenv)
 	}
 	if o.at != "" {

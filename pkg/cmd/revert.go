@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,18 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	err = o.compare(ctx, live, target)
+	if !errors.Is(err, past.ErrForgotten) || o.file != "" || o.location != "" {
+		return err
+	}
+	if found, findErr := o.findArchive(ctx, &o.target, cluster); !found {
+		return cmp.Or(findErr, err)
+	}
+	return o.compare(ctx, live, target)
+}
+
+// compare shows the difference to the earlier state. For revert, it then changes the object back.
+func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target undelete.Target) (err error) {
 	source, revision, closeSource, err := o.source(ctx, live, target)
 	if err != nil {
 		return err

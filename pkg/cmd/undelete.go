@@ -153,16 +153,12 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	if err := o.checkAPI(ctx, cluster, client, target); err != nil {
 		return err
 	}
-	then, revision, closeSource, err := o.source(ctx, client, target)
+	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target}
+	defer func() { err = errors.Join(err, u.close()) }()
+	defer u.nameRetained()
+	plan, err := u.findPlan(ctx)
 	if err != nil {
 		return o.explainPlan(err, target)
-	}
-	defer func() { err = errors.Join(err, closeSource()) }()
-	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target, then: then, revision: revision}
-	defer u.nameRetained()
-	plan, err := u.firstPlan(ctx)
-	if err != nil {
-		return o.explainPlan(u.sinceWhen(ctx, err), target)
 	}
 	if plan.OtherCluster && !o.anew {
 		return undelete.ErrOtherCluster

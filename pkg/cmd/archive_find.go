@@ -1,0 +1,58 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+)
+
+// findArchive chooses an archive for what the running etcd has forgotten: the one in the environment, or else the
+// installed agent's. It reports whether there is one.
+func (f *archiveFlags) findArchive(ctx context.Context, t *target, c *connect.Cluster) (bool, error) {
+	if f.take(t.getenv); f.location == "" && ownEtcd(c) {
+		if err := f.takeFromAgent(ctx, t, c); err != nil {
+			return false, err
+		}
+	}
+	if f.location == "" {
+		return false, nil
+	}
+	t.notice("etcd no longer remembers that time, so it is read from the archive")
+	return true, nil
+}
+
+// takeFromAgent fills in the archive that the agent writes. It looks only in kube-system: otherwise anyone who can
+// create a pod could choose what undelete writes to etcd.
+func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	pods, err := c.Kubernetes.Client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: agent.Selector})
+	if err != nil {
+		t.log.Info("can't look for the backup agent", "because", err)
+		return nil
+	}
+	for _, pod := range pods.Items {
+		location := agent.Flag(pod.Spec, "--archive")
+		// Each kubelet can create mirror pods in kube-system.
+		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || location == "" || agent.Flag(pod.Spec, "--archive-etcd") != c.Name {
+			continue
+		}
+		if _, err := os.Stat(location); err != nil && !strings.Contains(location, "://") {
+			return withHint(fmt.Errorf("this is not in etcd's recent history, and the agent's archive is in the folder %s on node %s", location, pod.Spec.NodeName),
+				"copy or mount that folder here, then run this: %s", command.Again("--archive", "DIR"))
+		}
+		f.location, f.archiveName, t.name = location, cmp.Or(f.archiveName, agent.Flag(pod.Spec, "--archive-name")), c.Name
+		t.hintFlags.Archive = []string{"--archive", f.location, "--archive-name", f.archiveName}
+		break
+	}
+	return nil
+}
