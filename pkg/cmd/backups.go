@@ -53,17 +53,17 @@ func newBackupsCommand(s *session) *cobra.Command {
 // history is one timeline of the archive, for -o json and for the view.
 type history struct {
 	store.Timeline
-	Spans       []store.Span    `json:"restorable"`
-	Gaps        []gap           `json:"gaps,omitempty"`
-	Bases       []baseRow       `json:"bases"`
-	Segments    int             `json:"segments"`
-	Bytes       int64           `json:"bytes"`
-	Last        int64           `json:"lastRevision"`
-	LastTime    time.Time       `json:"lastTime,omitzero"`
-	Verified    *store.Verified `json:"verified,omitempty"`
-	Damaged     []string        `json:"damaged,omitempty"`
-	Uncommitted []string        `json:"uncommitted,omitempty"`
-	Strange     []string        `json:"strange,omitempty"`
+	Spans        []store.Span    `json:"restorable"`
+	Gaps         []gap           `json:"gaps,omitempty"`
+	Bases        []baseRow       `json:"bases"`
+	Segments     int             `json:"segments"`
+	Bytes        int64           `json:"bytes"`
+	Last         int64           `json:"lastRevision"`
+	LastTime     time.Time       `json:"lastTime,omitzero"`
+	Verified     *store.Verified `json:"verified,omitempty"`
+	Damaged      []string        `json:"damaged,omitempty"`
+	Uncommitted  []string        `json:"uncommitted,omitempty"`
+	Unrecognized []string        `json:"strange,omitempty"`
 }
 
 // gap is a range of revisions that can't be restored.
@@ -117,7 +117,7 @@ func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (histo
 	if err != nil {
 		return history{}, err
 	}
-	h := history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Strange: c.Unrecognized, Bases: []baseRow{}}
+	h := history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{}}
 	h.Gaps = gapsOf(h.Spans, c.Pruned)
 	last, at := c.Latest()
 	h.Last, h.LastTime = int64(last), at

@@ -110,7 +110,7 @@ func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) (
 		if err != nil {
 			return nil, err
 		}
-		c, strange, err := f.realSegments(ctx, a, c)
+		c, ignored, err := f.realSegments(ctx, a, c)
 		if err != nil {
 			return nil, err
 		}
@@ -118,9 +118,9 @@ func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) (
 		if !a.Origin().Proven && slices.ContainsFunc(slices.Concat(p.Kept, p.Bases), func(b store.Base) bool { return b.Signed }) {
 			return nil, withHints(&usageError{errSigned}, signPublicHint)
 		}
-		if strange > 0 {
+		if ignored > 0 {
 			p.Ignored = append(p.Ignored, store.Ignored{
-				Name: etcd.Count(strange, "segment"), Reason: "not signed by a trusted writer, or damaged, or of another cluster: the size does not count for --max-size",
+				Name: etcd.Count(ignored, "segment"), Reason: "not signed by a trusted writer, or damaged, or of another cluster: the size does not count for --max-size",
 			})
 		}
 		if !p.Empty() || len(p.Ignored) > 0 {

@@ -26,7 +26,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(got), want); diff != "" {
-		t.Errorf("docs/commands.md is stale, go test ./pkg/cmd -run TestReference -update writes it anew (-is +should be):\n%s", diff)
+		t.Errorf("docs/commands.md is stale, go test ./pkg/cmd -run TestReference -update writes it again (-is +should be):\n%s", diff)
 	}
 }
 

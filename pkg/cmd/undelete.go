@@ -52,12 +52,12 @@ see it. With --through-api they are created through the API server instead, with
 // undeleteOptions are those of "kubectl etcd undelete".
 type undeleteOptions struct {
 	objectOptions
-	labels   string
-	selector undelete.Selector
-	anew     bool
-	dryRun   bool
-	yes      bool
-	wait     time.Duration
+	labels     string
+	selector   undelete.Selector
+	throughAPI bool
+	dryRun     bool
+	yes        bool
+	wait       time.Duration
 }
 
 // newUndeleteCommand builds "kubectl etcd undelete".
@@ -74,7 +74,7 @@ func newUndeleteCommand(s *session) *cobra.Command {
 				return withHint(errors.New("undelete does not bring back events, because Kubernetes writes new ones"),
 					"see what an event said: %s", command.New(command.Cluster, "history", "event/NAME"))
 			}
-			if o.anew && (len(o.endpoints) > 0 || o.onNode) {
+			if o.throughAPI && (len(o.endpoints) > 0 || o.onNode) {
 				return againWithout(usagef("--through-api can't be combined with --endpoints or --on-node: leave out --through-api"), "--through-api")
 			}
 			return o.run(c.Context())
@@ -84,7 +84,7 @@ func newUndeleteCommand(s *session) *cobra.Command {
 	flags.StringVarP(&o.labels, "selector", "l", "", "bring back all deleted objects of the type that had these `LABELS`, such as app=web")
 	flags.BoolVarP(&o.everywhere, "all-namespaces", "A", false, "with --selector: bring back objects in all namespaces")
 	o.addObject(flags, "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
-	flags.BoolVar(&o.anew, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
+	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	flags.BoolVar(&o.yes, "yes", false, "don't ask for confirmation")
 	flags.DurationVar(&o.wait, "wait", time.Minute, "`TIME` to check that the objects stay; 0 to skip the check")
@@ -160,17 +160,17 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return o.explainPlan(err, target)
 	}
-	if plan.OtherCluster && !o.anew {
+	if plan.OtherCluster && !o.throughAPI {
 		return undelete.ErrOtherCluster
 	}
-	if o.anew {
+	if o.throughAPI {
 		plan.Checked = 0 // the garbage collector remembers only the old UIDs
 		if err := o.rehearse(ctx, plan); err != nil {
 			return err
 		}
 	}
 	plan.Say = func(text string) { o.notice("%s", text) }
-	if o.dryRun || len(plan.Objects)+len(plan.Anew) == 0 {
+	if o.dryRun || len(plan.Objects)+len(plan.NewUID) == 0 {
 		err := o.print(undeletion{Plan: plan})
 		if o.dryRun {
 			return err
@@ -218,9 +218,9 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 		}
 		err = api.Owns(ctx, client, target, 0)
 		switch other := errors.Is(err, undelete.ErrOtherCluster); {
-		case other && o.anew:
+		case other && o.throughAPI:
 			return againWithout(err, "--through-api")
-		case other, apierrors.IsForbidden(err) && !o.anew:
+		case other, apierrors.IsForbidden(err) && !o.throughAPI:
 			o.notice("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", err)
 			cluster.Kubernetes = nil
 		case err != nil:

@@ -121,7 +121,7 @@ func (u *undeleter) nameRetained() {
 
 // direct reports whether the objects are written to etcd while its API servers and controllers run.
 func (u *undeleter) direct() bool {
-	return u.cluster.Kubernetes != nil && !u.anew
+	return u.cluster.Kubernetes != nil && !u.throughAPI
 }
 
 // ask shows the plan, and asks for confirmation.
@@ -137,7 +137,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
 		u.notice("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
 	}
-	if !u.anew && len(plan.Objects) > 0 {
+	if !u.throughAPI && len(plan.Objects) > 0 {
 		u.notice("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
 	}
 	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
@@ -205,21 +205,21 @@ func (u *undeleter) forget(ctx context.Context) error {
 
 // write writes the objects into etcd, and creates the others through the API server.
 func (u *undeleter) write(ctx context.Context, plan *undelete.Plan) (undelete.Outcome, error) {
-	anew := objectsOf(plan.Anew)
+	newUID := objectsOf(plan.NewUID)
 	var done undelete.Outcome
-	if u.anew {
-		anew = append(plan.Objects, anew...)
+	if u.throughAPI {
+		newUID = append(plan.Objects, newUID...)
 	} else {
 		var err error
 		if done, err = plan.Run(ctx, u.client, u.servers); err != nil {
 			return done, err
 		}
 	}
-	if len(anew) == 0 {
+	if len(newUID) == 0 {
 		return done, nil
 	}
 	if u.cluster.Kubernetes == nil {
-		done.Conflict = append(done.Conflict, plan.Anew...)
+		done.Conflict = append(done.Conflict, plan.NewUID...)
 		return done, nil
 	}
 	api, err := u.api()
@@ -229,7 +229,7 @@ func (u *undeleter) write(ctx context.Context, plan *undelete.Plan) (undelete.Ou
 	api.Servers = u.servers
 	var made undelete.Outcome
 	err = undelete.Retry(ctx, plan.Say, func() (err error) {
-		made, err = api.Create(ctx, anew)
+		made, err = api.Create(ctx, newUID)
 		return err
 	})
 	done.Written += made.Written

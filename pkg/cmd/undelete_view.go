@@ -36,7 +36,7 @@ func (o *undeleteOptions) print(done undeletion) error {
 	switch {
 	case done.Outcome != nil:
 		viewUndeleted(screen, done)
-	case len(done.Plan.Objects)+len(done.Plan.Anew) == 0:
+	case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
 		viewUndeletePlan(screen, done.Plan)
 		screen.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
 	default:
@@ -104,9 +104,9 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 		}
 	}
 	if len(plan.Rebuilt) > 0 {
-		row("created as a new object", countKinds(objectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
+		row("recreated", countKinds(objectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
 	}
-	for _, left := range plan.Anew {
+	for _, left := range plan.NewUID {
 		row("gets a new UID", left.String()+": "+left.Reason)
 	}
 	for _, left := range plan.Left {

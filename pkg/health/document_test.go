@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write docs/checks.md anew")
+var update = flag.Bool("update", false, "write docs/checks.md again")
 
 // TestDocument checks that docs/checks.md is up to date.
 func TestDocument(t *testing.T) {
@@ -26,7 +26,7 @@ func TestDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(written), document()); diff != "" {
-		t.Errorf("docs/checks.md is stale, -update writes it anew (-is +should be):\n%s", diff)
+		t.Errorf("docs/checks.md is stale, -update writes it again (-is +should be):\n%s", diff)
 	}
 	for _, c := range Checks() {
 		if strings.Count(document(), "<a id=\""+strings.ToLower(c.ID)+"\">") != 1 {

@@ -216,7 +216,7 @@ func diskCases() []checkCase {
 			change: sampled(1, "etcd_server_slow_apply_total 7", "etcd_server_slow_apply_total 10")},
 		{id: "H32", name: "many are slow", level: Warning, says: "etcd-node1: 30 requests took 100ms",
 			change: sampled(1, "etcd_server_slow_apply_total 7", "etcd_server_slow_apply_total 37")},
-		{id: "H32", name: "a new process counts anew", level: Info, says: "etcd-node1: 2 requests took 100ms",
+		{id: "H32", name: "a new process counts again", level: Info, says: "etcd-node1: 2 requests took 100ms",
 			change: sampled(1, "etcd_server_slow_apply_total 7", "etcd_server_slow_apply_total 2")},
 		{id: "H32", name: "one look", change: oneLook, level: OK, says: "needs --sample"},
 		{id: "H32", name: "a second look that failed", level: OK, says: "etcd-node1: timeout", change: func(f *Facts) {

@@ -127,7 +127,7 @@ func TestReadAcrossGrowth(t *testing.T) {
 		t.Error("its growth was not seen")
 	}
 	if whole, err := (&DataDir{}).readOnce(t.Context(), file, grows); !whole || err != nil {
-		t.Errorf("read anew: %t, %v", whole, err)
+		t.Errorf("read again: %t, %v", whole, err)
 	}
 }
 

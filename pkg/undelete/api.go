@@ -115,7 +115,7 @@ func (a API) resource(kind schema.GroupVersionKind, namespace string) (dynamic.R
 	return a.Client.Resource(mapping.Resource), nil
 }
 
-// adopt points an object to the owners that were created anew, or that somebody else did, and
+// adopt points an object to the owners that were created again, or that somebody else did, and
 // forgets those that are gone.
 func (a API) adopt(ctx context.Context, object *unstructured.Unstructured, uids map[types.UID]types.UID) error {
 	var owners []metav1.OwnerReference

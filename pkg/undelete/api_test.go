@@ -160,7 +160,7 @@ func TestServed(t *testing.T) {
 	}
 }
 
-// A claim that is created anew binds to the volume of the old one, and an object of a type that is gone does
+// A claim that is created again binds to the volume of the old one, and an object of a type that is gone does
 // not keep the others from coming back.
 func TestCreateAnew(t *testing.T) {
 	c := newCluster(t)

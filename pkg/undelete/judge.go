@@ -44,8 +44,8 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		case left.rebuilt:
 			w.rebuilt[o.UID] = true
 			plan.Rebuilt = append(plan.Rebuilt, *left)
-		case left.anew:
-			plan.Anew = append(plan.Anew, *left)
+		case left.newUID:
+			plan.NewUID = append(plan.NewUID, *left)
 		default:
 			plan.Left = append(plan.Left, *left)
 		}
@@ -110,7 +110,7 @@ func (w *world) judgeOwners(o *Object, alive map[types.UID]bool) *Left {
 	if i := slices.IndexFunc(owners, func(owner metav1.OwnerReference) bool { return w.rebuilt[owner.UID] }); i >= 0 {
 		return &Left{Reason: "it comes with its new " + owners[i].Kind, rebuilt: true}
 	}
-	return &Left{Reason: fmt.Sprintf("its owner, %s %s, no longer exists, so Kubernetes would delete it again", owners[0].Kind, owners[0].Name), anew: true}
+	return &Left{Reason: fmt.Sprintf("its owner, %s %s, no longer exists, so Kubernetes would delete it again", owners[0].Kind, owners[0].Name), newUID: true}
 }
 
 // first are the resources that others need, in this order. A claim comes before its volume: a
@@ -226,7 +226,7 @@ func (w *world) hasNamespace(ctx context.Context, name string) (bool, error) {
 
 // judgeEncrypted lets a value back only if the API servers can still read it: one that they can't
 // decrypt blocks the listing of its whole resource, and so does a plain one if they accept only
-// encrypted ones. If we can read it, they may still create it anew.
+// encrypted ones. If we can read it, they may still create it again.
 func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	key := registry.EncryptionKey(o.stored.Stored().Value)
 	directory := strings.TrimSuffix(o.stored.Key, o.Name)
@@ -243,9 +243,9 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	case err != nil || !alone:
 		return nil, err
 	case key == "":
-		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), anew: true}, nil
+		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
 	}
-	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, and no other of the %s is: if the API servers no longer have that key, they could list none of them", key, o.Resource), anew: o.meta != nil}, nil
+	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, and no other of the %s is: if the API servers no longer have that key, they could list none of them", key, o.Resource), newUID: o.meta != nil}, nil
 }
 
 // isAlone reports whether all that is in a directory now is encrypted by other keys. An empty key stands for values that
@@ -313,7 +313,7 @@ func judgePod(pod *unstructured.Unstructured) *Left {
 	case phase == string(corev1.PodSucceeded), phase == string(corev1.PodFailed):
 		return &Left{Reason: "it had ended"}
 	}
-	return &Left{Reason: "a Pod with restartPolicy " + policy + " does not start again", anew: true}
+	return &Left{Reason: "a Pod with restartPolicy " + policy + " does not start again", newUID: true}
 }
 
 // judgeJob leaves out a finished Job that Kubernetes deletes within a minute, by its ttlSecondsAfterFinished.
@@ -376,7 +376,7 @@ func uses(service *unstructured.Unstructured) (all []string) {
 func judgeService(service *unstructured.Unstructured, taken map[string]string) *Left {
 	for _, use := range uses(service) {
 		if other := taken[use]; other != "" && other != service.GetNamespace()+"/"+service.GetName() {
-			return &Left{Reason: "its " + use + " belongs to Service " + other + " now", anew: true}
+			return &Left{Reason: "its " + use + " belongs to Service " + other + " now", newUID: true}
 		}
 	}
 	return nil
@@ -417,7 +417,7 @@ func (w *world) judgeClaim(ctx context.Context, o *Object, claim *unstructured.U
 		}
 		return nil, nil
 	case ref["uid"] == "" && ref["namespace"] == claim.GetNamespace() && ref["name"] == claim.GetName():
-		return &Left{Reason: "its volume " + name + " waits for a new claim of that name", anew: true}, nil
+		return &Left{Reason: "its volume " + name + " waits for a new claim of that name", newUID: true}, nil
 	}
 	return &Left{Reason: "its volume " + name + " belongs to another claim now"}, nil
 }
@@ -431,7 +431,7 @@ func loseDisk(volume *unstructured.Unstructured) bool {
 }
 
 // judgeVolume wants the claim that the volume was bound to: without it the volume would be reclaimed, and
-// its disk deleted. One that is created anew names its claim without a UID, and waits for it instead.
+// its disk deleted. One that is created again names its claim without a UID, and waits for it instead.
 func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructured) (*Left, error) {
 	if loseDisk(volume) {
 		return &Left{Reason: "it was released with the reclaim policy Delete, so its disk was probably deleted with it"}, nil
@@ -446,7 +446,7 @@ func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructur
 		return nil, err
 	}
 	if claim == nil || string(claim.GetUID()) != ref["uid"] || claim.GetDeletionTimestamp() != nil {
-		return &Left{Reason: "its claim " + ref["namespace"] + "/" + ref["name"] + " no longer exists, so Kubernetes would delete its disk", anew: true}, nil
+		return &Left{Reason: "its claim " + ref["namespace"] + "/" + ref["name"] + " no longer exists, so Kubernetes would delete its disk", newUID: true}, nil
 	}
 	return nil, nil
 }

@@ -18,7 +18,7 @@ import (
 // object, if that needs another one of the plan.
 func (a API) Rehearse(ctx context.Context, plan *Plan) (refused []Left, err error) {
 	objects := slices.Clone(plan.Objects)
-	for _, left := range plan.Anew {
+	for _, left := range plan.NewUID {
 		objects = append(objects, left.Object)
 	}
 	absent := map[registry.Object]bool{}

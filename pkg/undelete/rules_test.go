@@ -396,7 +396,7 @@ func TestEncrypted(t *testing.T) {
 	}
 }
 
-// A value whose key API servers no longer have is created anew if it can be decrypted.
+// A value whose key API servers no longer have is created again if it can be decrypted.
 func TestRotatedKey(t *testing.T) {
 	c := newCluster(t)
 	keys, err := registry.ParseKeys([]byte(registrytest.EncryptionConfig))
@@ -409,7 +409,7 @@ func TestRotatedKey(t *testing.T) {
 	c.delete("secrets/shop/s")
 	secret := undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
 	plan, err := undelete.PlanFrom(t.Context(), past.Decrypt(past.Live{Client: c.client}, keys), secret, 0)
-	if err != nil || len(plan.Objects) != 0 || len(plan.Anew) != 1 {
+	if err != nil || len(plan.Objects) != 0 || len(plan.NewUID) != 1 {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 }

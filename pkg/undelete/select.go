@@ -173,7 +173,7 @@ func (p *Plan) add(moment *Plan, known map[registry.Object]bool) {
 	p.Checked += moment.Checked
 	p.Notes = append(p.Notes, moment.Notes...)
 	p.Objects = append(p.Objects, slices.DeleteFunc(moment.Objects, func(o Object) bool { return isKnown(o.Object) })...)
-	p.Anew = append(p.Anew, slices.DeleteFunc(moment.Anew, isLeft)...)
+	p.NewUID = append(p.NewUID, slices.DeleteFunc(moment.NewUID, isLeft)...)
 	p.Rebuilt = append(p.Rebuilt, slices.DeleteFunc(moment.Rebuilt, isLeft)...)
 	p.Left = append(p.Left, slices.DeleteFunc(moment.Left, isLeft)...)
 }

@@ -110,7 +110,7 @@ type Left struct {
 	Object
 	Reason  string `json:"reason"`
 	rebuilt bool   // Kubernetes makes it by itself
-	anew    bool   // the API server can create it, with another UID
+	newUID  bool   // the API server can create it, with another UID
 }
 
 // existsAgain: somebody made an object of the same name.
@@ -123,7 +123,7 @@ type Plan struct {
 	Revision  int64      `json:"revision,omitempty"`  // the objects are as they were at this one; 0: each as before its own deletion
 	DeletedAt *time.Time `json:"deletedAt,omitempty"` // by the API server's clock; nil: not known
 	Objects   []Object   `json:"objects"`             // that come back, owners first
-	Anew      []Left     `json:"anew,omitempty"`      // that the API server has to create, with new UIDs
+	NewUID    []Left     `json:"newUID,omitempty"`    // that the API server has to create, with new UIDs
 	Rebuilt   []Left     `json:"rebuilt,omitempty"`   // that Kubernetes makes by itself
 	Left      []Left     `json:"left,omitempty"`      // that stay deleted
 	// Checked is how many of the objects Kubernetes' garbage collector would delete at once, unless

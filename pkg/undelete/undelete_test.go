@@ -174,7 +174,7 @@ func (c *cluster) deleteShop(objects map[string]bool) {
 	c.delete("namespaces/shop")
 }
 
-// A namespace comes back byte for byte, without what Kubernetes makes anew, and nothing else is
+// A namespace comes back byte for byte, without what Kubernetes makes again, and nothing else is
 // written.
 func TestNamespace(t *testing.T) {
 	c := newCluster(t)
@@ -356,7 +356,7 @@ func TestLeft(t *testing.T) {
 		"an owner that is gone": {web, func(c *cluster) {
 			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web", owned("Deployment", "deployments/shop/web"))})
 		}, nil, "its owner, Deployment web, no longer exists"},
-		"an owner that was made anew": {web, func(c *cluster) {
+		"an owner that was made again": {web, func(c *cluster) {
 			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web", owned("Deployment", "deployments/shop/owner"))})
 		}, func(c *cluster) {
 			c.put("deployments/shop/owner", &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "owner", UID: "new"}})
@@ -453,7 +453,7 @@ func TestLeft(t *testing.T) {
 				test.after(c)
 			}
 			plan := c.plan(test.target)
-			left := slices.Concat(plan.Left, plan.Anew)
+			left := slices.Concat(plan.Left, plan.NewUID)
 			switch {
 			case test.reason == "" && (len(plan.Objects) != 1 || len(left) != 0):
 				t.Errorf("it stays out: %+v", left)
@@ -519,7 +519,7 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// What belonged to a Pod that its controller makes anew is made anew with it. Without an owner it would stay
+// What belonged to a Pod that its controller makes again is made again with it. Without an owner it would stay
 // for ever, or be in the new one's way.
 func TestOwnedByRebuilt(t *testing.T) {
 	c := newCluster(t)
@@ -534,8 +534,8 @@ func TestOwnedByRebuilt(t *testing.T) {
 	c.deleteShop(objects)
 	plan := c.plan(shop)
 	isEndpoint := func(left undelete.Left) bool { return left.Kind == "CiliumEndpoint" }
-	if !slices.ContainsFunc(plan.Rebuilt, isEndpoint) || slices.ContainsFunc(plan.Anew, isEndpoint) {
-		t.Errorf("made anew: %+v; by the API server: %+v", plan.Rebuilt, plan.Anew)
+	if !slices.ContainsFunc(plan.Rebuilt, isEndpoint) || slices.ContainsFunc(plan.NewUID, isEndpoint) {
+		t.Errorf("made again: %+v; by the API server: %+v", plan.Rebuilt, plan.NewUID)
 	}
 }
 

@@ -23,7 +23,7 @@ type world struct {
 	// Those that come back, as far as is known by now.
 	back map[registry.Object]*Object
 	uids map[types.UID]bool
-	// Those that Kubernetes makes anew. What they owned is made anew with them.
+	// Those that Kubernetes makes again. What they owned is made again with them.
 	rebuilt map[types.UID]bool
 
 	again       map[string]past.KeyValue // what is there now under keys that were deleted
@@ -32,7 +32,7 @@ type world struct {
 	alone       map[string]bool // by directory and encryption key: whether all that is there has other keys
 }
 
-// IsTransient reports whether the control plane writes objects of a type anew all the time.
+// IsTransient reports whether the control plane writes objects of a type again all the time.
 func IsTransient(resource string) bool {
 	return slices.Contains([]string{"events", "leases", "masterleases", "peerserverleases"}, resource)
 }

@@ -51,7 +51,7 @@ import (
 	archives "github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-var update = flag.Bool("update", false, "write testdata/*.txt anew")
+var update = flag.Bool("update", false, "write testdata/*.txt again")
 
 var pods = schema.GroupVersionResource{Version: "v1", Resource: "pods"}
 

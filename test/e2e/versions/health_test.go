@@ -67,7 +67,7 @@ func TestHealthOfAStuckLearner(t *testing.T) {
 	c.finds("H04", health.Warning, "learner is a learner: it runs for", "100% of the leader's log", "kubectl etcd member promote learner")
 }
 
-// cluster is one of real processes, which are started anew as one version or another.
+// cluster is one of real processes, which are started again as one version or another.
 type cluster struct {
 	t       *testing.T
 	plugin  string
