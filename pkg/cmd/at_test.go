@@ -167,8 +167,8 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		revision, at, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", when)
-		if err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
+		revision, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", &when)
+		if at := when.Time; err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
 			t.Errorf("%s: revision %d at %s, %v; want %d", name, revision, at, err, want)
 		}
 		if told := strings.Contains(errOut.String(), "by the cluster's"); told != (ahead != 0) {

@@ -217,8 +217,8 @@ func (o *compactOptions) moment(ctx context.Context, client *etcd.Client, prefix
 	if lease.Now.Before(now) {
 		now = lease.Now
 	}
-	// Not beyond what the other Leases allow: this one's clock may have been behind then.
-	if facts.Head, err = lease.RevisionAt(ctx, now.Add(-o.keep)); err != nil && !errors.Is(err, past.ErrForgotten) {
+	// Not beyond what the other Leases allow: this one's clock may have been set since then.
+	if facts.Head, _, err = lease.RevisionAgo(ctx, o.keep); err != nil && !errors.Is(err, past.ErrForgotten) {
 		return nil, err
 	}
 	return maintain.Clock{Key: lease.Key, TimeOf: past.RenewedAt}.RevisionAt(ctx, client, facts, now.Add(-o.keep))

@@ -192,7 +192,7 @@ func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target u
 	case o.when.Revision != 0:
 		return live, int64(o.when.Revision), nothing, nil
 	case !o.when.Time.IsZero():
-		revision, _, err := o.revisionAt(ctx, live, target.Prefix(), o.at, o.when)
+		revision, err := o.revisionAt(ctx, live, target.Prefix(), o.at, &o.when)
 		return live, revision, nothing, err
 	}
 	return live, 0, nothing, nil
@@ -200,20 +200,22 @@ func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target u
 
 // revisionAt finds the last revision at a time in the running etcd. text is the time as the user wrote it, and
 // when what it is by this machine's clock. That may be wrong, so an age such as 2m counts back from the cluster's
-// time. It also returns the time by the cluster's clock.
-func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when restore.When) (int64, time.Time, error) {
+// time. when is corrected to that clock, because an archive may be searched next.
+func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when *restore.When) (int64, error) {
 	clock, err := past.FindClock(ctx, live, prefix)
 	if err != nil {
-		return 0, when.Time, err
+		return 0, err
 	}
 	if when.Now.Sub(clock.Now).Abs() > time.Minute {
 		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(clock.Now), render.Time(when.Now), text)
 	}
 	if _, err := parseDays(strings.TrimPrefix(text, "-")); err == nil {
-		return clock.RevisionAgo(ctx, when.Now.Sub(when.Time))
+		age := when.Now.Sub(when.Time)
+		revision, at, err := clock.RevisionAgo(ctx, age)
+		when.Time, when.Now = at, at.Add(age)
+		return revision, err
 	}
-	revision, err := clock.RevisionAt(ctx, when.Time)
-	return revision, when.Time, err
+	return clock.RevisionAt(ctx, when.Time)
 }
 
 // revisionIn returns the revision of a snapshot at which to read the object: the one of --at, or else the last one
