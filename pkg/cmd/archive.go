@@ -41,6 +41,7 @@ type archiveFlags struct {
 	trusted      []string
 	timeline     string
 	scratchDir   string
+	signed       bool // its agent signs, whatever the archive contains now
 	writesBack   bool // what is read may get into the cluster, so a signed archive needs trusted
 }
 
@@ -323,7 +324,7 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 			chosen = append(chosen, c)
 		}
 	}
-	if f.writesBack && !a.Origin().Proven && slices.ContainsFunc(all, isSigned) {
+	if f.writesBack && !a.Origin().Proven && (f.signed || slices.ContainsFunc(all, isSigned)) {
 		return nil, nil, withHints(usagef("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster"), signPublicHint)
 	}
 	switch {

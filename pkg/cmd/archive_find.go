@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -46,11 +45,13 @@ func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.
 		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || location == "" || agent.Flag(pod.Spec, "--archive-etcd") != c.Name {
 			continue
 		}
-		if _, err := os.Stat(location); err != nil && !strings.Contains(location, "://") {
+		// A folder of the same name on this machine may belong to anyone.
+		if !strings.Contains(location, "://") || strings.HasPrefix(location, "file:") {
 			return withHint(fmt.Errorf("this is not in etcd's recent history, and the agent's archive is in the folder %s on node %s", location, pod.Spec.NodeName),
 				"copy or mount that folder here, then run this: %s", command.Again("--archive", "DIR"))
 		}
 		f.location, f.archiveName, t.name = location, cmp.Or(f.archiveName, agent.Flag(pod.Spec, "--archive-name")), c.Name
+		f.signed = agent.Flag(pod.Spec, "--sign-key") != ""
 		t.hintFlags.Archive = []string{"--archive", f.location, "--archive-name", f.archiveName}
 		break
 	}

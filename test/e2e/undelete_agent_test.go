@@ -10,12 +10,16 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 // TestUndeleteFindsTheAgent reads what etcd has forgotten from the agent's archive, without --archive. The test writes
-// the archive itself, because it can't share a folder with a pod.
+// the archive itself, because pods can't reach its S3 server.
 func TestUndeleteFindsTheAgent(t *testing.T) {
-	archive, key := t.TempDir(), filepath.Join(t.TempDir(), "key.txt")
+	server := s3.Start(t)
+	server.Login(t)
+	archive, key := server.URL("agent"), filepath.Join(t.TempDir(), "key.txt")
 	var made struct{ Recipient string }
 	run(t, "keygen", "-f", key, "-o", "json").decode(t, &made)
 	s := newScene(t, t, "forgotten")
@@ -44,7 +48,7 @@ func TestUndeleteFindsTheAgent(t *testing.T) {
 
 	got := run(t, "undelete", "configmaps/settings", "-n", s.ns, "--identity", key, "--yes", "--wait", "0", "-o", "json")
 	got.wantExit(t, 0)
-	got.wantStderr(t, archive)
+	got.wantStderr(t, "s3://")
 	s.same(before)
 	var done struct{ Plan struct{ Revision int64 } }
 	got.decode(t, &done)
