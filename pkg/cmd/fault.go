@@ -155,6 +155,8 @@ func causeHints(err error) []command.Text {
 		return errors.Is(err, sentinel) && strings.Contains(err.Error(), words)
 	}
 	switch {
+	case errors.As(err, new(*apierrors.StatusError)) && strings.Contains(err.Error(), "database space exceeded"):
+		return texts("etcd is full, so Kubernetes can't create anything; %s", defragOnNode)
 	case is(store.ErrKeys, ": identity "):
 		return texts("a new key can't open an existing archive; pass its own private key file: %s", command.Again("--identity", "FILE"))
 	case is(store.ErrKeys, ": writer's key "), is(store.ErrKeys, ": trusted writer "):
@@ -272,14 +274,14 @@ func plainHints(err error) []command.Text {
 		{past.ErrTooMany, command.Textf("look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h"))},
 		{past.ErrNoPrefix, command.Textf("choose the etcd of your control plane; if its API server has a special --etcd-prefix, leave out --endpoints and --on-node")},
 		{past.ErrNoClock, command.Textf("use a revision instead of a time; this shows the current one: %s", seeRevision)},
-		{registry.ErrEncrypted, command.Textf("pass the API server's encryption configuration, a file on the control plane nodes: %s", command.Again("--encryption-config", "FILE"))},
+		{registry.ErrEncrypted, command.Textf("copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s", command.Again("--encryption-config", "FILE"))},
 		{registry.ErrNoKeys, command.Textf("copy the file from a control plane node again, and pass the copy: %s", command.Again("--encryption-config", "FILE"))},
 		{recover.ErrUnsupported, command.Textf("do the steps by hand: %s", recoverySteps)},
 		{recover.ErrQuorum, command.Textf("to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "snapshot.db"))},
 		{recover.ErrOther, command.Textf("see what this node takes part in: %s; to end that: %s",
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},
 		{recover.ErrPartial, command.Textf("use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "snapshot.db", "--live", "--etcd", "events"))},
-		{remote.ErrProgram, command.Textf("download this version of kubectl-etcd for Linux and the node's CPU, and pass that file: %s", command.Again("--program", "FILE"))},
+		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release page of version %s, and pass its kubectl-etcd: %s", version, command.Again("--program", "FILE"))},
 		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
 		{remote.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
 		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},

@@ -181,7 +181,7 @@ func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHe
 	for i, result := range report.Results {
 		report.Results[i].Remedy = result.Remedy.With(o.hintFlagsFor(c.Cluster))
 	}
-	report.Fix = report.Fix.With(o.hintFlagsFor(c.Cluster))
+	report.Fix = o.fixFor(c, report.State, report.Fix)
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
 		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(facts)),

@@ -57,7 +57,7 @@ func (o *memberListOptions) run(ctx context.Context) error {
 		one := memberList{
 			Cluster: c.Name, Namespace: c.Namespace, Shape: maintain.ShapeOf(overview),
 			HasQuorum: overview.Verdict.HasQuorum, Members: overview.Members, Notes: c.Notes,
-			Fix: overview.Verdict.Fix.With(o.hintFlagsFor(c.Cluster)),
+			Fix: o.fixFor(c, overview.Verdict.State, overview.Verdict.Fix),
 		}
 		if overview.Disagree {
 			one.Notes = append(one.Notes, "the members disagree about the member list, or belong to different clusters")

@@ -172,12 +172,23 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 	for i, c := range reached {
 		group.Go(func() error {
 			overview, err := c.Observe(ctx, o.timeout)
-			overview.Verdict.Fix = overview.Verdict.Fix.With(o.hintFlagsFor(c.Cluster))
+			overview.Verdict.Fix = o.fixFor(c, overview.Verdict.State, overview.Verdict.Fix)
 			clusters[i] = newClusterStatus(c, overview)
 			return err
 		})
 	}
 	return clusters, group.Wait()
+}
+
+// defragOnNode is for users without a client certificate: while etcd is full, no pod can be created to get one.
+var defragOnNode = command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "defrag", "--on-node", "--etcd", "main"))
+
+// fixFor returns the fix of a verdict in a form that works with the user's access to c.
+func (t *target) fixFor(c *connect.Cluster, state etcd.State, fix command.Text) command.Text {
+	if state == etcd.ReadOnly && c.Transport == connect.Exec && ownEtcd(c) && !c.Owner.Managed {
+		return defragOnNode
+	}
+	return fix.With(t.hintFlagsFor(c.Cluster))
 }
 
 func newClusterStatus(c *connect.Cluster, overview etcd.Overview) clusterStatus {

@@ -41,7 +41,10 @@ func TestPrintedFixes(t *testing.T) {
 		fillToQuota(t, node(t, "node2"))
 		// Only a kubeconfig, and no pod can be created now.
 		fix := printedFix(t, run(t, "status"), "read-only: the database is full")
-		run(t, append(fix, "--yes", "--settle", "0")...).wantExit(t, 0)
+		run(t, "defrag", "--helper", "--yes").wantStderr(t, strings.Join(fix, " "))
+		run(t, "health", "--sample", "0").wantStdout(t, strings.Join(fix, " "))
+		runWithCerts(t, "status").wantStdout(t, "Fix: kubectl etcd defrag")
+		pluginOnNode(t, n, append(fix, "--yes", "--settle", "0")...).wantExit(t, 0)
 		run(t, "status").wantStdout(t, "healthy: 3 of 3 members")
 		waitReady(t)
 		kubectl(t, "create", "configmap", "-n", "default", "writable-again")
