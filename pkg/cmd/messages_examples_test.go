@@ -145,6 +145,7 @@ var typedLines = map[string]string{
 	"lose this one private key":           "backup --archive s3://backups/etcd --recipient age1",
 	"--from-data-dir, --from-file and":    "restore --from-data-dir /var/lib/etcd --from-file snapshot.db --out-dir restored",
 	"already undone":                      "recover undo",
+	"read its labels":                     "undelete secrets --selector app=web",
 	"use --to-revision":                   "restore --from-file snapshot.db --to-time 1h --out-dir restored",
 	"identity archive-key.txt":            "restore --archive s3://backups/etcd --latest --out-dir restored --identity archive-key.txt",
 	"recipient \"age1abc":                 "backup --archive s3://backups/etcd --recipient age1abc",

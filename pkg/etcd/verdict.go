@@ -282,7 +282,7 @@ func (j *judgement) judgeMembers(members []MemberView) {
 	for _, m := range members {
 		switch {
 		case m.unstarted():
-			j.add(Degraded, LevelWarning, command.Textf("start etcd on its node; if it is not needed, remove it: %s", command.New(command.Cluster, "member", "remove", m.ID().String())),
+			j.add(Degraded, LevelWarning, command.Textf("show how to start it (NAME is its node): %s; if it is not needed, remove it: %s", m.AddCommand(), command.New(command.Cluster, "member", "remove", m.ID().String())),
 				"member %s was added but never started", m.Name)
 		case m.Status == nil:
 			down = append(down, m.Name)
@@ -318,4 +318,9 @@ func (j *judgement) judgeQuota(m MemberView) {
 		j.add(Attention, LevelWarning, command.Textf("set --quota-backend-bytes=8589934592 in /etc/kubernetes/manifests/etcd.yaml (kubeadm) on its node"),
 			"%s has a quota of %.1f GiB, more than the 8 GiB that etcd is made for", m.Name, float64(m.Quota)/(1<<30))
 	}
+}
+
+// AddCommand returns the command that added a member which never started. Run again, it only prints the next steps.
+func (m MemberView) AddCommand() command.Command {
+	return command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", strings.Join(m.Member.PeerURLs, ","))
 }

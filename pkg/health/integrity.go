@@ -191,7 +191,8 @@ func judgeSameHash(members []Member, revision int64, o *outcome) {
 		o.fix("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", odd, "--force"))
 		return
 	}
-	o.fixSummary("replace no member yet, because it is not clear which one is damaged; start the members that are down, then compare again: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
+	o.fixSummary("replace no member yet, because it is not clear which one is damaged; see which members are down: %s; start those, then compare again: %s",
+		command.New(command.Cluster, "status"), command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 }
 
 // ending is a certificate with its owner.

@@ -194,7 +194,7 @@ func judgeUnstarted(f *Facts, _ Limits, o *outcome) {
 			o.warn("learner %s never started", m.View.Member.ID)
 		}
 		if m.View.Member.Name == "" {
-			o.fix("start etcd at %s; if it is not needed, remove it: %s", strings.Join(m.View.Member.PeerURLs, ", "), command.New(command.Cluster, "member", "remove", m.View.Argument()))
+			o.fix("show how to start it (NAME is its node): %s; if it is not needed, remove it: %s", m.View.AddCommand(), command.New(command.Cluster, "member", "remove", m.View.Argument()))
 		}
 	}
 	o.ok("all %d have started", len(listed))

@@ -133,7 +133,7 @@ func selected(ctx context.Context, s past.Source, target Target, revision int64,
 	}
 	switch {
 	case len(found) == 0 && encrypted:
-		return nil, fmt.Errorf("%w, so the labels are unknown: use names", registry.ErrEncrypted)
+		return nil, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
 	case len(found) == 0:
 		return nil, notDeleted(ctx, s, target, revision)
 	}
