@@ -12,7 +12,13 @@ if [ "$1" = detached ]; then
 	exit
 fi
 
-if [ -d /run/systemd/system ] && systemd-run --quiet --collect --description="kubectl etcd recover" /bin/sh "$0" detached; then
+as_unit() {
+	systemd-run --quiet --collect --description="kubectl etcd recover" "$@" /bin/sh "$0" detached
+}
+
+# If the kernel kills the program for lack of memory, systemd would stop the loop above too. Before version 243 it
+# doesn't do that, and rejects the setting.
+if [ -d /run/systemd/system ] && { as_unit --property=OOMPolicy=continue || as_unit; }; then
 	exit
 fi
 
