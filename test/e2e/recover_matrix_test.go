@@ -3,11 +3,15 @@
 package e2e
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
@@ -93,6 +97,27 @@ func TestRecoverInterrupted(t *testing.T) {
 		}
 		wantConfigMap(t, "after", true)
 	})
+	recoverWith(t, "status "+allBySSH, 0) // so that all nodes have the program
+	for _, damage := range []struct {
+		what, script, says string
+		code               int
+	}{
+		{"program", "gzip -d", "can't reach the node of node1", 1},
+		{"backup", "receive", "damaged on its way", 7},
+	} {
+		t.Run("the "+damage.what+" is damaged on its way", func(t *testing.T) {
+			shell(t, victim, "rm -f "+remote.Program)
+			before := controlPlaneRestarts(t)
+			got := finish(t, recoverCommand(damagingSSH(t, ssh, damage.script), args), []string{"recover", args})
+			t.Log(got.stderr)
+			got.wantExit(t, damage.code)
+			got.wantStderr(t, damage.says, "nothing was changed")
+			if after := controlPlaneRestarts(t); after != before {
+				t.Errorf("the control plane was restarted:\n%s\n%s", before, after)
+			}
+			wantConfigMap(t, "after", true)
+		})
+	}
 	t.Run("the time passes", func(t *testing.T) {
 		must(t, victim.Stop(t.Context(), cluster.Kubelet)) // so its control plane can't be stopped
 		recoverWith(t, args+" --give-up-after 30s", 7).wantStderr(t, "the old data is back")
@@ -100,6 +125,20 @@ func TestRecoverInterrupted(t *testing.T) {
 		waitReady(t)
 		wantConfigMap(t, "after", true)
 	})
+}
+
+// damagingSSH returns a folder with an ssh that changes one byte of its input, if its command contains script.
+func damagingSSH(t *testing.T, ssh, script string) string {
+	t.Helper()
+	dir := t.TempDir()
+	text := fmt.Sprintf(`#!/bin/sh
+case "$*" in *%[2]q*) ;; *) exec %[1]q "$@" ;; esac
+{ dd bs=1 count=20000 status=none; dd bs=1 count=1 status=none | tr '\000-\377' '\001-\377\000'; cat; } | %[1]q "$@"
+`, filepath.Join(ssh, "ssh"), script)
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 // awaitPhase waits until a node's journal has at least this phase, and returns the one that it has.
