@@ -7,13 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
 const allBySSH = "--ssh root@node0,root@node1,root@node2"
@@ -51,84 +49,23 @@ func recoverAsDocumented(t *testing.T, args string, pairs ...string) result {
 	return got
 }
 
-// writer is a StatefulSet on a node. Its pod keeps writing its UID into a folder that all nodes share.
-const writer = `apiVersion: apps/v1
-kind: StatefulSet
-metadata: {name: writer, namespace: default}
-spec:
-  selector: {matchLabels: {app: writer}}
-  template:
-    metadata: {labels: {app: writer}}
-    spec:
-      nodeName: %s
-      terminationGracePeriodSeconds: 1
-      volumes: [{name: disk, hostPath: {path: %s}}]
-      containers:
-      - name: writer
-        image: ` + cluster.BusyboxImage + `
-        command: [/bin/sh, -c, 'while :; do echo $NODE/$POD >>/disk/writers; sleep 0.3; done']
-        env:
-        - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
-        - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-        volumeMounts: [{name: disk, mountPath: /disk}]
-`
-
-// wantWriter waits until a pod on the node writes to the volume. No two pods may ever have done so at the same time.
-func wantWriter(t *testing.T, volume, node string) {
-	t.Helper()
-	eventually(t, 3*time.Minute, "the pod on "+node+" writes", func() error {
-		text, _ := os.ReadFile(filepath.Join(volume, "writers"))
-		turns := slices.Compact(strings.Fields(string(text)))
-		if len(slices.Compact(slices.Sorted(slices.Values(turns)))) < len(turns) {
-			t.Fatalf("two pods have used the volume at the same time: %v", turns)
-		}
-		if len(turns) == 0 || !strings.HasPrefix(turns[len(turns)-1], node) {
-			return fmt.Errorf("the writers were %v", turns)
-		}
-		return nil
-	})
-}
-
-func wantSleepers(t *testing.T, want int) {
-	t.Helper()
-	eventually(t, 3*time.Minute, fmt.Sprint(want, " pods run"), func() error {
-		if pods, processes := sleepers(t); len(strings.Fields(pods)) != want || processes != want {
-			return fmt.Errorf("pods %q, with %d processes", pods, processes)
-		}
-		return nil
-	})
-}
-
 // TestRecoverByPods goes back to before a deletion with only a kubeconfig, under load, and forward again. In between, a
 // Deployment was scaled and a StatefulSet's pod has moved.
 func TestRecoverByPods(t *testing.T) {
-	dir, volume := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
 	key, archive := filepath.Join(dir, "key.txt"), filepath.Join(dir, "archive")
 	var made struct{ Recipient string }
 	run(t, "keygen", "-f", key, "-o", "json").decode(t, &made)
 	f := follow(t, append([]string{"--archive", archive, "--recipient", made.Recipient}, certFlags()...)...)
 	f.seen("base", func(map[string]any) bool { return true })
-	create(t, sleeper+"---\n"+fmt.Sprintf(writer, "node1", volume))
-	t.Cleanup(func() {
-		kubectl(t, "delete", "-n", "default", "deployment/sleeper", "statefulset/writer", "--wait=false")
-		wantSleepers(t, 0)
-		eventually(t, 2*time.Minute, "the writer is gone", func() error {
-			_, err := tryKubectl("wait", "-n", "default", "--for=delete", "pod/writer-0")
-			return err
-		})
-	})
-	wantSleepers(t, 1)
-	wantWriter(t, volume, "node1")
+	w := startWorkload(t)
 	kubectl(t, "create", "namespace", "precious")
 	moment := f.upTo(revisionOf(t, "namespace", "precious"))
 	time.Sleep(time.Second)
 
 	kubectl(t, "delete", "namespace", "precious", "--wait=false")
 	deleting := revisionOf(t, "namespace", "precious")
-	kubectl(t, "scale", "-n", "default", "deployment/sleeper", "--replicas=3")
-	kubectl(t, "patch", "-n", "default", "statefulset/writer", "-p", `{"spec":{"template":{"spec":{"nodeName":"node2"}}}}`)
-	wantSleepers(t, 3)
-	wantWriter(t, volume, "node2")
+	w.change()
 	f.upTo(deleting)
 	f.stop()
 
@@ -137,22 +74,18 @@ func TestRecoverByPods(t *testing.T) {
 	recoverWith(t, fmt.Sprint(source, " --dry-run --yes --to-revision ", deleting), 0).
 		wantStdout(t, "the running etcd", "undelete", "is deleting namespace/precious", "--to-revision")
 
-	stopLoad := underLoad(t)
-	defer stopLoad()
 	recoverAsDocumented(t, "--archive s3://bucket/etcd --identity archive-key.txt --to-time 15m",
 		"s3://bucket/etcd", archive, "archive-key.txt", key, "15m", moment.Format(time.RFC3339Nano))
 	if phase := kubectl(t, "get", "namespace", "precious", "-o", "jsonpath={.status.phase}"); phase != "Active" {
 		t.Errorf("the namespace is %s", phase)
 	}
-	wantSleepers(t, 1)
-	wantWriter(t, volume, "node1")
+	w.want(original)
 
 	recoverAsDocumented(t, "undo").wantStdout(t, "changes since the recovery")
 	if phase := kubectl(t, "get", "namespace", "precious", "--ignore-not-found", "-o", "jsonpath={.status.phase}"); phase == "Active" {
 		t.Error("the namespace is not deleted again")
 	}
-	wantSleepers(t, 3)
-	wantWriter(t, volume, "node2")
+	w.want(changed)
 	eventually(t, time.Minute, "the privileged pods are gone", func() error {
 		if left := kubectl(t, "get", "pods", "-n", "kube-system", "-l", "app.kubernetes.io/name=kubectl-etcd-recover", "-o", "name"); left != "" {
 			return fmt.Errorf("left: %s", left)
@@ -161,21 +94,28 @@ func TestRecoverByPods(t *testing.T) {
 	})
 }
 
-// TestRecoverBySSH has no working API server: first with one survivor, then with no data at all.
+// TestRecoverBySSH has no working API server: first with one survivor, which is undone, then with no data at all.
 func TestRecoverBySSH(t *testing.T) {
 	kubectl(t, "create", "configmap", "-n", "default", "before")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
+	w := startWorkload(t)
 	snapshot := takeBackup(t).Path
+	w.change()
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 	recoverWith(t, allBySSH+" --yes", 1).wantStderr(t, "etcd has a quorum", "undelete")
 
-	defer underLoad(t)()
 	lose(t, node(t, "node0"))
 	lose(t, node(t, "node2"))
 	eventuallyAlone(t, node(t, "node1"))
 	recoverWith(t, "--ssh root@node0,root@node1 --yes", 1).wantStderr(t, "--lost node2")
 	recoverAsDocumented(t, allBySSH).wantStdout(t, "the data of node1")
 	wantConfigMap(t, "after", true)
+	w.want(changed)
+
+	kubectl(t, "delete", "configmap", "-n", "default", "after")
+	wantRecovered(t, recoverWith(t, "undo "+allBySSH+" --yes", 0).stdout)
+	wantConfigMap(t, "after", true)
+	w.want(changed)
 
 	for _, n := range shared.Nodes() {
 		shell(t, n, "rm -rf /var/lib/etcd/* && pkill -9 -x etcd && pkill -9 -x kube-apiserver")
@@ -183,6 +123,7 @@ func TestRecoverBySSH(t *testing.T) {
 	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot)
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
+	w.await(original) // no data says that the writer has moved, so two may run for a moment
 }
 
 // recoverMainOfTwo restores the main etcd. The one for Events runs on, and its snapshot is refused.

@@ -120,82 +120,49 @@ func wantConfigMap(t *testing.T, name string, want bool) {
 	}
 }
 
-const sleeper = `apiVersion: apps/v1
-kind: Deployment
-metadata: {name: sleeper, namespace: default}
-spec:
-  selector: {matchLabels: {app: sleeper}}
-  template:
-    metadata: {labels: {app: sleeper}}
-    spec:
-      terminationGracePeriodSeconds: 0
-      tolerations: [{operator: Exists}]
-      containers: [{name: sleeper, image: ` + cluster.BusyboxImage + `, imagePullPolicy: Never, command: [/bin/busybox, sleep, "98765"]}]
-`
-
-// sleepers are the pods that the API knows, and how many processes the nodes have of them.
-func sleepers(t *testing.T) (pods string, processes int) {
-	t.Helper()
-	pods, _ = tryKubectl("get", "pods", "-n", "default", "-l", "app=sleeper", "--field-selector", "status.phase=Running", "-o", "jsonpath={.items[*].metadata.name}")
-	for _, n := range shared.Nodes() {
-		out, err := n.Run(context.WithoutCancel(t.Context()), "pgrep -fc '^/bin/busybox sleep 98765' || true")
-		if err != nil {
-			t.Fatal(err)
-		}
-		processes += int(out[0] - '0')
-	}
-	return pods, processes
-}
-
-func eventuallyOneSleeper(t *testing.T, not string) (pod string) {
-	t.Helper()
-	eventually(t, 3*time.Minute, "one pod runs", func() error {
-		pods, processes := sleepers(t)
-		if pod = pods; pods == "" || pods == not || strings.Contains(pods, " ") || processes != 1 {
-			return fmt.Errorf("pods %q, with %d processes", pods, processes)
-		}
-		return nil
-	})
-	return pod
-}
-
 // TestRecoverSnapshot rolls three nodes back by one command on each, although processes are killed, and forward again.
 // Only one node has the snapshot. No kubelet is restarted, and yet none goes on with a pod that is not there any more.
 func TestRecoverSnapshot(t *testing.T) {
-	manifest := t.TempDir() + "/sleeper.yaml"
-	writeFile(t, manifest, sleeper)
-	kubectl(t, "apply", "-f", manifest)
-	t.Cleanup(func() { kubectl(t, "delete", "-f", manifest) })
-	first := eventuallyOneSleeper(t, "")
+	w := startWorkload(t)
+	first := sleepers(t)[0]
 	kubectl(t, "create", "configmap", "-n", "default", "before")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
 	report := takeBackup(t)
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 	kubectl(t, "delete", "pod", "-n", "default", first)
-	second := eventuallyOneSleeper(t, first)
+	w.change()
+	later := sleepers(t)
 
 	const file = "/var/lib/kubelet/snapshot.db"
 	copyFile(t, report.Path, node(t, "node0").Path(file))
 	recoverAs(t, "From a backup on node0", file, "prepared", "stopped", "started", "serving")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
-	if third := eventuallyOneSleeper(t, ""); third == first || third == second {
-		t.Errorf("pod %s runs: before the snapshot it was %s, and later %s", third, first, second)
+	w.want(original)
+	if now := sleepers(t)[0]; now == first || slices.Contains(later, now) {
+		t.Errorf("pod %s runs: before the snapshot it was %s, and later %s", now, first, later)
 	}
 
 	recoverAs(t, "Undo on each node", "")
 	wantConfigMap(t, "after", true)
-	eventuallyOneSleeper(t, "")
+	w.want(changed)
 }
 
 // TestRecoverSurvivor loses the etcd of two of three nodes.
 func TestRecoverSurvivor(t *testing.T) {
 	kubectl(t, "create", "configmap", "-n", "default", "saved")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "saved") })
+	w := startWorkload(t)
+	running := sleepers(t)
 	for _, name := range []string{"node1", "node2"} {
 		lose(t, node(t, name))
 	}
 	eventuallyAlone(t, node(t, "node0"))
 	recoverAs(t, "From the data of node0", "")
 	wantConfigMap(t, "saved", true)
+	w.want(original)
+	if now := sleepers(t); !slices.Equal(now, running) {
+		t.Errorf("the pods %v were replaced by %v", running, now)
+	}
+	w.change() // no earlier state was restored, so only a new change shows that the controllers work
 }
