@@ -26,15 +26,15 @@ type Review struct {
 	Members  []string  `json:"members"`
 	// Owner is set if another tool manages the control plane.
 	Owner *discover.Owner `json:"owner,omitempty"`
-	// Foreign is set if the snapshot's Kubernetes had another certificate authority than this node has.
+	// Foreign is set if the snapshot's Kubernetes had a different certificate authority from this node's.
 	Foreign bool `json:"foreign,omitempty"`
-	// Deleting are namespaces, definitions and volumes whose deletion had begun, and would go on. Before is the last
-	// revision before any of that, or 0 if the snapshot doesn't reach back so far.
+	// Deleting lists the namespaces, definitions and volumes whose deletion had begun and would continue. Before is the
+	// last revision before any of these deletions, or 0 if the snapshot doesn't go back that far.
 	Deleting []string `json:"deleting,omitempty"`
 	Before   int64    `json:"before,omitempty"`
 }
 
-// Review looks into a snapshot. It returns an error if that can't be restored on this node.
+// Review inspects a snapshot. It returns an error if the snapshot can't be restored on this node.
 func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	file, err := snapshot.Open(ctx, path)
 	if err != nil {
@@ -116,8 +116,8 @@ func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, er
 	return nil, nil
 }
 
-// encryption returns the file in which this node's API server has its encryption keys, and the keys. The file is empty
-// if there is none.
+// encryption returns the path of the encryption config of this node's API server, and its keys. The path is empty if
+// there is no config.
 func (n *Node) encryption() (file string, keys registry.Keys, err error) {
 	manifest := n.manifest(apiServerPod)
 	if !exists(manifest) {
@@ -140,8 +140,8 @@ func (n *Node) encryption() (file string, keys registry.Keys, err error) {
 	return file, keys, err
 }
 
-// checkKeys returns a refusal if this node's API server could not read something that is restored, because it lacks
-// the encryption key of then.
+// checkKeys returns a refusal if this node's API server could not read something that is restored, because it lacks the
+// encryption key that was used at the time.
 func (n *Node) checkKeys(ctx context.Context, path string) (err error) {
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {

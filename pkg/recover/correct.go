@@ -28,12 +28,12 @@ const (
 	requestKeys    = "/registry/certificatesigningrequests/"
 )
 
-// correct changes what must not be as it was in the restored state, before any API server reads it. Every node does so
-// by what its own old data knows.
+// correct fixes the parts of the restored state that must not be rolled back, before any API server reads them. Every
+// node does this based on its own old data.
 //
-// A controlled pod that has been deleted since would run a second time, besides the one that took its place: two may
-// write to one volume. Volumes are attached where they were last, not where they were then. And nothing leads any more:
-// otherwise the next controller manager and scheduler would wait until the leases of the last ones have expired.
+// A controlled pod that has since been deleted would run again alongside its replacement, and both might write to one
+// volume. Volumes are still attached where they were last, not where they were in the snapshot. And the old leaders are
+// cleared: otherwise the next controller manager and scheduler would wait for their predecessors' leases to expire.
 func (r *run) correct(ctx context.Context) (err error) {
 	client, done, err := r.Etcd(ctx)
 	if err != nil {
@@ -52,7 +52,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // of an earlier recovery; they are privileged
+	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
 	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
 	if err != nil {
 		return err
@@ -87,14 +87,14 @@ type corrector struct {
 	keys     registry.Keys
 }
 
-// change does an operation, unless the new cluster has written to its key.
+// change applies an operation, unless the new cluster has written to its key.
 func (c corrector) change(ctx context.Context, op clientv3.Op) error {
 	asRestored := clientv3.Compare(clientv3.ModRevision(string(op.KeyBytes())), "<", c.restored+1)
 	_, err := c.client.Txn(ctx).If(asRestored).Then(op).Commit()
 	return err
 }
 
-// pod is what makes a pod the same one.
+// pod identifies a pod.
 type pod struct{ uid, node string }
 
 // podOf decodes a stored pod. One that can't be decrypted, or is of an unknown form, is left as it is.
@@ -113,8 +113,9 @@ func (c corrector) podOf(key string, value []byte) (p pod, controlled, ok bool) 
 	return p, controller != nil && controller.Kind != "Node", true // a node controls its static pods
 }
 
-// correctPods deletes the controlled pods that old no longer has. A pod's successor of the same name comes in
-// its place: a StatefulSet would otherwise start a third db-0 before the kubelet has noticed that it must stop the second.
+// correctPods deletes the controlled pods that old no longer has. If a pod has a successor with the same name, the
+// successor replaces it: a StatefulSet would otherwise start a third db-0 before the kubelet has noticed that it must
+// stop the second.
 func (c corrector) correctPods(ctx context.Context, old past.Source) error {
 	known := map[string]pod{}
 	for kv, err := range old.Range(ctx, past.Span{From: podKeys, End: clientv3.GetPrefixRangeEnd(podKeys)}, 0) {
@@ -183,7 +184,7 @@ func each(ctx context.Context, client *clientv3.Client, prefix string, visit fun
 	}
 }
 
-// kubeletsBack reports whether nine of ten nodes have renewed their leases with the new cluster.
+// kubeletsBack reports whether nine out of ten nodes have renewed their leases with the new cluster.
 func (r *run) kubeletsBack(ctx context.Context) (back bool, err error) {
 	client, done, err := r.Etcd(ctx)
 	if err != nil {
@@ -194,7 +195,8 @@ func (r *run) kubeletsBack(ctx context.Context) (back bool, err error) {
 	return len(silent)*10 <= all, err
 }
 
-// silentNodes returns the nodes whose kubelets have not renewed their leases since a revision, and the number of all.
+// silentNodes returns the nodes whose kubelets have not renewed their leases since a revision, and the total number of
+// nodes.
 func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (silent []string, all int, err error) {
 	err = each(ctx, client, leaseKeys, func(key string, _ []byte, revision int64) error {
 		all++
@@ -207,7 +209,7 @@ func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (sil
 }
 
 // newerCorrects reports whether a node with newer old data still has to correct the restored state. It goes first,
-// because the first correction of a key stays. A node that takes too long is not waited for.
+// because the first correction of a key wins. A node that takes too long is not waited for.
 func (r *run) newerCorrects() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestDiskFull fills the disk with a node's data and journal at each step. Before anything is stopped, that ends the
-// recovery. Later the node waits, and goes on when there is space again.
+// TestDiskFull fills the disk that contains a node's data and journal at each step. Before anything is stopped, that
+// ends the recovery. Later the node waits, and continues when there is space again.
 func TestDiskFull(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can mount a small disk")

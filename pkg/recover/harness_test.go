@@ -82,8 +82,8 @@ func runEtcd(args []string) error {
 	return <-server.Err()
 }
 
-// runAPIServer is as much of an API server as a recovery knows. What it finds first it writes down, and for its kubelet
-// it renews a lease.
+// runAPIServer fakes as much of an API server as a recovery needs. It records the first state that it sees, and renews
+// a lease for its kubelet.
 func runAPIServer(args []string) error {
 	v := parse(args, "etcd", "listen", "cert", "key", "node", "encryption-provider-config")
 	client, err := dial(*v["etcd"])
@@ -166,7 +166,7 @@ type process struct {
 	err   error
 }
 
-// output is what a process says, read while it goes on.
+// output is a process's output, which can be read while it runs.
 type output struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -219,7 +219,7 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// newPlane starts a control plane. The first nodes keep everything in the folders disks.
+// newPlane starts a control plane. The first nodes keep everything in the folders listed in disks.
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
 	if testing.Short() {
@@ -276,7 +276,7 @@ func manifest(t *testing.T, command ...string) string {
 	return string(text)
 }
 
-// kubelet runs what lies in the folder of manifests, and starts it again when it ends.
+// kubelet runs the pods in the manifests folder, and restarts them when they exit.
 func (n *testNode) kubelet(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		n.mu.Lock()

@@ -16,10 +16,11 @@ import (
 type Journal struct {
 	Node  Node  `json:"node"`
 	State State `json:"state"`
-	// NewRevision is the first revision that the new cluster writes after.
+	// NewRevision is the revision after which the new cluster starts writing.
 	NewRevision int64   `json:"newRevision,omitempty"`
 	Events      []Event `json:"events"`
-	// Before is the ID of the last earlier recovery that was not given up, and Kept the folder with its old data.
+	// Before is the ID of the most recent previous recovery that was not abandoned, and Kept is the folder with its old
+	// data.
 	Before string `json:"before,omitempty"`
 	Kept   string `json:"kept,omitempty"`
 }
@@ -68,7 +69,7 @@ func Here() (*Node, *Journal, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if journal != nil && !journal.State.finished() { // the manifests may not be in their place
+	if journal != nil && !journal.State.finished() { // the manifests may have been moved away
 		return &journal.Node, journal, nil
 	}
 	node, err := findNode()
@@ -78,7 +79,7 @@ func Here() (*Node, *Journal, error) {
 // UnderWay reports whether the node's last recovery has not ended.
 func (j *Journal) UnderWay() bool { return j != nil && j.State.UnderWay() }
 
-// write puts the journal on the disk before anybody hears of what it says.
+// write saves the journal to disk before its contents are reported to anyone.
 func (j *Journal) write() error {
 	text, err := json.MarshalIndent(j, "", "  ")
 	if err != nil {

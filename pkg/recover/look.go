@@ -15,15 +15,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// Look is what is left of the control plane on one node.
+// Look describes what is left of the control plane on one node.
 type Look struct {
 	Node
 	Authority string `json:"authority"` // the SHA-256 of etcd's CA certificate, which the nodes of one cluster share
 	Quorum    bool   `json:"quorum"`
-	Corrupt   bool   `json:"corrupt,omitempty"` // etcd has the alarm CORRUPT
+	Corrupt   bool   `json:"corrupt,omitempty"` // etcd has a CORRUPT alarm
 	Answers   bool   `json:"apiServerAnswers"`
 
-	Members  []string `json:"members,omitempty"`  // that its data knows
+	Members  []string `json:"members,omitempty"`  // the members listed in its data
 	Revision int64    `json:"revision,omitempty"` // of its database
 	// Term and Index are the end of its write-ahead log. They are read only if there is no quorum.
 	Term   uint64 `json:"term,omitempty"`
@@ -31,9 +31,9 @@ type Look struct {
 	Damage string `json:"damage,omitempty"` // why its data can't be used
 
 	State    State  `json:"recovery,omitzero"`     // in its last recovery
-	Undoable string `json:"undoable,omitempty"`    // the ID of the last one that has changed something
-	Old      int64  `json:"oldRevision,omitempty"` // of the data from before that; 0 if there is none
-	New      int64  `json:"newRevision,omitempty"` // at which the data of that recovery began
+	Undoable string `json:"undoable,omitempty"`    // the ID of the last recovery that changed anything
+	Old      int64  `json:"oldRevision,omitempty"` // revision of the data from before that recovery; 0 if there is none
+	New      int64  `json:"newRevision,omitempty"` // revision at which that recovery's data began
 }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.

@@ -35,7 +35,7 @@ type ManagedError struct{ Owner discover.Owner }
 
 func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etcd" }
 
-// Node is where a control plane node keeps what a recovery changes.
+// Node describes where a control plane node keeps the files that a recovery changes.
 type Node struct {
 	Member     string   `json:"member"`     // the name of its etcd member
 	Host       string   `json:"host"`       // where the other members reach it
@@ -118,7 +118,7 @@ func (n *Node) checkManifests() error {
 	return nil
 }
 
-// healthURL returns where etcd reports its health. With IPv6, kubeadm lets it listen only on ::1.
+// healthURL returns where etcd reports its health. With IPv6, kubeadm makes it listen only on ::1.
 func healthURL(manifest string, port int) (string, error) {
 	text, err := os.ReadFile(manifest)
 	url := "http://[::1]:" + strconv.Itoa(port)
@@ -151,8 +151,8 @@ func apiServerAddress(manifest string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// The folders of a recovery. The first has the journal and the manifests of what must not run; the second lies on
-// etcd's own disk, so that data can be put in place by a rename.
+// The folders of a recovery. The first has the journal and the manifests of the pods that must not run; the second is
+// on etcd's own disk, so that data can be put in place by a rename.
 func (n *Node) home() string { return filepath.Join(n.Kubernetes, "recover") }
 func (n *Node) data() string { return filepath.Join(n.DataDir, "recover") }
 
@@ -161,7 +161,7 @@ func (n *Node) old() string   { return filepath.Join(n.data(), "old") }
 
 func database(dataDir string) string { return filepath.Join(dataDir, "member", "snap", "db") }
 
-// SnapshotPath is where the node keeps what is restored, until the recovery has ended.
+// SnapshotPath is where the node keeps the snapshot to restore until the recovery has ended.
 func (n *Node) SnapshotPath() string { return filepath.Join(n.data(), "snapshot.db") }
 
 func (n *Node) manifest(pod string) string {
@@ -181,7 +181,7 @@ func (n *Node) hold(pods ...string) (stopped bool, err error) {
 	return !running, err
 }
 
-// release gives the kubelet the manifests again.
+// release gives the manifests back to the kubelet.
 func (n *Node) release(pods ...string) error {
 	for _, pod := range pods {
 		if err := move(n.held(pod), n.manifest(pod)); err != nil {
@@ -191,7 +191,7 @@ func (n *Node) release(pods ...string) error {
 	return nil
 }
 
-// move renames a file, unless that was done.
+// move renames a file, unless it has already been moved.
 func move(from, to string) error {
 	_, err := os.Lstat(from)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -222,7 +222,8 @@ func readManifest(path string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// running reports whether a process runs one of the held pods: it has the command line of the pod's manifest.
+// running reports whether any of the held pods is still running, that is, whether a process has the command line from
+// the pod's manifest.
 func (n *Node) running(pods ...string) (bool, error) {
 	var commands []string
 	for _, pod := range pods {
@@ -239,12 +240,12 @@ func (n *Node) running(pods ...string) (bool, error) {
 		return false, err
 	}
 	return slices.ContainsFunc(processes, func(name string) bool {
-		command, err := os.ReadFile(name) // an error: it has ended
+		command, err := os.ReadFile(name) // an error means the process has exited
 		return err == nil && slices.Contains(commands, string(command))
 	}), nil
 }
 
-// install puts the new data in the place of the old, which is kept. What lies where tells how far it got.
+// install replaces the old data with the new, and keeps the old. The locations of the directories show how far it got.
 func (n *Node) install() error {
 	fresh, member, old := filepath.Join(n.fresh(), "member"), filepath.Join(n.DataDir, "member"), filepath.Join(n.old(), "member")
 	if !exists(fresh) {
@@ -309,7 +310,7 @@ func (n *Node) answers(ctx context.Context) error {
 	return err
 }
 
-// get returns a page. It does so for a server's error too, which may have the reason.
+// get fetches a page. It also returns the body on a server error, because the body may contain the reason.
 func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -40,7 +40,7 @@ func put(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// TestInstall begins at every point where a process may have been killed, and may go on or back.
+// TestInstall begins at every point where a process may have been killed, and either continues or rolls back.
 func TestInstall(t *testing.T) {
 	type state = map[string]string
 	for name, states := range map[string][]state{

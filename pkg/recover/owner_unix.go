@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// giveTo gives a tree the owner that like has: etcd may run as a user of its own.
+// giveTo sets the owner of a tree to the owner of the path like, because etcd may run as its own user.
 func giveTo(dir, like string) error {
 	info, err := os.Stat(like)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-// protocol is what the shared key is for. It changes when nodes of two versions can't work together.
+// protocol names the purpose of the shared key. It changes when nodes of two versions can't work together.
 const protocol = "kubectl-etcd-recover/1"
 
 const (
@@ -31,7 +31,7 @@ const (
 	stateLimit  = 1 << 20 // bytes
 )
 
-// sharedConfig is TLS between nodes that have the private key of etcd's authority, which kubeadm copies to every
+// sharedConfig returns the TLS config for nodes that have the private key of etcd's CA, which kubeadm copies to every
 // control plane node. Both ends prove that they have it, so no password has to be copied.
 func sharedConfig(kubernetes string) (*tls.Config, error) {
 	path := filepath.Join(kubernetes, "pki", "etcd", "ca.key")
@@ -50,7 +50,7 @@ func sharedConfig(kubernetes string) (*tls.Config, error) {
 	return key.Config(key.Pin(), "http/1.1"), nil
 }
 
-// peers are the other nodes of a recovery. They only tell their states and give the snapshot: none can make another
+// peers are the other nodes of a recovery. They only report their states and serve the snapshot: none can make another
 // one do something.
 type peers struct {
 	port   int
@@ -65,7 +65,7 @@ func (p *peers) url(m restore.Target, path string) string {
 	return "https://" + net.JoinHostPort(m.Host(), strconv.Itoa(p.port)) + path
 }
 
-// tell gives a node our state, and returns its own.
+// tell sends our state to a node, and returns that node's state.
 func (p *peers) tell(ctx context.Context, m restore.Target, own State) (State, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
@@ -90,7 +90,7 @@ func (p *peers) tell(ctx context.Context, m restore.Target, own State) (State, e
 	return other, err
 }
 
-// tellAll tells all other members at once, and returns what those who answered said.
+// tellAll sends our state to all other members in parallel, and returns the states of those that answered.
 func (p *peers) tellAll(ctx context.Context, own State) []State {
 	var (
 		mu      sync.Mutex
@@ -113,7 +113,7 @@ func (p *peers) tellAll(ctx context.Context, own State) []State {
 	return all
 }
 
-// fetch gets the snapshot from the node that has it. Whoever opens it checks it.
+// fetch gets the snapshot from the node that has it. The snapshot is verified when it is opened.
 func (p *peers) fetch(ctx context.Context, m restore.Target, path string) (err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url(m, "/snapshot"), http.NoBody)
 	if err != nil {
@@ -133,7 +133,7 @@ func (p *peers) fetch(ctx context.Context, m restore.Target, path string) (err e
 	return save(ctx, response.Body, path)
 }
 
-// save writes a file that appears when it is whole.
+// save writes a file that appears only once it is complete.
 func save(ctx context.Context, from io.Reader, path string) error {
 	file, err := durable.Create(path, true)
 	if err != nil {
@@ -146,7 +146,7 @@ func save(ctx context.Context, from io.Reader, path string) error {
 	return file.Commit()
 }
 
-// serve answers the other nodes. hear gets each one's state, and returns our own.
+// serve answers the other nodes. hear receives each node's state, and returns our own.
 func (p *peers) serve(listener net.Listener, snapshot string, hear func(State) State) (stop func() error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /state", func(w http.ResponseWriter, r *http.Request) {
@@ -155,7 +155,7 @@ func (p *peers) serve(listener net.Listener, snapshot string, hear func(State) S
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(hear(other)) // a caller that is gone asks again
+		_ = json.NewEncoder(w).Encode(hear(other)) // a caller that was disconnected will ask again
 	})
 	mux.HandleFunc("GET /snapshot", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, snapshot) })
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerLimit, IdleTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}

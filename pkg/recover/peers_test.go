@@ -11,7 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-// TestPeers lets a node ask another one. Without the key that control plane nodes share it gets no answer.
+// TestPeers has a node query another one. Without the key that control plane nodes share it gets no answer.
 func TestPeers(t *testing.T) {
 	key := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: []byte("etcd's authority")})
 	config := func(key []byte) string {

@@ -14,16 +14,16 @@ type Plan struct {
 	SHA256   string           `json:"sha256"`   // of the snapshot
 	Revision int64            `json:"revision"` // of the snapshot
 	Highest  int64            `json:"highest"`  // the highest revision that the snapshot's archive has
-	Survivor bool             `json:"survivor"` // the snapshot is what From had in its data directory
+	Survivor bool             `json:"survivor"` // the snapshot was taken from the data directory of From
 	Members  []restore.Target `json:"members"`  // of the new cluster: each has a node in this recovery
-	Port     int              `json:"port"`     // where they reach each other
+	Port     int              `json:"port"`     // the port on which the nodes reach each other
 	Lost     []string         `json:"lost,omitempty"`
 	Undoes   string           `json:"undoes,omitempty"`  // the ID of the recovery whose old data this one restores
 	GivenUp  bool             `json:"givenUp,omitempty"` // that recovery is undone because no API server answered
 }
 
-// yields reports whether a node that has not done anything for its plan takes another one's: the same snapshot may lie
-// on several nodes, and to undo a recovery the newest of the old data counts.
+// yields reports whether a node that has not yet acted on its own plan adopts another node's plan. The same snapshot
+// may be on several nodes, and when a recovery is undone, the newest copy of the old data wins.
 func (p *Plan) yields(other *Plan) bool {
 	if p.Undoes != "" && p.Undoes == other.Undoes && p.Revision != other.Revision {
 		return p.Revision < other.Revision
@@ -39,13 +39,13 @@ func (p *Plan) has(member string) bool {
 	return slices.ContainsFunc(p.Members, func(m restore.Target) bool { return m.Name == member })
 }
 
-// Phase is how far a node is.
+// Phase is how far a node has progressed.
 type Phase int
 
 // The phases, in their order.
 const (
 	Joined    Phase = iota // it knows the plan, and nothing has changed
-	Prepared               // the new data lies beside the old, and was proven
+	Prepared               // the new data is next to the old, and has been verified
 	Stopped                // the control plane is stopped here, and won't start by itself
 	Started                // etcd was started with the new data
 	Serving                // etcd has a quorum, and the restored state is corrected
@@ -63,7 +63,7 @@ var phaseNames = map[Phase]string{
 
 func (p Phase) String() string { return phaseNames[p] }
 
-// MarshalText makes it a word in JSON.
+// MarshalText encodes the phase as a word in JSON.
 func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 // UnmarshalText reads what MarshalText wrote.
@@ -77,7 +77,7 @@ func (p *Phase) UnmarshalText(text []byte) error {
 	return fmt.Errorf("unknown phase %q", text)
 }
 
-// Vote is what a node has decided, for good.
+// Vote is a node's final decision.
 type Vote string
 
 // The votes. API servers start only after a majority has voted Forward, and old data comes back only when no majority
@@ -88,13 +88,14 @@ const (
 	Back    Vote = "back"
 )
 
-// State is what a node tells the others about itself. Its journal has it before any other node does.
+// State is what a node tells the others about itself. It is written to the journal before any other node sees it.
 type State struct {
 	Member string `json:"member"`
 	Plan   *Plan  `json:"plan,omitempty"`
 	Phase  Phase  `json:"phase"`
 	Vote   Vote   `json:"vote,omitempty"`
-	// Known is the revision of the old data when the node joined, and Old after etcd was stopped; 0: there is none.
+	// Known is the revision of the old data when the node joined, and Old its revision after etcd was stopped. 0 means
+	// there is no old data.
 	Known int64 `json:"knownRevision,omitempty"`
 	Old   int64 `json:"oldRevision,omitempty"`
 	// Floor is the revision at which an earlier recovery began. Kubelets have seen it, even if all data is lost.
@@ -132,13 +133,13 @@ const (
 	Rest
 )
 
-// next returns what a node does, from what it knows about all of them. There is no conductor: each node follows this table,
-// so that any of them may end, and go on later.
+// next returns a node's next step, based on what it knows about all nodes. There is no coordinator: each node follows
+// this table, so any of them can exit and resume later.
 //
 // Old and new etcd never have a quorum at the same time. A node starts the new one only after every node has stopped
-// the old one and noted that it must not start by itself. It starts the old one again only after so many nodes have
-// stopped the new one for good that the others are no majority. A node that is further than this one proves what it
-// had to wait for.
+// the old one and recorded that it must not start by itself. It starts the old one again only after so many nodes have
+// stopped the new one for good that the others can't form a majority. If another node is further along, the conditions
+// that it had to wait for must have been met.
 func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 	own, majority := seen[me], len(plan.Members)/2+1
 	slowest, furthest := Done, Returned
@@ -172,7 +173,7 @@ func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 		return VoteBack
 	}
 	switch {
-	case own.Phase == Joined && slowest >= Joined: // all of them, for the new revision depends on what each knows
+	case own.Phase == Joined && slowest >= Joined: // wait for all nodes, because the new revision depends on what each knows
 		return Prepare
 	case own.Phase == Prepared && all(Prepared):
 		return Stop

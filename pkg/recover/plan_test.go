@@ -39,7 +39,7 @@ func (w *world) count(etcd string) (n int) {
 	return n
 }
 
-// act does a node's next step. A process that dies has done it, and has not noted it.
+// act runs a node's next step. If the process dies, the step is done but not recorded.
 func (w *world) act(i int, back, dies bool) Step {
 	own := w.journal[i]
 	w.seen[i][own.Member] = own
@@ -95,8 +95,8 @@ func (w *world) wrong() string {
 	return ""
 }
 
-// TestNextIsSafe lets nodes die at any step, lose sight of each other and give up at any time. Never are there two
-// clusters, and once all can go on, all end with the same data.
+// TestNextIsSafe lets nodes die at any step, lose sight of each other and give up at any time. There are never two
+// clusters, and once all nodes can continue, they end up with the same data.
 func TestNextIsSafe(t *testing.T) {
 	ends := map[string]int{}
 	for seed := range uint64(6000) {
@@ -191,7 +191,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// TestYields: of two plans for the same data one yields, or nodes would go from one to the other and never agree.
+// TestYields: of two plans for the same data one yields, or nodes would keep switching between them and never agree.
 func TestYields(t *testing.T) {
 	plans := []*Plan{
 		{ID: "a", SHA256: "1", Revision: 5}, {ID: "b", SHA256: "1", Revision: 5},

@@ -25,17 +25,18 @@ import (
 // Proof says what works after a recovery.
 type Proof struct {
 	Members  []string `json:"members"`                // all have the same data
-	Revision int64    `json:"revision"`               // at which they were compared
-	Node     string   `json:"scheduledOn,omitempty"`  // where a pod was scheduled that was created and deleted for this
+	Revision int64    `json:"revision"`               // revision at which the members were compared
+	Node     string   `json:"scheduledOn,omitempty"`  // the node on which a temporary test pod was scheduled
 	Silent   []string `json:"silentNodes,omitempty"`  // nodes whose kubelets don't report
-	Unknown  []string `json:"unknownNodes,omitempty"` // nodes that joined later than what was restored
-	// Outside are volumes and load balancers that were created later. They still exist, and Kubernetes doesn't know them.
+	Unknown  []string `json:"unknownNodes,omitempty"` // nodes that joined after the restored point in time
+	// Outside lists volumes and load balancers that were created later. They still exist, but Kubernetes doesn't know
+	// about them.
 	Outside  []string `json:"outside,omitempty"`
 	Pending  []string `json:"pendingRequests,omitempty"` // CertificateSigningRequests that wait for approval
 	Problems []string `json:"problems,omitempty"`        // what does not work
 }
 
-// Prove tries what a control plane has to be able to do after the recovery in a journal.
+// Prove tests that the control plane works after the recovery recorded in a journal.
 func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, error) {
 	p := &Proof{}
 	if err := p.compare(ctx, members); err != nil {
@@ -56,7 +57,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 	return p, ctx.Err()
 }
 
-// compare checks that all members have the same data. Its hash depends on the last compaction, which members may do
+// compare checks that all members have the same data. The hash depends on the last compaction, and members may compact
 // between two answers.
 func (p *Proof) compare(ctx context.Context, members []etcd.Source) (err error) {
 	for range 3 {
@@ -152,7 +153,8 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 // kubeletLimit is how long a kubelet may take to report to the new cluster.
 const kubeletLimit = 30 * time.Second
 
-// missing adds to a proof the nodes that don't report to the new cluster, and what that doesn't know.
+// missing adds to a proof the nodes that don't report to the new cluster, and the objects that the new cluster doesn't
+// know about.
 func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof) (err error) {
 	for deadline := time.Now().Add(kubeletLimit); ; {
 		if p.Silent, _, err = silentNodes(ctx, client, j.NewRevision); err != nil {
@@ -173,7 +175,7 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 	}
 	old, err := past.OpenSnapshot(ctx, database(j.Node.old()))
 	if err != nil {
-		return nil // there is none, or it was damaged
+		return nil // there is no old data, or it was damaged
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
 	return errors.Join(
@@ -186,7 +188,7 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 		}))
 }
 
-// eachUnknown visits the objects of a prefix that the old data has, and the new cluster has not.
+// eachUnknown visits the objects under a prefix that are in the old data but not in the new cluster.
 func eachUnknown(ctx context.Context, client *clientv3.Client, old past.Source, prefix string, visit func(name string, value []byte)) error {
 	known := map[string]bool{}
 	err := each(ctx, client, prefix, func(key string, _ []byte, _ int64) error {

@@ -79,7 +79,8 @@ func TestLateCorrection(t *testing.T) {
 	}
 }
 
-// TestMissing: what was created after the restored state, and still exists outside, is named.
+// TestMissing checks that objects created after the restored state are reported if they still exist outside the
+// cluster.
 func TestMissing(t *testing.T) {
 	t.Parallel()
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()

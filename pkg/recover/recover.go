@@ -1,9 +1,9 @@
 // Package recover restores a running control plane in place: on all its nodes, at the same time.
 //
 // [Run] is started on every control plane node, in any order. One node has the snapshot. The nodes find each other,
-// agree on a [Plan], and each follows the same table of steps, which depends only on what all nodes
-// have noted in their journals. No node gives orders to another. So any process may be killed, and any machine
-// restarted: run again, it goes on where it was.
+// agree on a [Plan], and each follows the same table of steps, which depends only on what all nodes have recorded in
+// their journals. No node gives orders to another. So any process may be killed, and any machine restarted: when run
+// again, it resumes where it left off.
 package recover
 
 import (
@@ -29,13 +29,13 @@ import (
 // Kubernetes is the folder in which kubeadm keeps a node's manifests and certificates.
 const Kubernetes = "/etc/kubernetes"
 
-// DefaultPort is where the nodes of a recovery reach each other.
+// DefaultPort is the port on which the nodes of a recovery reach each other.
 const DefaultPort = 2378
 
 var (
 	// ErrOther is returned when two nodes were started with different snapshots.
 	ErrOther = errors.New("another recovery is under way")
-	// ErrQuorum is returned when a survivor's data was asked for, and etcd works.
+	// ErrQuorum is returned when a survivor's data was asked for, but etcd is working.
 	ErrQuorum = errors.New("etcd has a quorum: there is nothing to recover from")
 	// ErrPartial is returned for the snapshot of an additional etcd, such as the one for Events.
 	ErrPartial = errors.New("this backup has no namespaces, so it is not from the main etcd")
@@ -43,19 +43,19 @@ var (
 	ErrRefused = errors.New("nothing was changed")
 	// ErrReturned is returned when the nodes have gone back to the old data.
 	ErrReturned = errors.New("the recovery was given up; the old data is back")
-	// ErrLate is returned when a recovery was to be given up, and the others had gone on.
+	// ErrLate is returned when a recovery can't be abandoned because the other nodes have already moved on.
 	ErrLate = errors.New("it was too late to give up: the recovery is finished")
 )
 
-// Options say what one node brings to a recovery.
+// Options are one node's inputs to a recovery.
 type Options struct {
 	Node     *Node
-	Snapshot string   // the file to restore; empty: another node has it
-	Highest  int64    // the highest revision known of the cluster that the snapshot is from; may be 0
+	Snapshot string   // the file to restore; empty if another node has it
+	Highest  int64    // the highest known revision of the snapshot's cluster; may be 0
 	Survivor bool     // restore what this node's etcd has in its data directory
 	Lost     []string // members whose nodes are switched off, and won't be part of the new cluster
 	Port     int      // where the nodes reach each other
-	// Members are those of the new cluster. By default they are taken from the data.
+	// Members are the members of the new cluster. By default they are taken from the data.
 	Members []restore.Target
 	// OverrideOwner restores the data although another tool manages the control plane.
 	OverrideOwner bool
@@ -65,8 +65,8 @@ type Options struct {
 	// Unattended is set if no person watches this process. It then waits no longer than GiveUpAfter for the other nodes,
 	// so that a forgotten recovery can't begin days later.
 	Unattended bool
-	// After is, with Unattended, the ID of the plan that the journal had when these options were chosen. If it has
-	// another one, the process was restarted: it goes on with that plan, and begins nothing.
+	// After is, with Unattended, the ID of the plan that the journal had when these options were chosen. If the journal
+	// now has a different plan, the process was restarted: it resumes that plan and doesn't start a new one.
 	After string
 	// Etcd connects to this node's member.
 	Etcd func(context.Context) (client *clientv3.Client, done func() error, err error) `json:"-"`
@@ -94,10 +94,10 @@ type run struct {
 	broken    error // why this node's API server does not work, although others do
 }
 
-// since is when this process first saw something in a recovery; zero: not yet.
+// since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
 type since struct{ began, waiting, stopped, quorum, asked, answered, done time.Time }
 
-// passed notes when it is called first, and returns how long ago that is.
+// passed records the time of its first call, and returns the time elapsed since then.
 func passed(first *time.Time) time.Duration {
 	if first.IsZero() {
 		*first = time.Now()
@@ -116,7 +116,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	r.peers = newPeers(config, o.Port)
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(r.Host, strconv.Itoa(o.Port))) // so that a second process ends here
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(r.Host, strconv.Itoa(o.Port))) // so that a second process fails here
 	if err != nil {
 		return fmt.Errorf("wait for the other nodes: %w", err)
 	}
@@ -128,7 +128,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return r.loop(ctx)
 }
 
-// begin makes the journal, and the plan if this node has what is restored.
+// begin creates the journal, and also the plan if this node has the data to restore.
 func (r *run) begin(ctx context.Context) error {
 	if r.journal == nil {
 		r.journal = &Journal{State: State{Member: r.Member}}
@@ -142,10 +142,10 @@ func (r *run) begin(ctx context.Context) error {
 	case r.Unattended && plan != nil && plan.ID != r.After,
 		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
 		r.Back = false
-		return nil // it goes on with what it was told
+		return nil // continue with the earlier instructions
 	case r.Back && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
 		id, dir := r.journal.undoable()
-		r.Back, r.undoing = false, id // that is a recovery too: others have seen the new data
+		r.Back, r.undoing = false, id // undoing is a recovery too: others have seen the new data
 		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); errors.Is(err, restore.ErrNoSpace) {
 			return err
 		} else if err != nil {
@@ -173,7 +173,7 @@ func (r *run) begin(ctx context.Context) error {
 	if phase == Done {
 		r.say("this snapshot was restored before; to restore it again, delete %s first", r.journal.path())
 	}
-	return nil // it goes on
+	return nil // the recovery continues
 }
 
 // rescue stops what runs on this node, since etcd has no quorum anyway, and proposes the data of its member.
@@ -205,7 +205,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 	return fmt.Errorf("%w: the control plane of %s does not stop; start its kubelet", ErrRefused, r.Member)
 }
 
-// salvage proposes all that a data directory holds.
+// salvage proposes restoring everything in a data directory.
 func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	if err := os.Remove(r.SnapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -278,7 +278,7 @@ func (r *run) adopt(plan *Plan) error {
 	if r.journal.State.Phase >= Serving {
 		r.journal.Before, r.journal.Kept = r.journal.State.Plan.ID, kept
 	}
-	if exists(r.old()) { // of a recovery before
+	if exists(r.old()) { // left by an earlier recovery
 		if err := os.Rename(r.old(), kept); err != nil {
 			return err
 		}
@@ -296,7 +296,7 @@ func (r *run) adopt(plan *Plan) error {
 	return r.journal.write()
 }
 
-// answer is told another node's state, and returns this one's.
+// answer receives another node's state, and returns this one's.
 func (r *run) answer(s State) State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -304,19 +304,19 @@ func (r *run) answer(s State) State {
 	return r.journal.State
 }
 
-// joins reports whether this node leaves its own plan for another one.
+// joins reports whether this node abandons its own plan for another one.
 func (r *run) joins(plan *Plan) bool {
 	own := r.journal.State
 	switch {
 	case own.Plan == nil:
 		return true
-	case plan.Undoes == own.Plan.ID: // its API server never answered, or somebody wants it
+	case plan.Undoes == own.Plan.ID: // its API server never answered, or a user asked for the undo
 		return own.Phase == Serving || r.undoing == plan.Undoes
 	}
 	return own.finished() || own.Phase == Joined && own.Plan.yields(plan)
 }
 
-// hear notes another node's state, and takes part in its recovery if this node is in none.
+// hear records another node's state, and joins its recovery if this node isn't already in one.
 func (r *run) hear(s State) {
 	own := r.journal.State
 	switch {
@@ -325,7 +325,7 @@ func (r *run) hear(s State) {
 	case own.Plan != nil && own.Plan.ID == s.Plan.ID:
 	case !s.Plan.has(r.Member), s.finished(), own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
 		return
-	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving && own.Phase != Returned: // what is undone had come further
+	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving && own.Phase != Returned: // the recovery being undone had progressed further
 		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
@@ -430,7 +430,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// patience is how long a node that is done stays for one that doesn't answer.
+// patience is how long a finished node waits for a node that doesn't answer.
 const patience = 30 * time.Second
 
 // rest reports whether no other node needs this one's state any more.

@@ -28,7 +28,7 @@ func write(t *testing.T, client *clientv3.Client, keys ...string) {
 	}
 }
 
-// save takes a snapshot.
+// takeSnapshot takes a snapshot.
 func takeSnapshot(t *testing.T, client *clientv3.Client) string {
 	t.Helper()
 	stream, err := client.Snapshot(t.Context())
@@ -110,7 +110,7 @@ func TestSurvivor(t *testing.T) {
 	p.wantKeys(configMaps+"saved", configMaps+"none")
 }
 
-// TestAllLost has a snapshot, and nothing else. Twice: no revision may be used again.
+// TestAllLost recovers from nothing but a snapshot. It does so twice, to check that no revision is reused.
 func TestAllLost(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
@@ -129,8 +129,8 @@ func TestAllLost(t *testing.T) {
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
-// interrupt starts a recovery on all nodes. When the process of a node says one of the texts, it is killed, each time on
-// the next node, and the same command runs again.
+// interrupt starts a recovery on all nodes. When the process of a node prints one of the texts, it is killed, each time
+// on the next node, and the same command runs again.
 func (p *plane) interrupt(texts []string, options ...Options) (parts []*process) {
 	p.t.Helper()
 	for i, n := range p.nodes {
@@ -175,7 +175,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// TestKilledSurvivor kills the process of the only member that has data, while it reads that.
+// TestKilledSurvivor kills the process of the only member that has data, while it reads that data.
 func TestKilledSurvivor(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 3)
@@ -191,8 +191,8 @@ func TestKilledSurvivor(t *testing.T) {
 	p.wantKeys(configMaps+"saved", configMaps+"none")
 }
 
-// TestGiveUp has a node whose kubelet is dead: what it runs can't be stopped. All go back by themselves, although processes
-// are killed.
+// TestGiveUp has a node whose kubelet is dead: what it runs can't be stopped. All nodes roll back automatically, even
+// though processes are killed.
 func TestGiveUp(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
@@ -223,7 +223,7 @@ func TestNoAPIServer(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 3)
 	client := p.nodes[0].open()
-	for _, n := range p.nodes { // API servers that have started don't mind
+	for _, n := range p.nodes { // API servers that are already running are unaffected
 		for api := (*clientv3.GetResponse)(nil); api == nil || api.Count == 0; time.Sleep(10 * time.Millisecond) {
 			api, _ = client.Get(t.Context(), "/first/"+n.Member)
 		}
@@ -281,8 +281,8 @@ func TestUndoUnderWay(t *testing.T) {
 	p.wantKeys(configMaps+"after", configMaps+"none")
 }
 
-// TestCorrect: pods that were deleted since the snapshot do not come back beside those that took their places, and
-// volumes are attached as they were last. The first API server finds it so.
+// TestCorrect: pods that were deleted since the snapshot do not come back alongside their replacements, and volumes are
+// attached as they were last. The first API server already sees the corrected state.
 func TestCorrect(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 3)
@@ -406,7 +406,7 @@ func TestLacksKey(t *testing.T) {
 	p.wantKeys(secret, "/none")
 }
 
-// TestClusterAPI: a control plane that Cluster API has made is left to it.
+// TestClusterAPI: a control plane that Cluster API created is left to Cluster API.
 func TestClusterAPI(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 1)
@@ -422,7 +422,7 @@ func TestClusterAPI(t *testing.T) {
 	p.recover(Options{Snapshot: snapshot, OverrideOwner: true})
 }
 
-// TestUnattended: processes that no person watches don't wait for ever, and one that is restarted begins nothing new.
+// TestUnattended: unattended processes don't wait forever, and one that is restarted begins nothing new.
 func TestUnattended(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)

@@ -16,7 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// do does a step as far as it can be done now, and notes in the journal what was reached.
+// do runs a step as far as currently possible, and records the progress in the journal.
 func (r *run) do(ctx context.Context, step Step) {
 	r.mu.Lock()
 	next := r.journal.State // only this goroutine changes it, once there is a plan that has been joined
@@ -47,12 +47,12 @@ func (r *run) do(ctx context.Context, step Step) {
 	r.journal.Events = append(r.journal.Events, Event{time.Now().UTC(), next.Phase, next.Vote})
 	if err := r.journal.write(); err != nil {
 		r.journal.Events = r.journal.Events[:len(r.journal.Events)-1]
-		r.journal.State = before // the others must not hear of what a restart would forget
+		r.journal.State = before // other nodes must not see a state that a restart would lose
 		r.say("write the journal: %s; trying again", err)
 	}
 }
 
-// try does a step. Each may have been done before, as a whole or in part.
+// try runs a step. Any step may already have been run, fully or in part.
 func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err error) {
 	switch step {
 	case Prepare:
@@ -121,7 +121,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		return true, nil
 	case Return:
 		return r.goBack(s)
-	case Rest: // only what may be wanted again stays on the disk
+	case Rest: // keep only the files that may be needed again
 		err = errors.Join(os.RemoveAll(r.SnapshotPath()), os.RemoveAll(r.fresh()))
 	}
 	r.sayWaiting(s.Plan)
@@ -140,8 +140,8 @@ func (r *run) inUse() bool {
 	return false
 }
 
-// noAnswer waits for an API server that is starting. If none answers for too long, the old data comes back: restored, for
-// somebody may have seen the new.
+// noAnswer waits for an API server that is starting. If none answers for too long, the old data is brought back. This
+// takes a restore, because a client may have seen the new data.
 func (r *run) noAnswer(ctx context.Context, plan *Plan, why error) error {
 	asked := passed(&r.since.asked)
 	if !r.late(asked) || plan.Undoes != "" || !exists(database(r.old())) {
@@ -180,7 +180,7 @@ func (r *run) goBack(s *State) (done bool, err error) {
 // refusal is why a node can't take part, found before anything was stopped.
 type refusal struct{ error }
 
-// prepare builds the new data beside the old, and returns what identifies it.
+// prepare builds the new data beside the old, and returns its fingerprint.
 func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) {
 	defer func() {
 		if errors.Is(err, restore.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) {
@@ -209,7 +209,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err := r.checkKeys(ctx, r.SnapshotPath()); err != nil {
 		return "", err
 	}
-	left, err := filepath.Glob(filepath.Join(r.data(), ".new.restore-*")) // of a process that was killed
+	left, err := filepath.Glob(filepath.Join(r.data(), ".new.restore-*")) // left by a process that was killed
 	if err != nil {
 		return "", err
 	}

@@ -21,14 +21,14 @@ import (
 // caller, and nothing that was decrypted touches the caller's disk.
 type Backup struct {
 	Size     int64 // of the snapshot
-	Revision int64 // to restore; 0 takes the snapshot as it is
-	Voters   int   // of the cluster whose hashes are among the changes
+	Revision int64 // revision to restore; 0 takes the snapshot as it is
+	Voters   int   // voting members of the cluster whose hashes are among the changes
 
 	Snapshot io.Reader       `json:"-"`
 	Changes  restore.Changes `json:"-"` // nil if there are none
 }
 
-// piece is a part of a backup on its way: first the snapshot and End, then the changes and End.
+// piece is a part of a backup in transit: first the snapshot and End, then the changes and End.
 type piece struct {
 	Data   []byte
 	Record segment.Record
@@ -41,7 +41,7 @@ func registerRecords() {
 	}
 }
 
-// Send gives the node a backup, which verifies it and keeps it until a job takes it, or until Discard.
+// Send sends a backup to the node, which verifies it and keeps it until a job uses it or Discard is called.
 func (n *Node) Send(ctx context.Context, b Backup) (*recover.Review, error) {
 	r, w := io.Pipe()
 	written := make(chan error, 1)

@@ -49,7 +49,7 @@ func readBinary(path string) (_ *binary, err error) {
 	return b, nil
 }
 
-// installed is a node's machine, and the SHA-256 of the program that it has.
+// installed is a node's machine type, and the SHA-256 of the program installed there.
 type installed struct{ machine, sha256 string }
 
 func probe(ctx context.Context, shell Shell) (installed, error) {
@@ -61,7 +61,7 @@ func probe(ctx context.Context, shell Shell) (installed, error) {
 	return installed{fields[0], fields[1]}, err
 }
 
-// installScript makes its input the program, if that has the SHA-256 $sum.
+// installScript installs its input as the program, provided the input's SHA-256 is $sum.
 const installScript = `set -e; umask 077; mkdir -p ` + Home + `; cd ` + Home + `; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
 	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ kubectl-etcd`
 

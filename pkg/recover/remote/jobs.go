@@ -22,7 +22,7 @@ var (
 	ErrNodes = errors.New("these nodes can't be recovered together")
 )
 
-// MissingError means that members neither were reached nor are said to be lost.
+// MissingError means that some members were neither reached nor declared lost.
 type MissingError struct{ Members []string }
 
 func (e *MissingError) Error() string {
@@ -33,7 +33,7 @@ func (e *MissingError) Error() string {
 type Job struct {
 	recover.Options
 	ID       string // a job is started only once, however often it is sent
-	Request  string // what the user asked for; the same request again goes on with it
+	Request  string // what the user asked for; repeating the request resumes the job
 	Received string // the SHA-256 of the snapshot to restore, which this node has received
 
 	node *Node
@@ -86,7 +86,7 @@ func UnderWay(nodes []*Node) *Node {
 	return nil
 }
 
-// part returns the job of a node that only takes part.
+// part returns the job of a node that takes part without supplying the data.
 func (j Job) part(n *Node) Job {
 	j.node, j.Unattended, j.Back, j.Survivor, j.Received = n, true, false, false, ""
 	if n.State.Plan != nil {
@@ -145,7 +145,7 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 	return jobs, err
 }
 
-// Resume returns the jobs that go on with the recovery that is under way, or give it up if common.Back is set.
+// Resume returns the jobs that resume the recovery that is under way, or abandon it if common.Back is set.
 func Resume(nodes []*Node, common Job) (jobs []Job) {
 	plan := UnderWay(nodes).State.Plan
 	giveUp := common.Back && plan.Undoes == ""
@@ -158,8 +158,8 @@ func Resume(nodes []*Node, common Job) (jobs []Job) {
 		case n.State.UnderWay() && giveUp:
 			j.Back = true
 		case n.State.UnderWay(), j.After == plan.ID:
-			j.After = "" // it has begun
-		case giveUp: // it has not joined, and must not undo the recovery before
+			j.After = "" // the recovery has begun
+		case giveUp: // the node has not joined, and must not undo the previous recovery
 			continue
 		default:
 			j.Back = plan.Undoes != "" && plan.Undoes == n.Undoable
@@ -201,8 +201,8 @@ func has(nodes []*Node, member string) bool {
 	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == member })
 }
 
-// everyone returns a job for each node. members, and all that a node knows, must be among the nodes or be lost: otherwise
-// they could go on as a second cluster.
+// everyone returns a job for each node. Every entry in members, and every member that any node knows of, must be among
+// the nodes or be lost: otherwise they could keep running as a second cluster.
 func everyone(nodes []*Node, common Job, members []string) (jobs []Job, err error) {
 	for _, n := range nodes {
 		members = slices.Concat(members, n.Members)

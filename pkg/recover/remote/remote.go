@@ -33,7 +33,7 @@ const answerLimit = 3 * time.Minute
 // Shell runs a script as root on one node. stdin may be nil.
 type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
 
-// Target is a way onto a node.
+// Target is a way to access a node.
 type Target struct {
 	Name  string // for messages
 	Host  string // the address that its member must have, if that is known: names repeat in other clusters
@@ -43,11 +43,11 @@ type Target struct {
 // Node is a control plane node that has answered.
 type Node struct {
 	recover.Look
-	// Request is that of the node's last job, until a caller has shown how it ended.
+	// Request is the request of the node's last job, until a caller has shown how it ended.
 	Request string `json:"request,omitempty"`
 
 	shell Shell
-	job   *Job // to start
+	job   *Job // the job to start
 }
 
 // Open copies this program to each target that doesn't have it, and looks at the node. program is the file to copy; by

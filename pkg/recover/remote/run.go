@@ -23,7 +23,7 @@ var ErrUnknown = errors.New("the recovery may still be running on the nodes")
 const (
 	heartbeat = 2 * time.Second  // how often a node writes to a caller that follows it
 	silence   = 20 * time.Second // after which the caller connects again
-	straggler = 2 * time.Minute  // how long a node may be out of reach after another one has ended
+	straggler = 2 * time.Minute  // how long a node may be unreachable after another node has finished
 )
 
 // Run starts the jobs, and follows them until they end. The proof is nil if the nodes gave up, as they were told to.
@@ -34,7 +34,8 @@ func Run(ctx context.Context, jobs []Job, notice func(string)) (*recover.Proof, 
 		job.ID, job.node.job = id, &job
 		nodes = append(nodes, job.node)
 	}
-	// Following a node starts its job. The first one makes the plan before, so that no node waits for one that fails.
+	// Following a node starts its job. The first node makes the plan beforehand, so that no node waits for one that
+	// fails.
 	if first := nodes[0]; len(nodes) > 1 && first.job.leads() {
 		var ended result
 		if err := first.call(ctx, request{Op: opStart, Job: first.job}, nil, &ended); err != nil {
@@ -57,7 +58,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 		results   = make([]*result, len(nodes))
 		lost      = make([]error, len(nodes))
 	)
-	limit := 3*cmp.Or(giveUpAfter, time.Hour) + straggler // etcd, then the API server may fail, and then the old data starts
+	limit := 3*cmp.Or(giveUpAfter, time.Hour) + straggler // allow time for etcd, then for the API server to fail, and then for a start from the old data
 	for i, n := range nodes {
 		following.Go(func() {
 			f := follower{Node: n, notice: notice, heard: time.Now()}
@@ -70,7 +71,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 					return
 				}
 				if f.started {
-					n.job = nil // another caller may replace it, to give up
+					n.job = nil // another caller may replace the job in order to abandon the recovery
 				}
 				away, end := time.Since(f.heard), firstEnd.Load()
 				if away > limit || end != nil && min(away, time.Since(*end)) > straggler {
@@ -102,7 +103,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 	return proof, nil
 }
 
-// The weights of results. Not every node knows why a recovery has failed: the heaviest result says most.
+// The weights of results. Not every node knows why a recovery has failed: the heaviest result is the most informative.
 const (
 	succeeded = iota
 	returned
@@ -133,7 +134,7 @@ func sleep(ctx context.Context, d time.Duration) {
 type follower struct {
 	*Node
 	notice  func(string)
-	lines   int // that were shown
+	lines   int // number of lines already shown
 	heard   time.Time
 	away    bool
 	started bool
@@ -158,7 +159,7 @@ func (f *follower) read(ctx context.Context) (*result, error) {
 	for lines.Scan() {
 		var e event
 		if json.Unmarshal(lines.Bytes(), &e) != nil {
-			continue // of a login script
+			continue // output of a login script
 		}
 		watchdog.Reset(silence)
 		f.heard, f.away, f.started = time.Now(), false, true

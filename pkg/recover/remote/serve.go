@@ -56,7 +56,8 @@ const (
 	opForget  = "forget"
 )
 
-// remembered is how long after its end the same command means the same recovery. Later it plans a new one.
+// remembered is how long after a recovery ends the same command still refers to it. After that, the command plans a new
+// recovery.
 const remembered = time.Hour
 
 const errReplaced = "another command has taken over this recovery, and shows how it ends"
@@ -67,7 +68,7 @@ type result struct {
 	Proof *recover.Proof
 }
 
-// event is what has happened since the last one.
+// event is what has happened since the previous event.
 type event struct {
 	Lines  []string
 	Result *result
@@ -91,7 +92,7 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		}
 		return follow(ctx, r.Skip, out)
 	case opForget:
-		if load[result](resultFile) == nil { // it is another job
+		if load[result](resultFile) == nil { // it is a different job
 			return nil
 		}
 		return os.RemoveAll(jobFile) // the log stays
@@ -135,7 +136,7 @@ func start(ctx context.Context, job *Job) error {
 	if has := load[Job](jobFile); job == nil || has != nil && has.ID == job.ID {
 		return nil
 	}
-	if job.leads() && planned(job.After) { // while the user was asked
+	if job.leads() && planned(job.After) { // planned while the user was being prompted
 		return recover.ErrOther
 	}
 	node, _, err := recover.Here()
@@ -157,7 +158,7 @@ func start(ctx context.Context, job *Job) error {
 	return launch(ctx)
 }
 
-// lead starts the job that brings the data, and returns when it has made the plan, or has ended.
+// lead starts the job that supplies the data, and returns when it has made the plan, or has ended.
 func lead(ctx context.Context, job *Job) (*result, error) {
 	if err := start(ctx, job); err != nil {
 		return nil, err
@@ -170,7 +171,7 @@ func lead(ctx context.Context, job *Job) (*result, error) {
 	return &result{}, ctx.Err()
 }
 
-// planned reports whether the journal has another plan than the one with this ID.
+// planned reports whether the journal has a plan other than the one with this ID.
 func planned(after string) bool {
 	journal, _ := recover.ReadJournal(recover.Kubernetes) // the job reports why it can't be read
 	return journal != nil && journal.State.Plan != nil && journal.State.Plan.ID != after
@@ -194,7 +195,7 @@ func launch(ctx context.Context) error {
 
 func running() bool { return len(processes(supervisor))+len(processes(worker)) > 0 }
 
-// stop kills the job's processes. The journal lets the next ones go on.
+// stop kills the job's processes. The journal lets the next processes resume.
 func stop(ctx context.Context) error {
 	for ; running() && ctx.Err() == nil; sleep(ctx, time.Second/2) {
 		for _, pid := range append(processes(supervisor), processes(worker)...) {
@@ -206,7 +207,7 @@ func stop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// processes returns the IDs of the processes with a command line.
+// processes returns the IDs of the processes with the given command line.
 func processes(line string) (pids []int) {
 	entries, _ := os.ReadDir("/proc") // without it, launch fails
 	for _, entry := range entries {
@@ -285,7 +286,8 @@ func revive(ctx context.Context) error {
 	return launch(ctx)
 }
 
-// lock keeps other processes from starting and stopping jobs. It is an abstract socket, which ends with its process.
+// lock keeps other processes from starting and stopping jobs. It is an abstract socket, which is released when its
+// process exits.
 func lock(ctx context.Context) (unlock func(), err error) {
 	for range 300 {
 		var socket net.Listener
