@@ -30,9 +30,9 @@ type API struct {
 	Servers Servers // all API servers that Client may reach
 }
 
-// Create creates copies of objects, with new UIDs, IPs and ports. Owners must be before what they owned. The owner
-// references of the copies refer to the new owners. An object that can't be created keeps
-// no other from it; only an API server that does not answer does.
+// Create creates copies of objects, with new UIDs, IPs and ports. Owners must come before their dependents. The owner
+// references of the copies refer to the new owners. If an object can't be created, Create continues with the others. It
+// stops only if the API server doesn't answer.
 func (a API) Create(ctx context.Context, objects []Object) (Outcome, error) {
 	began := time.Now()
 	var done Outcome
@@ -58,7 +58,7 @@ func (a API) Create(ctx context.Context, objects []Object) (Outcome, error) {
 	return done, nil
 }
 
-// create creates a copy of an object, or returns the reason why it can't. uids has the new UIDs by the old ones.
+// create creates a copy of an object, or returns the reason why it can't. uids maps old UIDs to new ones.
 func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID) (reason string, err error) {
 	object, err := registry.Decode(o.stored.Value)
 	if errors.Is(err, registry.ErrEncrypted) {
@@ -115,8 +115,8 @@ func (a API) resource(kind schema.GroupVersionKind, namespace string) (dynamic.R
 	return a.Client.Resource(mapping.Resource), nil
 }
 
-// adopt points an object to the owners that were created again, or that somebody else did, and
-// forgets those that are gone.
+// adopt points an object's owner references at the owners that were recreated, by us or by someone else, and drops the
+// references to owners that are gone.
 func (a API) adopt(ctx context.Context, object *unstructured.Unstructured, uids map[types.UID]types.UID) error {
 	var owners []metav1.OwnerReference
 	for _, owner := range object.GetOwnerReferences() {
@@ -141,8 +141,7 @@ func (a API) adopt(ctx context.Context, object *unstructured.Unstructured, uids 
 	return nil
 }
 
-// release lets a claim with a new UID have the volume of the old one: a released volume waits for
-// the old UID for ever.
+// release lets a claim with a new UID bind to the old claim's volume: a released volume waits for the old UID forever.
 func (a API) release(ctx context.Context, claim *unstructured.Unstructured) error {
 	name, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	if name == "" {

@@ -52,7 +52,7 @@ func TestCreateRefused(t *testing.T) {
 	}
 }
 
-// A dry run tries what has a namespace, and names what is refused.
+// A dry run tries the objects whose namespace exists, and reports those that are refused.
 func TestRehearse(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
@@ -87,7 +87,7 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// An etcd that was found through an API server may keep another cluster, as a tenant's does.
+// An etcd that was found through an API server may belong to another cluster, as a tenant's does.
 func TestOwns(t *testing.T) {
 	c := newCluster(t)
 	system := func(uid types.UID) *corev1.Namespace {
@@ -109,7 +109,7 @@ func (anything) ResourceFor(r schema.GroupVersionResource) (schema.GroupVersionR
 	return r, nil
 }
 
-// late is an API server that serves a new type only after it was asked some times.
+// late is an API server that serves a new type only after it has been asked several times.
 type late struct {
 	served
 	again func()
@@ -117,7 +117,7 @@ type late struct {
 
 func (l late) Reset() { l.again() }
 
-// Custom resources are written when every API server serves them: their definition first, also if somebody owns it.
+// Custom resources are written when every API server serves them: their definition first, even if it has an owner.
 func TestServed(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/a", &corev1.Namespace{ObjectMeta: meta("", "a")})
@@ -202,7 +202,7 @@ func TestCreateAnew(t *testing.T) {
 	}
 }
 
-// What an API server or a controller had set for one object is not in its copy.
+// Fields that an API server or a controller set on the original object are not copied.
 func TestCreatedClean(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})

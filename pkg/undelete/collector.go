@@ -15,10 +15,10 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
-// remembered is how many owners the garbage collector of kube-controller-manager remembers that it found
-// missing. It never looks at them again: when it checks an object whose owners are all among them, it
-// deletes the object, even if an owner has come back with its old UID. It forgets the oldest first
-// (absentOwnerCache in Kubernetes' pkg/controller/garbagecollector, the same since 1.5).
+// remembered is how many missing owners the garbage collector of kube-controller-manager remembers. It never looks at
+// them again: when it checks an object whose owners are all among them, it deletes the object, even if an owner has
+// come back with its old UID. It forgets the oldest first (absentOwnerCache in Kubernetes'
+// pkg/controller/garbagecollector, the same since 1.5).
 const remembered = 500
 
 // checked counts the objects that the garbage collector checks as soon as it sees them. It does not check
@@ -45,9 +45,9 @@ func (w *world) checked(ctx context.Context, objects []*Object) (count int, err 
 			if err != nil {
 				return 0, err
 			}
-			if reference.APIVersion != watched || // for the collector, this may be another owner
-				len(owns[o.UID]) > 0 || // the collector checks o if it sees one of its objects first
-				owner.Namespace == "" && len(owns[owner.UID]) > 1 { // the collector first takes the owner for one in a namespace
+			if reference.APIVersion != watched || // the collector may treat this as a different owner
+				len(owns[o.UID]) > 0 || // the collector checks o if it sees one of its dependents first
+				owner.Namespace == "" && len(owns[owner.UID]) > 1 { // the collector initially assumes that the owner is namespaced
 				count++
 				break
 			}
@@ -91,8 +91,8 @@ type Garbage struct {
 	end    time.Time
 }
 
-// Forget makes the garbage collector forget the owners that it found missing: as many others take their places. It
-// has forgotten them when the garbage is gone.
+// Forget makes the garbage collector forget the owners that it found missing, by displacing them with the same number
+// of other missing owners. The collector has forgotten them when the garbage is gone.
 func Forget(ctx context.Context, configMaps coreclient.ConfigMapsGetter) (*Garbage, error) {
 	return litter(ctx, configMaps, remembered, patience)
 }
@@ -117,7 +117,7 @@ func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners 
 	return &Garbage{client: client, name: made.Name, end: time.Now().Add(limit)}, nil
 }
 
-// Gone reports whether the garbage collector has deleted it.
+// Gone reports whether the garbage collector has deleted the ConfigMap.
 func (g *Garbage) Gone(ctx context.Context) (bool, error) {
 	_, err := g.client.Get(ctx, g.name, metav1.GetOptions{})
 	if !apierrors.IsNotFound(err) && time.Now().After(g.end) {
@@ -126,7 +126,7 @@ func (g *Garbage) Gone(ctx context.Context) (bool, error) {
 	return apierrors.IsNotFound(err), nil
 }
 
-// Wait waits until the garbage collector has deleted it.
+// Wait waits until the garbage collector has deleted the ConfigMap.
 func (g *Garbage) Wait(ctx context.Context) error {
 	for {
 		if gone, err := g.Gone(ctx); gone || err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// sort decides about every object that belongs to the target, and puts those that come back in
-// the order in which they are written.
+// sort decides what to do with every object that belongs to the target, and puts those that come back in the order in
+// which they are written.
 func (w *world) sort(ctx context.Context, plan *Plan) error {
 	objects := w.belong()
 	slices.SortFunc(objects, inOrder)
@@ -66,7 +66,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
-	for before := -1; before != len(objects); { // what is left out takes along what it owns
+	for before := -1; before != len(objects); { // leaving out an object also leaves out its dependents
 		before = len(objects)
 		objects = slices.DeleteFunc(objects, func(o *Object) bool { return leave(o, w.judgeOwners(o, alive)) })
 	}
@@ -113,11 +113,11 @@ func (w *world) judgeOwners(o *Object, alive map[types.UID]bool) *Left {
 	return &Left{Reason: fmt.Sprintf("its owner, %s %s, no longer exists, so Kubernetes would delete it again", owners[0].Kind, owners[0].Name), newUID: true}
 }
 
-// first are the resources that others need, in this order. A claim comes before its volume: a
-// volume whose claim does not exist may be reclaimed, and its disk destroyed.
+// first lists the resources that others need, in this order. A claim comes before its volume: a volume whose claim does
+// not exist may be reclaimed, and its disk destroyed.
 var first = []string{crds, namespaces, madeAtOnce, "serviceaccounts", "configmaps", "secrets", "persistentvolumeclaims", "persistentvolumes", "services"}
 
-// madeAtOnce stands for what controllers make as soon as they see a namespace.
+// madeAtOnce represents the objects that controllers create as soon as they see a namespace.
 const madeAtOnce = "default serviceaccount, kube-root-ca.crt"
 
 func rank(o registry.Object) int {
@@ -133,7 +133,7 @@ func rank(o registry.Object) int {
 	return len(first)
 }
 
-// judge says why an object is not written back; nil: it is.
+// judge returns the reason not to write an object back, or nil if there is none.
 func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (*Left, error) {
 	left := func(format string, args ...any) (*Left, error) {
 		return &Left{Reason: fmt.Sprintf(format, args...)}, nil
@@ -143,7 +143,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		switch {
 		case exists && !o.is(kv):
 			return left(existsAgain)
-		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it was done with it
+		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
 			return nil, nil
 		}
 		return &Left{}, nil // it is back
@@ -190,7 +190,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 			return &Left{Reason: "its Service makes it", rebuilt: true}, err
 		}
 	case "endpointslices":
-		switch object.GetLabels()[discoveryv1.LabelManagedBy] { // users give theirs other names
+		switch object.GetLabels()[discoveryv1.LabelManagedBy] { // users set other manager names on their own slices
 		case "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io":
 			return &Left{Reason: "its Service makes it", rebuilt: true}, nil
 		}
@@ -224,16 +224,16 @@ func (w *world) hasNamespace(ctx context.Context, name string) (bool, error) {
 	return w.namespaces[name], nil
 }
 
-// judgeEncrypted lets a value back only if the API servers can still read it: one that they can't
-// decrypt blocks the listing of its whole resource, and so does a plain one if they accept only
-// encrypted ones. If we can read it, they may still create it again.
+// judgeEncrypted allows a value to be written back only if the API servers can still read it: a value that they can't
+// decrypt blocks the listing of its whole resource, and so does a plain one if they accept only encrypted ones. If we
+// can read it, it can still be recreated through the API server.
 func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	key := registry.EncryptionKey(o.stored.Stored().Value)
 	directory := strings.TrimSuffix(o.stored.Key, o.Name)
 	if o.Namespace != "" {
 		directory = strings.TrimSuffix(directory, o.Namespace+"/")
 	}
-	if key == "" { // who encrypts anything encrypts Secrets
+	if key == "" { // a cluster that encrypts anything encrypts Secrets
 		if alone, err := w.isAlone(ctx, w.target.prefix+"secrets/", key); err != nil || !alone {
 			return nil, err
 		}
@@ -248,8 +248,8 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, and no other of the %s is: if the API servers no longer have that key, they could list none of them", key, o.Resource), newUID: o.meta != nil}, nil
 }
 
-// isAlone reports whether all that is in a directory now is encrypted by other keys. An empty key stands for values that
-// are not encrypted.
+// isAlone reports whether everything currently in a directory is encrypted with other keys. An empty key stands for
+// values that are not encrypted.
 func (w *world) isAlone(ctx context.Context, directory, key string) (alone bool, err error) {
 	alone, known := w.alone[directory+key]
 	if known {
@@ -267,7 +267,7 @@ func (w *world) isAlone(ctx context.Context, directory, key string) (alone bool,
 	return alone, nil
 }
 
-// judgeCustom wants the definition of a custom resource, with the version in which the object is stored.
+// judgeCustom requires the definition of a custom resource, with the version in which the object is stored.
 func (w *world) judgeCustom(ctx context.Context, o *Object) (reason string, err error) {
 	definition, err := w.definition(ctx, o.Object)
 	if err != nil {
@@ -278,7 +278,7 @@ func (w *world) judgeCustom(ctx context.Context, o *Object) (reason string, err 
 		return "its definition, CRD " + name + ", does not exist", nil
 	}
 	if o.meta == nil {
-		return "", nil // its version is not known; definitions keep theirs
+		return "", nil // its version is not known; definitions keep their stored versions
 	}
 	versions, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
 	if _, version, _ := strings.Cut(o.meta.APIVersion, "/"); !slices.Contains(versions, version) {
@@ -287,7 +287,8 @@ func (w *world) judgeCustom(ctx context.Context, o *Object) (reason string, err 
 	return "", nil
 }
 
-// definition is the CustomResourceDefinition of an object that comes back or exists; nil: there is none.
+// definition returns an object's CustomResourceDefinition if the definition exists or is being restored, and nil
+// otherwise.
 func (w *world) definition(ctx context.Context, o registry.Object) (*unstructured.Unstructured, error) {
 	of := definitionOf(o)
 	definition, known := w.definitions[of.Name]
@@ -316,7 +317,7 @@ func judgePod(pod *unstructured.Unstructured) *Left {
 	return &Left{Reason: "a Pod with restartPolicy " + policy + " does not start again", newUID: true}
 }
 
-// judgeJob leaves out a finished Job that Kubernetes deletes within a minute, by its ttlSecondsAfterFinished.
+// judgeJob leaves out a finished Job that Kubernetes deletes within a minute, because of its ttlSecondsAfterFinished.
 func judgeJob(object *unstructured.Unstructured, now time.Time) (*Left, error) {
 	var job batchv1.Job
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &job); err != nil {
@@ -332,7 +333,7 @@ func judgeJob(object *unstructured.Unstructured, now time.Time) (*Left, error) {
 	return nil, nil
 }
 
-// servicesNow are the IPs and node ports of the Services that are there now, with their Service's name.
+// servicesNow returns the IPs and node ports of the existing Services, each with its Service's name.
 func (w *world) servicesNow(ctx context.Context) (map[string]string, error) {
 	taken := map[string]string{}
 	directory := w.target.prefix + "services/specs/"
@@ -342,7 +343,7 @@ func (w *world) servicesNow(ctx context.Context) (map[string]string, error) {
 		}
 		service, err := registry.Decode(kv.Value)
 		if err != nil {
-			continue // nothing is known of it; the API server has the last word
+			continue // nothing is known about this Service, so the API server decides
 		}
 		for _, use := range uses(service) {
 			taken[use] = service.GetNamespace() + "/" + service.GetName()
@@ -351,7 +352,7 @@ func (w *world) servicesNow(ctx context.Context) (map[string]string, error) {
 	return taken, nil
 }
 
-// uses are what no two Services may have.
+// uses returns the values that no two Services may share.
 func uses(service *unstructured.Unstructured) (all []string) {
 	ips, _, _ := unstructured.NestedStringSlice(service.Object, "spec", "clusterIPs")
 	for _, ip := range ips {
@@ -392,8 +393,8 @@ func (w *world) hasSelector(ctx context.Context, endpoints *Object) (bool, error
 	return len(selector) > 0, nil
 }
 
-// judgeClaim wants the volume that the claim was bound to. If that was released, Kubernetes is deleting its disk:
-// the claim comes back all the same, for a bound volume keeps its disk if it is not too late.
+// judgeClaim requires the volume that the claim was bound to. If the volume was released, Kubernetes is deleting its
+// disk: the claim comes back anyway, because a bound volume keeps its disk if it is not too late.
 func (w *world) judgeClaim(ctx context.Context, o *Object, claim *unstructured.Unstructured) (*Left, error) {
 	name, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	if name == "" {
@@ -430,8 +431,8 @@ func loseDisk(volume *unstructured.Unstructured) bool {
 		(phase == string(corev1.VolumeReleased) || phase == string(corev1.VolumeFailed))
 }
 
-// judgeVolume wants the claim that the volume was bound to: without it the volume would be reclaimed, and
-// its disk deleted. One that is created again names its claim without a UID, and waits for it instead.
+// judgeVolume requires the claim that the volume was bound to: without it the volume would be reclaimed, and its disk
+// deleted. A recreated volume names its claim without a UID, and waits for it instead.
 func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructured) (*Left, error) {
 	if loseDisk(volume) {
 		return &Left{Reason: "it was released with the reclaim policy Delete, so its disk was probably deleted with it"}, nil
@@ -451,7 +452,7 @@ func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructur
 	return nil, nil
 }
 
-// judgeToken wants the ServiceAccount of a token with the same UID: the token is deleted otherwise.
+// judgeToken requires the token's ServiceAccount, with the same UID. Otherwise the token would be deleted.
 func (w *world) judgeToken(ctx context.Context, o *Object, token *unstructured.Unstructured) (*Left, error) {
 	name := token.GetAnnotations()[corev1.ServiceAccountNameKey]
 	account, err := w.get(ctx, registry.Key(w.target.prefix, "", registry.Object{Resource: "serviceaccounts", Namespace: o.Namespace, Name: name}))
@@ -464,8 +465,8 @@ func (w *world) judgeToken(ctx context.Context, o *Object, token *unstructured.U
 	return nil, nil
 }
 
-// addresses are the IPAddress objects of the Services that come back. They say that they are new: an
-// API server deletes one that is older than a minute if it sees it before its Service (Kubernetes'
+// addresses returns the IPAddress objects of the Services that come back. They get a new creation time: an API server
+// deletes one that is older than a minute if it sees it before its Service (Kubernetes'
 // pkg/registry/core/service/ipallocator/controller/repairip.go).
 func (w *world) addresses(now time.Time) (found []*Object) {
 	for _, o := range w.lost {

@@ -50,7 +50,7 @@ func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err err
 		if o.Namespace == "" {
 			where = "applies to the whole cluster"
 		}
-		texts = append(texts, "this "+o.Kind+" "+where+", and comes back because its owner does") // each kind gets a line: none hides among others
+		texts = append(texts, "this "+o.Kind+" "+where+", and comes back because its owner does") // each kind gets its own line, so that none is overlooked
 	}
 	for _, finalizer := range o.meta.Finalizers {
 		if strings.Contains(finalizer, ".") && !strings.Contains(finalizer, "kubernetes.io/") && !strings.HasSuffix(finalizer, ".k8s.io") {

@@ -8,7 +8,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 )
 
-// What comes back outside of the namespace is named: whoever can write to an archive can plant it.
+// Objects that come back outside the namespace are reported, because anyone who can write to an archive can plant them.
 func TestOutsideOfTheNamespace(t *testing.T) {
 	c := newCluster(t)
 	owner := owned("Namespace", "namespaces/shop")

@@ -58,7 +58,7 @@ func (p *Plan) takePorts(ctx context.Context, client Etcd) error {
 	return nil
 }
 
-// take sets a bit for each port, counted from the first of the range, and reports whether one was not set.
+// take sets a bit for each port, counted from the start of the range, and reports whether any bit was previously unset.
 func take(taken *corev1.RangeAllocation, ports []int) (changed bool) {
 	first, last := 0, 0
 	if _, err := fmt.Sscanf(taken.Range, "%d-%d", &first, &last); err != nil {

@@ -15,7 +15,7 @@ import (
 
 // Rehearse tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
 // notes to the plan about them, and about those that can't be tried. [API.Create] may still succeed with a refused
-// object, if that needs another one of the plan.
+// object, if it depends on another object in the plan.
 func (a API) Rehearse(ctx context.Context, plan *Plan) (refused []Left, err error) {
 	objects := slices.Clone(plan.Objects)
 	for _, left := range plan.NewUID {

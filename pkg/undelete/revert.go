@@ -17,8 +17,8 @@ import (
 // ErrGone means that the object to compare or change does not exist.
 var ErrGone = errors.New("it does not exist now")
 
-// Owns returns [ErrOtherCluster] if what a source had at a revision is not of the API server's cluster. An etcd may be
-// another cluster's too: a tenant's runs in a pod.
+// Owns returns [ErrOtherCluster] if a source's data at a revision is not from the API server's cluster. An etcd can
+// belong to another cluster, such as a tenant's etcd that runs in a pod.
 func (a API) Owns(ctx context.Context, s past.Source, target Target, revision int64) error {
 	uid, err := clusterUID(ctx, s, target, revision)
 	if err != nil || uid == "" {

@@ -28,7 +28,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// Whatever etcd forgets while somebody reads the plan, it can be carried out.
+// The plan can still run if etcd is compacted while the user reviews it.
 func TestForgottenMeanwhile(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
@@ -64,8 +64,8 @@ func (r *recording) Create(ctx context.Context, kvs []etcd.KeyValue) (int64, err
 	return r.Live.Create(ctx, kvs)
 }
 
-// What controllers make in a new namespace is there with it, however much else is. Large objects, and an
-// etcd that takes fewer operations than others, get more transactions.
+// Objects that controllers create in a new namespace are written together with it, however many other objects there
+// are. Large objects, and an etcd that takes fewer operations than others, get more transactions.
 func TestTransactions(t *testing.T) {
 	c := newCluster(t)
 	objects := c.shopObjects()
@@ -97,7 +97,7 @@ func TestTransactions(t *testing.T) {
 func TestClaimBeforeVolume(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("priorityclasses/owner", &corev1.ConfigMap{ObjectMeta: meta("", "owner")}) // any owner that is in no namespace
+	c.put("priorityclasses/owner", &corev1.ConfigMap{ObjectMeta: meta("", "owner")}) // any cluster-scoped owner
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data", owned("PriorityClass", "priorityclasses/owner")), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "a"}}
 	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "a", owned("PriorityClass", "priorityclasses/owner"))}
 	volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: "shop", Name: "data", UID: "persistentvolumeclaims/shop/data"}
@@ -114,7 +114,7 @@ func TestClaimBeforeVolume(t *testing.T) {
 	}
 }
 
-// A Service whose IP somebody gets between the plan and its answer is left alone, and nothing else is.
+// If a Service's IP is taken between planning and confirmation, only that Service is skipped.
 func TestAddressTakenMeanwhile(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
@@ -130,8 +130,8 @@ func TestAddressTakenMeanwhile(t *testing.T) {
 	}
 }
 
-// A node port may be given away, and a claim be deleted, between the plan and its answer. A second Service on the
-// port would get its traffic, and without its claim the volume would lose its disk.
+// A node port may be reassigned, or a claim deleted, between planning and confirmation. A second Service on the port
+// would get its traffic, and without its claim the volume would lose its disk.
 func TestHarmfulMeanwhile(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
@@ -183,10 +183,10 @@ func TestDeletedMeanwhile(t *testing.T) {
 	}
 }
 
-// No other Service gets the node port of one that is back, in whatever form API servers store their values.
+// No other Service gets the node port of a restored Service, in whatever form API servers store their values.
 func TestPortStaysTaken(t *testing.T) {
 	for name, test := range map[string]struct{ before, after string }{
-		"protobuf":  {string(registrytest.Stored(t, &corev1.RangeAllocation{Range: "30000-32767", Data: []byte{1}})), "AQAAAAAAAAAAAAE="}, // 30000 is another's
+		"protobuf":  {string(registrytest.Stored(t, &corev1.RangeAllocation{Range: "30000-32767", Data: []byte{1}})), "AQAAAAAAAAAAAAE="}, // 30000 belongs to another Service
 		"JSON":      {`{"kind": "RangeAllocation", "apiVersion": "v1", "range": "30000-32767", "data": "AQ=="}`, "AQAAAAAAAAAAAAE="},      // bits 80 and 0
 		"encrypted": {"k8s:enc:aescbc:v1:key1:x", ""},
 	} {
@@ -290,8 +290,8 @@ func TestExpiredJob(t *testing.T) {
 	}
 }
 
-// What people delete after an undelete stays deleted, with what it owned. What the garbage collector took from an
-// owner that is there comes back.
+// Objects that users delete after an undelete stay deleted, with their dependents. Objects that the garbage collector
+// deleted although their owner exists come back.
 func TestOnlyCollected(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
@@ -320,7 +320,7 @@ func (m *countingMapper) ResourceFor(r schema.GroupVersionResource) (schema.Grou
 	return m.RESTMapper.ResourceFor(r)
 }
 
-// What the API server does not show afterwards is named.
+// Objects that the API server doesn't show afterwards are reported.
 func TestMissing(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
@@ -370,7 +370,7 @@ func TestEncrypted(t *testing.T) {
 	}
 	source := past.Decrypt(past.Live{Client: c.client}, keys)
 	objects := c.shopObjects()
-	for path, value := range c.now() { // as an API server does that got the configuration
+	for path, value := range c.now() { // as an API server with this configuration would
 		c.putValue(path, string(registrytest.Encrypted(t, "/registry/"+path, []byte(value))))
 	}
 	c.putValue("namespaces/kube-system", string(registrytest.Encrypted(t, "/registry/namespaces/kube-system", registrytest.Stored(t, &corev1.Namespace{ObjectMeta: meta("", "kube-system")}))))

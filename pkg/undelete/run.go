@@ -22,8 +22,8 @@ const (
 	maxBytes = 1 << 20
 )
 
-// pause is the time between two transactions. The garbage collector has to see an owner before what it owns, or it
-// deletes that.
+// pause is the time between two transactions. The garbage collector has to see an owner before its dependents, or it
+// deletes them.
 const pause = 200 * time.Millisecond
 
 // Etcd is a running etcd, for example [past.Live] or [past.Exec].
@@ -41,7 +41,7 @@ type Writer interface {
 // Outcome is what was written.
 type Outcome struct {
 	Written  int           `json:"written"`
-	Conflict []Left        `json:"conflicts,omitempty"` // somebody made these meanwhile
+	Conflict []Left        `json:"conflicts,omitempty"` // someone else created these in the meantime
 	Took     time.Duration `json:"-"`
 }
 
@@ -85,8 +85,8 @@ func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, 
 	return done, nil
 }
 
-// Retry calls do until it works, and says why it did not. A new plan may come too late: by now etcd may have
-// forgotten what this one has in memory. Retry gives up if ctx ends, and if waiting can't help.
+// Retry calls do until it succeeds, and reports each failure. A new plan may come too late: by now etcd may have
+// compacted the data that this plan has in memory. Retry gives up if ctx ends, or if waiting can't help.
 func Retry(ctx context.Context, say func(string), do func() error) error {
 	for said := ""; ; {
 		err := do()
@@ -103,9 +103,9 @@ func Retry(ctx context.Context, say func(string), do func() error) error {
 	}
 }
 
-// unwanted is an error if the target, or a namespace that something goes into, has been deleted since the plan
-// was made: what is written into a namespace that goes may stay when it is gone. The first objects, as many as
-// written, are there.
+// unwanted returns an error if the target, or a namespace being written to, has been deleted since the plan was made:
+// objects written to a terminating namespace may outlive it. written is the number of objects at the start of the plan
+// that have already been written.
 func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
 	keys := map[string]bool{} // true if the key must exist
 	for _, o := range p.Objects[written:] {
@@ -115,7 +115,7 @@ func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
 	}
 	for i, o := range p.Objects {
 		if p.Target.Is(o.Object) || keys[o.stored.Key] {
-			keys[o.stored.Key] = keys[o.stored.Key] && i < written // else it comes back itself
+			keys[o.stored.Key] = keys[o.stored.Key] && i < written // otherwise the key has yet to be restored itself
 		}
 	}
 	now, err := client.Newest(ctx, slices.Sorted(maps.Keys(keys)))
@@ -143,8 +143,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// batch returns how many of the first objects to write in one transaction. Definitions are written separately. A Service
-// is written together with its IP addresses, which are before it, so that no other Service can get them.
+// batch returns how many of the first objects to write in one transaction. Definitions are written separately. A
+// Service is written together with its IP addresses, which come before it, so that no other Service can get them.
 func batch(objects []Object) int {
 	size := 0
 	for i, o := range objects {
@@ -162,7 +162,8 @@ func batch(objects []Object) int {
 	return len(objects)
 }
 
-// write writes objects in one transaction, without those that somebody made meanwhile, or that would do harm now.
+// write writes objects in one transaction, skipping those that someone else has since created or that would do harm
+// now.
 func (d *Outcome) write(ctx context.Context, client Etcd, target Target, objects []Object) error {
 	objects, err := d.harmless(ctx, client, target, objects)
 	if err != nil || len(objects) == 0 {
@@ -225,8 +226,8 @@ func (d *Outcome) write(ctx context.Context, client Etcd, target Target, objects
 	return d.write(ctx, client, target, missing)
 }
 
-// harmless leaves out what did no harm when the plan was made, and would now: a Service whose IP or port was given
-// away, and a volume whose claim was deleted.
+// harmless leaves out objects that were safe to write when the plan was made, but no longer are: a Service whose IP or
+// port was reassigned, and a volume whose claim was deleted.
 func (d *Outcome) harmless(ctx context.Context, client Etcd, target Target, objects []Object) ([]Object, error) {
 	w := &world{source: client, target: target, back: map[registry.Object]*Object{}}
 	for i := range objects {
@@ -261,7 +262,7 @@ func (d *Outcome) harmless(ctx context.Context, client Etcd, target Target, obje
 	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return harmful[o.stored.Key] || harmful[o.service] }), nil
 }
 
-// takenFrom is the IP of a Service that another one got meanwhile; empty: none.
+// takenFrom returns a Service's IP if it has since been assigned to another Service, and "" otherwise.
 func (d *Outcome) takenFrom(o Object) string {
 	if o.Resource != "services" || o.Group != "" {
 		return ""
@@ -278,10 +279,9 @@ func (d *Outcome) takenFrom(o Object) string {
 	return ""
 }
 
-// touch writes each key once more by itself, unless somebody has since it was created. Objects of one
-// resource that share a revision get lost in watch caches: a cache announces the revision after the first of
-// them, and a client that lists at that moment never sees the rest (k8s.io/apiserver
-// pkg/storage/cacher/watch_cache.go).
+// touch rewrites each key individually, unless it has been modified since it was created. Objects of one resource that
+// share a revision get lost in watch caches: a cache announces the revision after the first of them, and a client that
+// lists at that moment never sees the rest (k8s.io/apiserver pkg/storage/cacher/watch_cache.go).
 func touch(ctx context.Context, client Etcd, kvs []past.KeyValue) error {
 	var group errgroup.Group
 	group.SetLimit(16)

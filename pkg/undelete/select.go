@@ -36,13 +36,13 @@ type deleted struct {
 	*past.Deletion
 }
 
-// near is how many revisions apart objects may have been deleted that are read at one moment. The reading
-// goes through all keys, and "kubectl delete -l" deletes one object after the other.
+// near is how many revisions apart deletions can be for their objects to be read at the same revision. Each read scans
+// all keys, and "kubectl delete -l" deletes objects one at a time.
 const near = 1000
 
 // PlanSelected plans to bring back the objects that the target's Selector selects, each with everything that belongs to
-// it. If revision is 0, each comes back as it was before its most recent deletion. It reads earlier revisions from then,
-// which can be the same as now.
+// it. If revision is 0, each comes back as it was before its most recent deletion. It reads earlier revisions from the
+// source then, which can be the same as the source now.
 func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target, revision int64) (*Plan, error) {
 	_, running := then.(Etcd)
 	found, err := selected(ctx, then, target, revision, !running)
@@ -60,7 +60,7 @@ func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target
 		}
 		last := len(moments) - 1
 		apart := last < 0 || d.Changed > moments[last].Revision || d.Whole > moments[last].Revision+near
-		if !apart && d.Whole > moments[last].Revision && (target.Resource == namespaces || target.Resource == crds) { // what others own, controllers keep up to date
+		if !apart && d.Whole > moments[last].Revision && (target.Resource == namespaces || target.Resource == crds) { // controllers keep owned objects up to date
 			if apart, err = target.changed(ctx, then, d, moments[last].Revision); err != nil {
 				return nil, err
 			}
@@ -83,8 +83,8 @@ func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target
 	return plan, nil
 }
 
-// changed reports whether something in a namespace, or of a definition, was written since a revision and before it
-// was deleted.
+// changed reports whether an object in a namespace, or a custom resource of a definition, was written after a revision
+// and before it was deleted.
 func (t Target) changed(ctx context.Context, s past.Source, d deleted, since int64) (bool, error) {
 	t.chosen = map[registry.Object]bool{d.Object: true}
 	span := t.all()

@@ -18,7 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// deployment is one with a label, and what it owns.
+// deployment creates a labeled Deployment and its dependents.
 func (c *cluster) deployment(name, app string) (paths []string) {
 	c.Helper()
 	web := &appsv1.Deployment{ObjectMeta: meta("shop", name)}
@@ -35,7 +35,8 @@ func (c *cluster) planSelected(target undelete.Target, selector undelete.Selecto
 	return undelete.PlanSelected(c.Context(), live, live, target, revision)
 }
 
-// Labels choose objects as they were before their own deletions, with what each owned. What exists stays.
+// Labels select objects as they were before their own deletions, with their dependents. Existing objects are left
+// alone.
 func TestSelected(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})

@@ -27,8 +27,8 @@ func (p *Plan) Part(objects []Object) *Plan {
 	return &Plan{Target: p.Target, Revision: p.Revision, Objects: sorted}
 }
 
-// OnlyCollected leaves the objects that the garbage collector deleted by mistake: those whose owners exist. The others
-// somebody wanted gone.
+// OnlyCollected keeps only the objects that the garbage collector deleted by mistake: those whose owners exist. The
+// others were deleted on purpose.
 func (p *Plan) OnlyCollected() {
 	gone, collected := map[types.UID]bool{}, map[string]bool{}
 	for _, o := range p.Objects { // owners first

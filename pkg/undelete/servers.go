@@ -13,8 +13,8 @@ import (
 // Servers has the resource types that each API server serves, by the server's name.
 type Servers map[string]meta.ResettableRESTMapper
 
-// noticed is how long it takes at most until an API server serves a new definition. Kubernetes assumes the same
-// where it has several API servers (apiextensions-apiserver's pkg/apiserver/customresource_handler.go).
+// noticed is the longest that an API server takes to start serving a new definition. Kubernetes assumes the same where
+// it has several API servers (apiextensions-apiserver's pkg/apiserver/customresource_handler.go).
 const noticed = 5 * time.Second
 
 // Serve waits until every API server serves the custom resources of definitions that were just written back. Until

@@ -19,23 +19,23 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// settle is how long controllers may still delete after the namespace itself is gone.
+// settle is how long controllers may keep deleting objects after the namespace itself is gone.
 const settle = 10 * time.Second
 
 // Waited is a namespace whose deletion has ended, with what was in it.
 type Waited struct {
-	past.Source // to plan from
+	past.Source // the source to plan from
 	Revision    int64
 
 	volumes  coreclient.PersistentVolumeInterface
 	retained []string // volumes whose policy was Delete
 }
 
-// AfterDeletion waits until a namespace that is being deleted is gone, and keeps what was in it in
-// memory: what is written back earlier is deleted again. Its volumes are retained from now on, for with
-// policy Delete their disks would be destroyed; [Waited.Release] undoes that. agree is asked as soon as all
-// is read, for etcd forgets it while somebody thinks. say is told what is waited for; volumes may be nil
-// where there is no API server.
+// AfterDeletion waits until a terminating namespace is gone, because anything written back earlier would be deleted
+// again. It keeps the namespace's contents in memory. It also sets the namespace's volumes to Retain, because the
+// Delete policy would destroy their disks; [Waited.Release] undoes that. agree is called once everything has been read,
+// because etcd may compact the data while the user decides. say is called with what is being waited for. volumes may be
+// nil if there is no API server.
 func AfterDeletion(ctx context.Context, s past.Source, target Target, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (_ *Waited, err error) {
 	deletion, err := past.FindDeletion(ctx, s, target.key)
 	if err != nil {
@@ -70,7 +70,7 @@ func AfterDeletion(ctx context.Context, s past.Source, target Target, volumes co
 		if err != nil {
 			return nil, err
 		}
-		if now == nil || now.CreateRevision > deletion.Whole { // somebody made it again at once
+		if now == nil || now.CreateRevision > deletion.Whole { // someone recreated it immediately
 			break
 		}
 		if time.Now().After(next) {
@@ -87,7 +87,7 @@ func AfterDeletion(ctx context.Context, s past.Source, target Target, volumes co
 	return w, nil
 }
 
-// blocking is what the namespace controller says that it waits for.
+// blocking returns what the namespace controller reports it is waiting for.
 func blocking(value []byte) string {
 	object, err := registry.Decode(value)
 	if err != nil {

@@ -1,10 +1,9 @@
 // Package undelete brings deleted Kubernetes objects back exactly as they were: it writes their
 // stored bytes into etcd again, under the same keys.
 //
-// The API servers' watches then deliver them like new objects, with their old UIDs. So owner
-// references hold, a released volume binds to its claim again, tokens stay valid, and no
-// controller builds anything twice. [Plan] reads everything that is needed into memory and
-// decides what comes back; [Plan.Run] writes it.
+// The API servers' watches then deliver them like new objects, with their old UIDs. So owner references still resolve,
+// a released volume binds to its claim again, tokens stay valid, and no controller builds anything twice. [Plan] reads
+// everything that is needed into memory and decides what comes back; [Plan.Run] writes it.
 package undelete
 
 import (
@@ -81,8 +80,8 @@ func namespaceOf(o registry.Object) registry.Object {
 	return registry.Object{Resource: namespaces, Name: o.Namespace}
 }
 
-// outside reports whether an object is elsewhere than everything that usually belongs to the target. Whoever
-// can write to an archive can plant such objects.
+// outside reports whether an object is outside the target's usual scope. Anyone who can write to an archive can plant
+// such objects.
 func (t Target) outside(o registry.Object) bool {
 	return !t.contains(o) && (o.Namespace == "" || t.Resource == namespaces || t.Namespace != "" && t.Namespace != o.Namespace)
 }
@@ -92,16 +91,16 @@ func definitionOf(o registry.Object) registry.Object {
 	return registry.Object{Group: "apiextensions.k8s.io", Resource: crds, Name: o.Resource + "." + o.Group}
 }
 
-// Object is one that was deleted.
+// Object is a deleted object.
 type Object struct {
 	registry.Object
-	Kind string    `json:"kind,omitempty"` // empty: its value is encrypted
+	Kind string    `json:"kind,omitempty"` // empty if its value is encrypted
 	UID  types.UID `json:"uid,omitempty"`
 	Risk string    `json:"risk,omitempty"` // what may be wrong with it when it is back
 
 	stored  past.Lost
-	meta    *metav1.PartialObjectMetadata // nil: its value is encrypted
-	depth   int                           // of its owners among those that come back
+	meta    *metav1.PartialObjectMetadata // nil if its value is encrypted
+	depth   int                           // levels of owners above it, among the objects that come back
 	service string                        // key of the Service that an IP address belongs to
 }
 
@@ -109,28 +108,28 @@ type Object struct {
 type Left struct {
 	Object
 	Reason  string `json:"reason"`
-	rebuilt bool   // Kubernetes makes it by itself
+	rebuilt bool   // Kubernetes recreates it automatically
 	newUID  bool   // the API server can create it, with another UID
 }
 
-// existsAgain: somebody made an object of the same name.
+// existsAgain means that someone created an object with the same name.
 const existsAgain = "it exists again"
 
-// Plan is what would be written back. It holds the objects' values in memory: whatever etcd
-// forgets while somebody reads the plan, it can be carried out.
+// Plan is what would be written back. It holds the objects' values in memory, so it can still run if etcd is compacted
+// while the user reviews it.
 type Plan struct {
 	Target    Target     `json:"target"`
-	Revision  int64      `json:"revision,omitempty"`  // the objects are as they were at this one; 0: each as before its own deletion
-	DeletedAt *time.Time `json:"deletedAt,omitempty"` // by the API server's clock; nil: not known
-	Objects   []Object   `json:"objects"`             // that come back, owners first
-	NewUID    []Left     `json:"newUID,omitempty"`    // that the API server has to create, with new UIDs
-	Rebuilt   []Left     `json:"rebuilt,omitempty"`   // that Kubernetes makes by itself
-	Left      []Left     `json:"left,omitempty"`      // that stay deleted
+	Revision  int64      `json:"revision,omitempty"`  // revision to restore from; if 0, each object as it was before its deletion
+	DeletedAt *time.Time `json:"deletedAt,omitempty"` // by the API server's clock; nil if unknown
+	Objects   []Object   `json:"objects"`             // objects that come back, owners first
+	NewUID    []Left     `json:"newUID,omitempty"`    // objects that the API server has to create, with new UIDs
+	Rebuilt   []Left     `json:"rebuilt,omitempty"`   // objects that Kubernetes recreates automatically
+	Left      []Left     `json:"left,omitempty"`      // objects that stay deleted
 	// Checked is how many of the objects Kubernetes' garbage collector would delete at once, unless
 	// [Forget] makes it forget that their owners were gone.
 	Checked int    `json:"checked,omitempty"`
-	Notes   []Note `json:"notes,omitempty"` // on those that come back
-	// OtherCluster: this is the history of another cluster, and Run refuses it.
+	Notes   []Note `json:"notes,omitempty"` // notes on the objects that come back
+	// OtherCluster means that this is the history of another cluster, and Run refuses it.
 	OtherCluster bool `json:"otherCluster,omitempty"`
 	// Say reports why Run has to wait. It may be nil.
 	Say func(string) `json:"-"`
@@ -200,7 +199,7 @@ func otherCluster(ctx context.Context, s past.Source, target Target, then, now i
 	return after != "" && after != before, err
 }
 
-// clusterUID is the UID of the namespace kube-system, which lives as long as its cluster; empty: there is none.
+// clusterUID returns the UID of the namespace kube-system, which lives as long as its cluster, or "" if there is none.
 func clusterUID(ctx context.Context, s past.Source, target Target, revision int64) (types.UID, error) {
 	kv, err := past.Get(ctx, s, registry.Key(target.prefix, "", registry.Object{Resource: namespaces, Name: metav1.NamespaceSystem}), revision)
 	if err != nil || kv == nil {

@@ -41,7 +41,7 @@ type cluster struct {
 	*testing.T
 	client *etcd.Client
 	raw    *clientv3.Client
-	stored map[string]string // what each key had last
+	stored map[string]string // the last value of each key
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -174,8 +174,7 @@ func (c *cluster) deleteShop(objects map[string]bool) {
 	c.delete("namespaces/shop")
 }
 
-// A namespace comes back byte for byte, without what Kubernetes makes again, and nothing else is
-// written.
+// A namespace comes back byte for byte, without the objects that Kubernetes recreates, and nothing else is written.
 func TestNamespace(t *testing.T) {
 	c := newCluster(t)
 	objects := c.shopObjects()
@@ -204,7 +203,7 @@ func TestNamespace(t *testing.T) {
 	if err != nil || time.Since(address.CreationTimestamp.Time) > 30*time.Second {
 		t.Errorf("the IP address is from %v, %v", address.CreationTimestamp, err)
 	}
-	// Each was written once more by itself, for watch caches.
+	// Each key was rewritten individually, for watch caches.
 	answer, err := c.raw.Get(c.Context(), "/registry/", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		t.Fatal(err)
@@ -316,7 +315,7 @@ func custom(version, kind, namespace, name string) *unstructured.Unstructured {
 	return object
 }
 
-// What would do harm, or be deleted again at once, stays out, with the reason.
+// Objects that would do harm, or be deleted again immediately, are left out with a reason.
 func TestLeft(t *testing.T) {
 	web := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "replicasets", Namespace: "shop", Name: "web"})
 	claim := undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "shop", Name: "data"})
@@ -346,7 +345,7 @@ func TestLeft(t *testing.T) {
 	for name, test := range map[string]struct {
 		target undelete.Target
 		before func(c *cluster)
-		after  func(c *cluster) // the deletion
+		after  func(c *cluster) // runs after the deletion
 		reason string           // empty: it comes back
 	}{
 		"an owner that is there": {web, func(c *cluster) {
@@ -464,7 +463,7 @@ func TestLeft(t *testing.T) {
 	}
 }
 
-// A claim comes back though Kubernetes has begun to delete its disk, for that may save it. The plan says so.
+// A claim comes back though Kubernetes has begun to delete its disk, because that may save the disk. The plan says so.
 func TestReleasedVolume(t *testing.T) {
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
@@ -519,8 +518,8 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// What belonged to a Pod that its controller makes again is made again with it. Without an owner it would stay
-// for ever, or be in the new one's way.
+// When a controller recreates a Pod, the Pod's dependents are recreated too. Without an owner, an old dependent would
+// stay forever or get in the way of the new one.
 func TestOwnedByRebuilt(t *testing.T) {
 	c := newCluster(t)
 	objects := c.shopObjects()
@@ -539,7 +538,7 @@ func TestOwnedByRebuilt(t *testing.T) {
 	}
 }
 
-// A namespace that somebody owned comes back with its owner, and with everything in it.
+// A namespace that had an owner comes back with its owner, and with everything in it.
 func TestOwnedNamespace(t *testing.T) {
 	c := newCluster(t)
 	c.put("clusterroles/tenant", &rbacv1.ClusterRole{ObjectMeta: meta("", "tenant")})
@@ -569,7 +568,7 @@ func TestOtherPrefix(t *testing.T) {
 	}
 }
 
-// It can't be seen when the deletion of an encrypted definition began, so nothing is guessed.
+// There is no way to tell when the deletion of an encrypted definition began, so nothing is guessed.
 func TestEncryptedDefinition(t *testing.T) {
 	c := newCluster(t)
 	c.putValue("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", "k8s:enc:aescbc:v1:key1:x")
@@ -627,7 +626,7 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// silent is an etcd that takes nothing for a while.
+// silent is an etcd that accepts no writes for a while.
 type silent struct {
 	past.Live
 	times int
@@ -677,7 +676,7 @@ func TestOtherCluster(t *testing.T) {
 	}
 }
 
-// interrupted is an etcd that can't be asked at first what there is now.
+// interrupted is an etcd whose current state can't be read at first.
 type interrupted struct {
 	past.Live
 	asked atomic.Bool
@@ -690,8 +689,8 @@ func (i *interrupted) Range(ctx context.Context, span past.Span, revision int64)
 	return i.Live.Range(ctx, span, revision)
 }
 
-// A namespace may be made again as soon as it is gone, before anybody looks. What was in it is only in memory, so
-// an outage doesn't end the waiting.
+// A namespace may be recreated as soon as it is gone, before anybody looks. Its old contents are only in memory, so an
+// outage doesn't end the wait.
 func TestAfterDeletionMadeAgain(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for ten seconds")
@@ -716,8 +715,8 @@ func TestAfterDeletionMadeAgain(t *testing.T) {
 	}
 }
 
-// A namespace that is still being deleted comes back when that has ended, whatever etcd has forgotten
-// by then, and its volumes' disks are not destroyed in between.
+// A namespace that is still being deleted comes back once the deletion ends, even if etcd has been compacted by then,
+// and its volumes' disks are not destroyed in between.
 func TestAfterDeletion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for ten seconds")

@@ -20,19 +20,19 @@ type world struct {
 	then, now int64
 	lost      []*Object
 
-	// Those that come back, as far as is known by now.
+	// back has the objects that come back, as far as is known so far.
 	back map[registry.Object]*Object
 	uids map[types.UID]bool
-	// Those that Kubernetes makes again. What they owned is made again with them.
+	// rebuilt has the objects that Kubernetes recreates. Their dependents are recreated with them.
 	rebuilt map[types.UID]bool
 
-	again       map[string]past.KeyValue // what is there now under keys that were deleted
+	again       map[string]past.KeyValue // the current values of keys that were deleted
 	namespaces  map[string]bool          // whether they exist
 	definitions map[string]*unstructured.Unstructured
-	alone       map[string]bool // by directory and encryption key: whether all that is there has other keys
+	alone       map[string]bool // by directory and encryption key: whether all existing values use other keys
 }
 
-// IsTransient reports whether the control plane writes objects of a type again all the time.
+// IsTransient reports whether the control plane constantly rewrites objects of a type.
 func IsTransient(resource string) bool {
 	return slices.Contains([]string{"events", "leases", "masterleases", "peerserverleases"}, resource)
 }
@@ -57,7 +57,7 @@ func (w *world) read(ctx context.Context) error {
 	return nil
 }
 
-// all is every key of the API servers.
+// all returns the span of all the API servers' keys.
 func (t Target) all() past.Span {
 	return past.Span{From: t.prefix, End: t.prefix[:len(t.prefix)-1] + "0"} // the character after the slash
 }
@@ -78,8 +78,7 @@ func (o *Object) owners() []metav1.OwnerReference {
 	return o.meta.OwnerReferences
 }
 
-// belong chooses the objects of the target, those that they owned, and everything in the namespaces and of the
-// definitions among them.
+// belong selects the target's objects, their dependents, and the contents of any namespaces and definitions among them.
 func (w *world) belong() []*Object {
 	w.back, w.uids, w.rebuilt = map[registry.Object]*Object{}, map[types.UID]bool{}, map[types.UID]bool{}
 	w.definitions, w.alone = map[string]*unstructured.Unstructured{}, map[string]bool{}
@@ -136,7 +135,7 @@ func (w *world) measure(objects []*Object) {
 	}
 }
 
-// find is an object that comes back, or is there now; nil: neither. group is the API's.
+// find returns an object that comes back or currently exists, and nil otherwise. group is the API group.
 func (w *world) find(ctx context.Context, group string, o registry.Object) (*unstructured.Unstructured, error) {
 	key := registry.Key(w.target.prefix, group, o)
 	o, _ = w.target.parse(key)
@@ -146,7 +145,7 @@ func (w *world) find(ctx context.Context, group string, o registry.Object) (*uns
 	return w.get(ctx, key)
 }
 
-// get decodes an object that is there now; nil: there is none, or it can't be decoded.
+// get decodes an existing object. It returns nil if there is none, or if it can't be decoded.
 func (w *world) get(ctx context.Context, key string) (*unstructured.Unstructured, error) {
 	kv, err := past.Get(ctx, w.source, key, w.now)
 	if err != nil || kv == nil {
@@ -159,10 +158,10 @@ func (w *world) get(ctx context.Context, key string) (*unstructured.Unstructured
 	return object, nil
 }
 
-// living are the owners of objects that do not come back with them, and that are there now.
+// living returns the objects' owners that currently exist and are not being restored with them.
 func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bool, error) {
 	type place struct{ namespace, name string }
-	wanted := map[place][]types.UID{} // an owner is in the same namespace, or in none
+	wanted := map[place][]types.UID{} // an owner is in the same namespace, or cluster-scoped
 	for _, o := range objects {
 		for _, owner := range o.owners() {
 			if !w.comesBack(owner) {
