@@ -64,8 +64,8 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 	return r, nil
 }
 
-// OpenDeleted opens an archive as it was when the object of a key was last whole, before its most recent
-// deletion, and returns that revision. If the archive ends before the deletion, that is its end. exists is as
+// OpenDeleted opens an archive as it was when the object of a key was last intact, before its most recent deletion, and
+// returns that revision. If the archive ends before the deletion, it returns the archive's last revision. exists is as
 // for [FindArchivedDeletion].
 func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key string, exists bool, keys registry.Keys, scratchDir string) (*Records, int64, error) {
 	for all := false; ; all = true {
@@ -97,18 +97,19 @@ func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key s
 	}
 }
 
-// FindArchivedDeletion finds the most recent deletion of a key among the changes of an archive. It
-// reads them backwards. exists is whether the key is there now: if it is not, but was at the
-// archive's end, an earlier deletion is not the one that is meant.
+// FindArchivedDeletion finds the most recent deletion of a key among the changes of an archive. It reads them
+// backwards. exists is whether the key exists now: if it doesn't, but did at the end of the archive, then an earlier
+// deletion is not the one the caller wants.
 //
-// Clocks say how far back the deletion may have begun. They may be wrong, and then it had begun before the
-// revision that is returned as Whole. With all, every change is read until the object was whole.
+// Timestamps limit how far back it looks for the start of the deletion. If the clocks were wrong, the deletion may have
+// begun before the revision returned as Whole. If all is set, it reads every change back to when the object was intact.
 //
-// Only their content tells which segments have changes of a key. So once more was read than the newest
-// base has, that is asked since when the key is there: else a key that never changed would cost everything.
+// The only way to find the segments that change a key is to read them. So once it has read more than the size of the
+// newest base, it looks up in that base when the key was created. Otherwise a key that never changed would require
+// reading the whole archive.
 func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Contents, key string, exists, all bool, keys registry.Keys, scratchDir string) (*Deletion, error) {
 	var found *Deletion
-	var until time.Time // the beginning of the deletion is not older
+	var until time.Time // the deletion began no earlier than this
 	marked := strings.Contains(key, "/namespaces/") || strings.Contains(key, "/customresourcedefinitions/")
 	segments, i, read := c.Cover(), 0, int64(0)
 	slices.Reverse(segments)
@@ -157,7 +158,7 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 				return nil, err
 			case created == 0:
 				bases = nil
-			case exists: // if it was deleted, then before it was created
+			case exists: // any deletion was before this creation
 				return FindArchivedDeletion(ctx, a, before(c, created), key, exists, all, keys, scratchDir)
 			default:
 				return nil, fmt.Errorf("%w in the archive's changes: they end before it", ErrNotDeleted)
@@ -170,8 +171,7 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 	return found, nil
 }
 
-// createdIn returns the revision that created a key of a base; 0: the key is not there, or somebody had
-// begun to delete it.
+// createdIn returns the revision that created a key in a base, or 0 if the key is missing or its deletion had begun.
 func createdIn(ctx context.Context, a *store.Archive, timeline store.Timeline, b store.Base, key string, keys registry.Keys, scratchDir string) (created int64, err error) {
 	plan := &restore.ArchivePlan{Timeline: timeline, Revision: b.Info.Last, Chain: store.Chain{Base: b}}
 	records, err := OpenArchive(ctx, a, plan, scratchDir)
@@ -203,7 +203,8 @@ var ErrTooMany = errors.New("the versions of this object are too large to keep i
 // maxVersions is in bytes. A forged segment may unpack to any size.
 const maxVersions = 128 << 20
 
-// changesOf yields the changes of a key, as one slice for each segment. Values are decrypted as far as there are keys.
+// changesOf yields the changes of a key, as one slice for each segment. Values are decrypted if their encryption keys
+// are available.
 func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID, segments []store.Segment, key string, keys registry.Keys) iter.Seq2[[]Change, error] {
 	return store.ReadAhead(ctx, segments, func(ctx context.Context, s store.Segment) (changes []Change, err error) {
 		reader, err := a.OpenSegment(ctx, timeline, s)
@@ -232,7 +233,7 @@ func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 					return nil, err
 				}
 				if string(stored.Key) == key {
-					if size += len(event.Record) + 128; size > maxVersions { // with the size of a Change
+					if size += len(event.Record) + 128; size > maxVersions { // including the size of a Change
 						return nil, fmt.Errorf("%w: revisions %d to %d", ErrTooMany, s.First, s.Last)
 					}
 					changes = append(changes, Change{At: revision.Upper, Deleted: event.Tombstone, KeyValue: decrypted{keys: keys}.decrypt(KeyValue{
@@ -285,11 +286,11 @@ func ArchivedHistory(ctx context.Context, a *store.Archive, c *store.Contents, s
 type joined struct {
 	Source   // for all other revisions
 	then     Source
-	revision int64 // of then
+	revision int64 // the revision that is read from the source then
 }
 
-// Join returns a source that has one revision from then, and all others from now. Both must be of the same cluster.
-// The revision may be higher than those of now, if the cluster was restored from a backup.
+// Join returns a source that reads one revision from the source then, and all others from the source now. Both must be
+// from the same cluster. The revision may be higher than those of now, if the cluster was restored from a backup.
 func Join(then, now Source, revision int64) Source { return &joined{now, then, revision} }
 
 // Range implements [Source].

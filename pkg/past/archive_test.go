@@ -6,8 +6,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// After a restore the cluster may have lower revisions than the snapshot from before it: what is there now is
-// still read from the cluster.
+// After a restore the cluster may have lower revisions than the snapshot from before it: the current state is still
+// read from the cluster.
 func TestJoinAfterRestore(t *testing.T) {
 	t.Parallel()
 	_, old := start(t)

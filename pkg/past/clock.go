@@ -23,15 +23,14 @@ var ErrNoClock = errors.New("there is no Kubernetes Lease that shows the time")
 type Clock struct {
 	source    Source
 	witnesses map[string]time.Time // the control plane's Leases, and when each was last renewed
-	clocks    map[string]time.Time // of the Leases in use: the one that was renewed last, and those that disagree with it
+	clocks    map[string]time.Time // among the Leases in use, the last one renewed and those that disagree with it
 	Key       string               // of the Lease
 	Now       time.Time            // when it was last renewed: the time by the cluster's clock
 }
 
-// FindClock finds the Lease that was renewed last. It compares revisions, because an abandoned Lease may
-// have any time. Those of the control plane come first: the others may be written on a worker node, by its clock.
-// Those of nodes, which any node may write for itself, count only where there are no others.
-// prefix is that of all keys ("/registry/").
+// FindClock finds the Lease that was renewed last. It compares revisions, because an abandoned Lease may have any time.
+// Control plane Leases are preferred: the others may be written on a worker node, by its clock. Node Leases, which any
+// node may write for itself, count only where there are no others. prefix is the prefix of all keys ("/registry/").
 func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 	_, head, err := s.Bounds(ctx)
 	if err != nil {
@@ -61,7 +60,7 @@ func FindClock(ctx context.Context, s Source, prefix string) (*Clock, error) {
 	return nil, ErrNoClock
 }
 
-// preferAhead changes to the Lease that is furthest ahead among those still in use, if the nodes' clocks disagree. A
+// preferAhead switches to the Lease that is furthest ahead among those still in use, if the nodes' clocks disagree. A
 // clock that is behind would give a later state than asked for. renewals are the revisions of the witnesses.
 func (c *Clock) preferAhead(ctx context.Context, renewals map[string]int64) error {
 	last := *c
@@ -130,8 +129,8 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 	return max(revision, floor), nil
 }
 
-// RevisionAgo is RevisionAt for an age, and also returns the time. If the nodes' clocks disagree, one may have been set
-// meanwhile, so it counts back on each, and returns the earliest result.
+// RevisionAgo is RevisionAt for an age, and also returns the time. If the nodes' clocks disagree, one may have been
+// adjusted in the meantime, so it counts back on each clock, and returns the earliest result.
 func (c *Clock) RevisionAgo(ctx context.Context, age time.Duration) (int64, time.Time, error) {
 	at, revision := slices.MinFunc(slices.Collect(maps.Values(c.clocks)), time.Time.Compare).Add(-age), int64(math.MaxInt64)
 	for key, now := range c.clocks {

@@ -117,7 +117,7 @@ func editor(after, before *unstructured.Unstructured) (name string, at time.Time
 	return name, at
 }
 
-// unimportant are fields that change with every write, or say again what others say.
+// unimportant lists fields that change with every write, or duplicate other fields.
 var unimportant = []string{
 	".metadata.managedFields", ".metadata.resourceVersion", ".metadata.generation",
 	".metadata.annotations[" + corev1.LastAppliedConfigAnnotation + "]",
@@ -154,7 +154,7 @@ func compare(path string, before, after any, fields *[]Field) {
 	}
 	old, wasMap := before.(map[string]any)
 	now, isMap := after.(map[string]any)
-	if path == ".metadata.annotations" { // always one by one, so that the one that repeats a Secret's data can be ignored
+	if path == ".metadata.annotations" { // compare individually, so that the annotation that repeats a Secret's data can be ignored
 		wasMap, isMap = true, true
 	}
 	part := func(key string) string {
@@ -182,8 +182,8 @@ func compare(path string, before, after any, fields *[]Field) {
 	}
 }
 
-// byName returns a list as a map by the elements' names. It reports false if an element has no name, or the name of
-// another.
+// byName returns a list as a map keyed by the elements' names. It reports false if an element has no name or a
+// duplicate name.
 func byName(value any) (map[string]any, bool) {
 	list, ok := value.([]any)
 	if !ok || len(list) == 0 {

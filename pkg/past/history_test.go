@@ -17,7 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-// The history says who changed what; what the status alone did is marked.
+// The history says who changed what; status-only changes are marked.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	client, raw := start(t)
@@ -89,7 +89,7 @@ func TestCompareHidesSecrets(t *testing.T) {
 	}
 }
 
-// A revision is found by a time, and is never from after it.
+// Looking up a revision by time never returns one from after that time.
 func TestClock(t *testing.T) {
 	t.Parallel()
 	client, raw := start(t)
@@ -98,7 +98,7 @@ func TestClock(t *testing.T) {
 		t.Errorf("without a Lease: %v", err)
 	}
 	began := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
-	left := &coordinationv1.Lease{} // that nobody renews, from when a clock was wrong
+	left := &coordinationv1.Lease{} // an abandoned Lease, from when a clock was wrong
 	left.Spec.RenewTime = &metav1.MicroTime{Time: began.AddDate(1, 0, 0)}
 	put(t, raw, "/registry/leases/kube-system/left", string(registrytest.Stored(t, left)))
 	revisions := map[int]int64{}

@@ -20,8 +20,8 @@ import (
 // Live is a running etcd, read and written through one member.
 type Live struct{ *etcd.Client }
 
-// The number of keys in one request. A value can have 1.5 MiB, so the first page is small. The size of its values
-// shows how many keys the next page can have with about pageBytes.
+// The number of keys in one request. A value can be up to 1.5 MiB, so the first page is small. The size of its values
+// shows how many keys fit in a next page of about pageBytes.
 const (
 	firstPage    = 10
 	page         = 500
@@ -157,14 +157,14 @@ func (l Live) Changes(ctx context.Context, key string, from, to int64) iter.Seq2
 	}
 }
 
-// end recognizes the last event of a watch. Before 3.5.8 etcd may announce progress before it has sent all
-// events (etcd issue 15220): it sends old ones every 100 ms. So a key that is not there before and after may
-// still have been there in between.
+// end recognizes the last event of a watch. Before 3.5.8 etcd may announce progress before it has sent all events (etcd
+// issue 15220): it sends old ones every 100 ms. So a key that is absent both before and after may still have existed in
+// between.
 type end struct {
 	many        bool      // several keys are watched
-	first, last *KeyValue // the one key before and after; nil: it was not there
+	first, last *KeyValue // the single watched key before and after; nil if it didn't exist
 	seen        Change
-	at          time.Time // of the last event, or the beginning
+	at          time.Time // time of the last event, or of the start of the watch
 }
 
 func newEnd(ctx context.Context, s Source, key string, from, to int64) (*end, error) {

@@ -88,13 +88,13 @@ func Get(ctx context.Context, s Source, key string, revision int64) (*KeyValue, 
 type Deletion struct {
 	// Whole is the last revision at which the object existed and its deletion had not begun.
 	Whole int64
-	// Gone is the revision that removed it; 0: its deletion has begun and has not ended.
+	// Gone is the revision that removed it, or 0 if the deletion is still in progress.
 	Gone int64
-	// Last is the object in the revision after Whole, with the time of its deletion where the API
-	// server wrote one; nil where it was removed at once.
+	// Last is the object in the revision after Whole, with the time of its deletion if the API server wrote one. It is
+	// nil if the object was removed immediately.
 	Last *KeyValue
-	// Changed is the revision that made the object what it was at Whole, and Object its metadata; nil:
-	// its value can't be read. Only [FindDeletions] sets them.
+	// Changed is the revision of the object's last change as of Whole. Object is its metadata, or nil if its value
+	// can't be read. Only [FindDeletions] sets these fields.
 	Changed int64
 	Object  *metav1.PartialObjectMetadata
 }
@@ -127,7 +127,7 @@ func FindDeletion(ctx context.Context, s Source, key string) (*Deletion, error) 
 	}
 }
 
-// findDeletion looks at the revisions from from to head, and returns nil if the answer is not there.
+// findDeletion searches the revisions in [from, head], and returns nil if they don't contain the answer.
 func findDeletion(ctx context.Context, s Source, key string, from, head int64) (*Deletion, error) {
 	first, err := Get(ctx, s, key, from)
 	if err != nil {
@@ -149,9 +149,9 @@ func findDeletion(ctx context.Context, s Source, key string, from, head int64) (
 // life follows an object up to its most recent deletion.
 type life struct {
 	exists  bool
-	whole   Deletion  // what is known of the object as it was last whole
-	ended   *Deletion // the last one that ended
-	current *Deletion // the one under way; nil: the object is whole, or there is none
+	whole   Deletion  // what is known about the object when it was last intact
+	ended   *Deletion // the last completed deletion
+	current *Deletion // the deletion in progress; nil if the object is intact or doesn't exist
 }
 
 func (l *life) see(change Change) {
@@ -178,8 +178,8 @@ func (l *life) see(change Change) {
 	l.exists, l.current, l.whole = true, nil, Deletion{Changed: change.ModRevision, Object: object}
 }
 
-// begin notes that a change began a deletion. Of an object that was not seen whole, the beginning is further
-// back: Whole stays 0.
+// begin records that a change started a deletion. If the object was never seen intact, the deletion started earlier,
+// and Whole stays 0.
 func (l *life) begin(change Change) {
 	began := l.whole
 	if l.exists {
@@ -188,7 +188,7 @@ func (l *life) begin(change Change) {
 	l.current = &began
 }
 
-// deletion returns the most recent one; nil: there was none, or its beginning is further back.
+// deletion returns the most recent deletion, or nil if there was none or it started before the changes seen.
 func (l *life) deletion() *Deletion {
 	if found := cmp.Or(l.current, l.ended); found != nil && found.Whole > 0 {
 		return found
@@ -196,8 +196,8 @@ func (l *life) deletion() *Deletion {
 	return nil
 }
 
-// FindDeletions finds the most recent deletion of every object whose key begins with prefix, which ends with
-// a slash. With last, objects that exist in the source's newest revision count too: they were whole in it.
+// FindDeletions finds the most recent deletion of every object whose key begins with prefix, which ends with a slash.
+// If last is set, objects that exist in the source's newest revision count too: they were intact at that revision.
 func FindDeletions(ctx context.Context, s Source, prefix string, last bool) (map[string]*Deletion, error) {
 	floor, head, err := s.Bounds(ctx)
 	if err != nil {
@@ -259,7 +259,7 @@ func Existing(ctx context.Context, s Source, prefix string, revision int64) (map
 	return found, nil
 }
 
-// below is all keys that begin with a prefix, which ends with a slash.
+// below returns the span of all keys that begin with a prefix, which ends with a slash.
 func below(prefix string) Span {
 	return Span{From: prefix, End: prefix[:len(prefix)-1] + "0"} // the character after the slash
 }

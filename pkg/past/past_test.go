@@ -110,8 +110,8 @@ func TestFindDeletionCompacted(t *testing.T) {
 	}
 }
 
-// Of each object the most recent deletion is found, with what it was before, even if it exists neither in the
-// oldest revision nor now.
+// Each object's most recent deletion is found, along with its previous state, even if it exists neither in the oldest
+// revision nor now.
 func TestFindDeletions(t *testing.T) {
 	t.Parallel()
 	client, raw := start(t)
@@ -178,7 +178,7 @@ func TestFindDeletions(t *testing.T) {
 	}
 }
 
-// late tells of a compaction only when it is asked again.
+// late reports a compaction only when it is asked again.
 type late struct {
 	past.Source
 	asked bool

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// ErrNoPrefix: no objects of Kubernetes are in this etcd, or the API server's --etcd-prefix has several parts.
+// ErrNoPrefix means that this etcd has no Kubernetes objects, or that the API server's --etcd-prefix has several parts.
 var ErrNoPrefix = errors.New("no Kubernetes objects found in this etcd")
 
 // usualPrefix is the default of the API server's --etcd-prefix. OpenShift has "/kubernetes.io/".
 const usualPrefix = "/registry/"
 
-// FindPrefix returns what all keys of the API servers begin with, with the slash at its end. That is where the
-// namespace kube-system is.
+// FindPrefix returns the prefix of the API servers' keys, including the trailing slash. It is the prefix that contains
+// the kube-system namespace.
 func FindPrefix(ctx context.Context, s Source) (string, error) {
 	const kubeSystem = "namespaces/kube-system"
 	if there, err := Get(ctx, s, usualPrefix+kubeSystem, 0); err != nil || there != nil {

@@ -20,8 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// A snapshot, and a snapshot with the changes after it, say the same of every revision as the
-// etcd that they are of.
+// A snapshot, and a snapshot with the changes after it, match their source etcd at every revision.
 func TestRecordsAgreeWithEtcd(t *testing.T) {
 	t.Parallel()
 	client, raw := start(t)
@@ -206,7 +205,7 @@ func agree(t *testing.T, live, stored past.Source) {
 	}
 }
 
-// all are the keys, and the first ones again.
+// all lists all keys at a revision, and then the first few again with a limit.
 func all(ctx context.Context, s past.Source, revision int64) (text string) {
 	for _, limit := range []int64{0, 1, 3} {
 		for kv, err := range s.Range(ctx, past.Span{From: "/k/", End: "/k0", Limit: limit}, revision) {

@@ -5,7 +5,7 @@ type builtin struct {
 	group, version string
 	plural, kind   string
 	namespaced     bool
-	short          string // names, with commas
+	short          string // comma-separated names
 	category       string
 }
 

@@ -223,7 +223,7 @@ func or[T any](value *T, other T) T {
 	return *value
 }
 
-// some joins the first three, and adds how many more there are.
+// some joins the first three items, and adds how many more there are.
 func some(all []string) string {
 	const most = 3
 	if len(all) <= most {

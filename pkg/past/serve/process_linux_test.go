@@ -90,7 +90,7 @@ func spawn(t *testing.T, source string) (server *exec.Cmd, kubeconfig string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = server.Process.Kill() // or it was killed
+		_ = server.Process.Kill() // it may already have been killed
 		_ = server.Wait()
 	})
 	line, err := bufio.NewReader(output).ReadString('\n')
@@ -100,7 +100,7 @@ func spawn(t *testing.T, source string) (server *exec.Cmd, kubeconfig string) {
 	return server, strings.TrimSpace(line)
 }
 
-// Nothing of it is left on the disk, even if it had no time to clean up.
+// The server leaves nothing on disk, even if it had no time to clean up.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	server, kubeconfig := spawn(t, etcdtest.StartServer(t).Save(t))
@@ -121,7 +121,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// Of 500,000 objects the keys may be in memory, but not the values.
+// With 500,000 objects, the keys may be in memory, but not the values.
 func TestMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes half a million objects")
@@ -201,7 +201,7 @@ func get(t *testing.T, client *http.Client, url string) int64 {
 	return size
 }
 
-// memory is the most that a process had in memory so far, the program itself included, in MiB.
+// memory returns a process's peak memory use so far in MiB, including the program itself.
 func memory(t *testing.T, pid int) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

@@ -68,7 +68,7 @@ func (s *Server) findBuiltin(ctx context.Context, b builtin) (*resource, error) 
 		Namespaced: b.namespaced, ShortNames: names(b.short), Categories: names(b.category), Verbs: verbs,
 	}}
 	r.fields, r.table = selectable[r.groupResource().String()], builtinTable(r.groupResource().String())
-	if b.group == eventsGroup || b.group == crdGroup { // shown in another version than stored
+	if b.group == eventsGroup || b.group == crdGroup { // shown in a different version from the stored one
 		return r, nil
 	}
 	span := r.span(s.Prefix, "")

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Run runs a command for which kubectl uses this server. It forwards signals to the command, and returns its exit code.
-// If a signal killed the command, that is 128 plus the signal, as in shells.
+// Run runs a command in which kubectl uses this server. It forwards signals to the command, and returns its exit code.
+// If a signal killed the command, the code is 128 plus the signal number, as in shells.
 func (s *Server) Run(command *exec.Cmd) (exitCode int, err error) {
 	command.Env = append(command.Environ(), s.environment()...)
 	signals := make(chan os.Signal, 1)

@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// The command that runs has the standard streams, its own exit code, and gets the signals. It is not
-// parallel to others, which would get them too.
+// The command inherits the standard streams, returns its own exit code, and receives signals. The test is not parallel,
+// because other tests would receive the signals too.
 func TestRun(t *testing.T) {
 	s := serveAt(t, etcdtest.StartServer(t), 1)
 	command := exec.Command("sh", "-c", `echo "$KUBECONFIG"; cat; trap 'exit 9' TERM; kill -TERM $PPID; while :; do sleep 0.1; done`)
@@ -30,7 +30,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// Many people set KUBECONFIG in their shell's files: the shell must still not lead to the cluster of now.
+// Many people set KUBECONFIG in their shell's files: the shell must still not point to the live cluster.
 func TestShell(t *testing.T) {
 	home := t.TempDir()
 	for _, file := range []string{".bashrc", ".zshrc", ".config/fish/config.fish"} {

@@ -37,14 +37,14 @@ type Options struct {
 	Revision  int64
 	Time      time.Time // for the ages of objects
 	Name      string    // shown to users, for example "14:03"
-	Prefix    string    // of all keys: "/registry/", unless the API server has another --etcd-prefix
+	Prefix    string    // prefix of all keys: "/registry/", unless the API server has another --etcd-prefix
 	Namespace string    // kubectl's default namespace
 }
 
 // Server serves one revision until it is closed.
 type Server struct {
 	Options
-	dir        string // with the kubeconfig and kubectl's cache; only this user can open it
+	dir        string // contains the kubeconfig and kubectl's cache; only this user can open it
 	release    func() // ends the process that removes dir if this one is killed
 	token      string
 	http       *http.Server

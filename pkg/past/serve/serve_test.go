@@ -69,7 +69,7 @@ func start(t *testing.T) (*serve.Server, *etcdtest.Server) {
 	return serveAt(t, server, revision), server
 }
 
-// fill writes objects, and what must not be seen after them.
+// fill writes objects, followed by changes that must not be visible.
 func fill(t *testing.T, server *etcdtest.Server, objects []runtime.Object) int64 {
 	t.Helper()
 	for _, o := range objects {
@@ -81,7 +81,7 @@ func fill(t *testing.T, server *etcdtest.Server, objects []runtime.Object) int64
 	return revision
 }
 
-// startArchived serves the same out of an archive: half of it is in the base, half in the changes.
+// startArchived serves the same cluster from an archive: half of it is in the base, half in the changes.
 func startArchived(t *testing.T) *serve.Server {
 	t.Helper()
 	server, all := etcdtest.StartServer(t), objects(t, "objects.yaml", "custom.yaml")
@@ -189,7 +189,7 @@ func serveFrom(t *testing.T, source past.Source, revision int64) *serve.Server {
 	return s
 }
 
-// objects reads the objects of testdata: of their Go type if they are built in.
+// objects reads the objects in testdata, using Go types for the built-in ones.
 func objects(t *testing.T, files ...string) (objects []runtime.Object) {
 	t.Helper()
 	for _, file := range files {
@@ -260,7 +260,7 @@ func golden(t *testing.T, file, got string) {
 	}
 }
 
-// The golden is what the printers of Kubernetes 1.37 make of the same objects.
+// The golden file is the output of Kubernetes 1.37's printers for the same objects.
 func TestTables(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
@@ -300,7 +300,7 @@ func TestTables(t *testing.T) {
 	golden(t, "tables.txt", got.String())
 }
 
-// kubectl itself has to be content.
+// The server must work with the real kubectl.
 func TestKubectl(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("kubectl"); err != nil {
@@ -363,7 +363,7 @@ func askKubectl(t *testing.T, s *serve.Server) string {
 	return got.String()
 }
 
-// "kubectl get -w" shows what there is, and then waits: the past does not change.
+// "kubectl get -w" shows the existing objects, and then waits: the past does not change.
 func TestKubectlWatch(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("kubectl"); err != nil {

@@ -133,7 +133,7 @@ func customTable(own []column) table {
 	return t
 }
 
-// customCell returns nil if the field is missing or has another type than the column.
+// customCell returns nil if the field is missing or its type doesn't match the column's.
 func customCell(path *jsonpath.JSONPath, kind string, o *unstructured.Unstructured, now moment) any {
 	if path == nil {
 		return nil
