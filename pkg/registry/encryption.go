@@ -16,7 +16,7 @@ import (
 // ErrNoKeys means that a file is not an EncryptionConfiguration, or has no usable keys.
 var ErrNoKeys = errors.New("no usable encryption keys")
 
-// Keys has the keys with which API servers encrypt values, by the beginning of such a value, for example
+// Keys has the keys with which API servers encrypt values, indexed by the prefix of the encrypted value, for example
 // "k8s:enc:aescbc:v1:key1". Different resources can have different keys with the same name.
 type Keys map[string][]decrypter
 
@@ -133,8 +133,8 @@ func (k Keys) Decrypt(path string, value []byte) (plain []byte, ok bool) {
 	return nil, false
 }
 
-// Cover reports whether an API server with these keys can read what is stored under a path. Of a KMS plugin only
-// the name is compared.
+// Cover reports whether an API server with these keys can read what is stored under a path. For a KMS plugin, only the
+// name is compared.
 func (k Keys) Cover(path string, value []byte) bool {
 	its, configured := k[EncryptionKey(value)]
 	if len(its) == 0 {

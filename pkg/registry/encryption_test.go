@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// key is "0123456789abcdef0123456789abcdef", the others are as long.
+// key is "0123456789abcdef0123456789abcdef"; the other keys have the same length.
 const (
 	key     = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	another = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA="

@@ -13,7 +13,7 @@ import (
 
 // Object identifies an object by what its key contains.
 type Object struct {
-	// Group is empty if the key has none. That is so for all built-in resources except apiservices and
+	// Group is empty if the key has none. This is the case for all built-in resources except apiservices and
 	// customresourcedefinitions, even for those in groups like "apps".
 	Group string `json:"group,omitempty"`
 	// Resource is the plural name in the API, for example "nodes" if the key has "minions".

@@ -153,7 +153,7 @@ func (m *Meta) readJSON(value []byte) bool {
 	return readField(object["spec"], &spec) && readField(spec["type"], &m.ServiceType)
 }
 
-// readField decodes a field. If there is no such field, it doesn't change into.
+// readField decodes a field. If there is no such field, it leaves the destination unchanged.
 func readField(value json.RawMessage, into any) bool {
 	return value == nil || json.Unmarshal(value, into) == nil
 }

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// encode makes what the API server stores of a built-in type.
+// encode encodes a built-in type as the API server stores it.
 func encode(t testing.TB, mediaType string, object runtime.Object) []byte {
 	t.Helper()
 	kinds, _, err := scheme.Scheme.ObjectKinds(object)
@@ -33,7 +33,7 @@ func encode(t testing.TB, mediaType string, object runtime.Object) []byte {
 	return value
 }
 
-// encodeCustom makes what the API server stores of a custom resource.
+// encodeCustom encodes a custom resource as the API server stores it.
 func encodeCustom(t testing.TB, object map[string]any) []byte {
 	t.Helper()
 	value, err := runtime.Encode(unstructured.UnstructuredJSONScheme, &unstructured.Unstructured{Object: object})
@@ -43,7 +43,7 @@ func encodeCustom(t testing.TB, object map[string]any) []byte {
 	return value
 }
 
-// fullMeta has all fields set that the API server sets, so that the finalizers are found among all.
+// fullMeta has all fields set that the API server sets, so that the finalizers are found among them.
 func fullMeta(finalizers ...string) metav1.ObjectMeta {
 	now, grace, yes := metav1.NewTime(time.Unix(1_700_000_000, 0)), int64(30), true
 	return metav1.ObjectMeta{
@@ -145,8 +145,8 @@ func TestPeekOfOthers(t *testing.T) {
 	}
 }
 
-// FuzzPeek wants no panic, nothing told of what is not known, and the kind that apimachinery
-// finds in all that it would itself write.
+// FuzzPeek checks that Peek never panics, reports nothing for unknown formats, and finds the same kind as apimachinery
+// in any value that apimachinery would write.
 func FuzzPeek(f *testing.F) {
 	for _, test := range peekTests {
 		f.Add(encode(f, runtime.ContentTypeProtobuf, test.object))

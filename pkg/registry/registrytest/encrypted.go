@@ -17,7 +17,7 @@ resources:
   - identity: {}
 `
 
-// Encrypted is a value as the API server stores it under an etcd key if everything is encrypted.
+// Encrypted returns a value as the API server stores it under an etcd key if everything is encrypted.
 func Encrypted(t testing.TB, path string, value []byte) []byte {
 	t.Helper()
 	block, err := aes.NewCipher([]byte("0123456789abcdef"))

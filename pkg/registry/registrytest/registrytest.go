@@ -11,8 +11,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// Stored is an object as the API server stores it: protobuf for what is built in, JSON for
-// custom resources. Its apiVersion and kind need not be set for what is built in.
+// Stored returns an object as the API server stores it: protobuf for built-in types, JSON for custom resources.
+// Built-in types don't need apiVersion and kind set.
 func Stored(t testing.TB, object runtime.Object) []byte {
 	t.Helper()
 	if _, custom := object.(runtime.Unstructured); custom {
