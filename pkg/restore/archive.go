@@ -19,8 +19,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// FetchBase writes a base of an archive into an empty file, and verifies it. If the base is larger
-// than the free space, by its .info, it returns ErrNoSpace and writes nothing.
+// FetchBase writes a base of an archive into an empty file, and verifies it. If the size in the base's .info exceeds
+// the free space, it returns ErrNoSpace and writes nothing.
 func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID, b store.Base, file *os.File) (*snapshot.File, error) {
 	if err := CheckBaseSpace(b, filepath.Dir(file.Name())); err != nil {
 		return nil, err
@@ -43,12 +43,12 @@ func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 	return s, nil
 }
 
-// CheckBaseSpace returns ErrNoSpace if a base, by its .info, is larger than the free space in dir.
+// CheckBaseSpace returns ErrNoSpace if the size in a base's .info exceeds the free space in dir.
 func CheckBaseSpace(b store.Base, dir string) error {
 	return CheckFree(fmt.Sprint("base of revision ", b.Revision), b.Info.Size, dir)
 }
 
-// CheckFree returns ErrNoSpace if dir has less than size bytes free for something.
+// CheckFree returns ErrNoSpace if dir has less than size bytes free.
 func CheckFree(what string, size int64, dir string) error {
 	free, _, err := freeSpace(dir)
 	if err != nil {
@@ -65,9 +65,9 @@ type Reading struct {
 	ctx      context.Context
 	archive  *store.Archive
 	timeline store.TimelineID
-	segments []store.Segment // that follow
+	segments []store.Segment // the segments still to read
 	open     func() (*store.SegmentReader, error, bool)
-	stop     func() // opening
+	stop     func() // stops opening segments
 
 	redundant []store.Segment // compared only by their envelopes, ascending by last revision
 
@@ -125,7 +125,7 @@ func (r *Reading) Next() (segment.Record, error) {
 	}
 }
 
-// next goes on to the next segment.
+// next advances to the next segment.
 func (r *Reading) next() error {
 	if err := r.ctx.Err(); err != nil {
 		return err
@@ -223,7 +223,7 @@ func (o overlap) compare(c segment.Change) error {
 	return nil
 }
 
-// forget removes the revisions before one.
+// forget removes the revisions before the given revision.
 func (o overlap) forget(before segment.Revision) {
 	maps.DeleteFunc(o, func(r segment.Revision, _ segment.Digest) bool { return r < before })
 }
@@ -246,8 +246,8 @@ type ArchivePlan struct {
 	Chain    store.Chain
 	// Rest are the segments after Revision: what a restore undoes.
 	Rest []store.Segment
-	// Newest is the last revision of the timeline that can be restored, and NewestTime is when it
-	// was last the latest.
+	// Newest is the last revision of the timeline that can be restored, and NewestTime is the last time it was still
+	// the current revision.
 	Newest     segment.Revision
 	NewestTime time.Time
 	Bytes      int64 // size of what will be read

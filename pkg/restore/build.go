@@ -26,9 +26,8 @@ type identity map[string]map[string][]byte
 // identityBuckets are the buckets that etcdutl fills.
 var identityBuckets = []backend.Bucket{schema.Meta, schema.Members, schema.MembersRemoved}
 
-// createLogs lets etcdutl restore an empty database for every member. That creates the WAL, the
-// raft snapshot and the membership. The real database is added afterwards, so that etcdutl doesn't
-// copy and hash it for each member.
+// createLogs has etcdutl restore an empty database for every member. That creates the WAL, the raft snapshot and the
+// membership. The real database is added afterwards, so that etcdutl doesn't copy and hash it for each member.
 func (b *builder) createLogs(context.Context) error {
 	b.onStep("make the members' logs")
 	for _, w := range b.works {

@@ -58,8 +58,8 @@ func makeParents(dir string) ([]string, error) {
 	return made, nil
 }
 
-// makePrivate removes all access for others to a tree. etcd makes the raft snapshot, which names
-// the members, readable for everyone.
+// makePrivate removes other users' access to a tree. etcd makes the raft snapshot, which names the members, readable
+// for everyone.
 func makePrivate(dir string) error {
 	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// StandInTTL is the TTL, in seconds, of a lease of which only the ID is known. Without a lease, its
-// keys would never expire.
+// StandInTTL is the TTL, in seconds, of a lease for which only the ID is known. Without a lease, its keys would never
+// expire.
 const StandInTTL = 3600
 
 // leaseKey returns the key of a lease in its bucket (server/storage/schema/lease.go).

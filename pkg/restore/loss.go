@@ -159,9 +159,9 @@ type LossReport struct {
 	// the cluster that a restore does not undo. It is sorted by resource, namespace and name.
 	Outside []LossObject `json:"outside,omitempty"`
 	More    int          `json:"more,omitempty"` // how many Outside leaves out
-	// Unread counts objects that may be missing in Outside: they were created, or are deleted
-	// Services, and their last value is encrypted or has an unknown format. A Service of which only
-	// the deletion was recorded is in neither.
+	// Unread counts objects that may be missing from Outside: they were created, or are deleted Services, and their
+	// last value is encrypted or has an unknown format. A Service for which only the deletion was recorded is in
+	// neither.
 	Unread int `json:"unread,omitempty"`
 }
 

@@ -21,7 +21,7 @@ import (
 var (
 	// ErrGap means that revisions between the captured ones are missing.
 	ErrGap = errors.New("revisions are missing")
-	// ErrFork means that the changes belong to another history than the base.
+	// ErrFork means that the changes belong to a different history from the base's.
 	ErrFork = errors.New("the changes don't belong to the full backup")
 	// ErrNotCaptured means that neither the base nor the changes contain the revision.
 	ErrNotCaptured = errors.New("that state is not in the backup")
@@ -41,9 +41,9 @@ type Moment struct {
 	// are zero if Revision is the base's or older.
 	Lower time.Time `json:"lower,omitzero"`
 	Upper time.Time `json:"upper,omitzero"`
-	// StandIns are leases of which only the ID was known. They got StandInTTL.
+	// StandIns are leases for which only the ID was known. They were given StandInTTL.
 	StandIns []segment.LeaseID `json:"standIns,omitempty"`
-	// Attestations are the hashes that the source's members gave up to Revision, in order.
+	// Attestations are the hashes that the source's members reported for revisions up to Revision, in order.
 	Attestations []segment.Hash `json:"-"`
 }
 
@@ -92,7 +92,7 @@ func replayTo(ctx context.Context, base *snapshot.File, revision int64, changes 
 	return m, snapshot.Seal(ctx, file)
 }
 
-// LeaveRoom ends changes with ErrNoSpace before they fill the disk of dir, which may be that of a running etcd. Their
+// LeaveRoom ends changes with ErrNoSpace before they fill the disk of dir, which a running etcd may be using. Their
 // size is not known in advance.
 func LeaveRoom(changes Changes, dir string) Changes {
 	const every, reserve = 4 << 20, 192 << 20 // etcd allocates its log in files of 64 MB
@@ -136,7 +136,7 @@ func (m *Moment) write(ctx context.Context, file *os.File, floor int64, changes 
 	return errors.Join(w.run(ctx, changes), db.Close())
 }
 
-// replayer changes a base's database into that of another revision.
+// replayer moves a base's database to another revision.
 type replayer struct {
 	*Moment
 	db      *bolt.DB

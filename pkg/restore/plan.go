@@ -35,9 +35,8 @@ type Options struct {
 	DataDir string
 	// OutDir gets one directory per member that has no Dir.
 	OutDir string
-	// Bump is added to the highest known revision, and everything up to there is marked as
-	// compacted. A negative value means DefaultBump if the snapshot is of Kubernetes, and 0
-	// otherwise.
+	// Bump is added to the highest known revision, and everything up to there is marked as compacted. A negative value
+	// means DefaultBump if the snapshot is from a Kubernetes cluster, and 0 otherwise.
 	Bump int64
 	// HighestKnown is the highest revision known from elsewhere, for example from the running
 	// cluster.
@@ -65,11 +64,11 @@ type Plan struct {
 	ClearAlarms   bool          `json:"clearAlarms"`
 	ScratchDir    string        `json:"scratchDir,omitempty"`
 	Warnings      []string      `json:"warnings,omitempty"`
-	DiskBytes     int64         `json:"diskBytes"` // highest need on all disks together
+	DiskBytes     int64         `json:"diskBytes"` // peak space needed across all disks
 }
 
-// NewPlan plans a restore. It changes nothing, and reads only whether the targets exist. Errors
-// wrap ErrExists or ErrMembers, or are about contradicting options.
+// NewPlan plans a restore. It changes nothing, and only checks whether the targets exist. Errors wrap ErrExists or
+// ErrMembers, or report conflicting options.
 func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	p := &Plan{
 		Snapshot: *file, ClearAlarms: options.ClearAlarms, ScratchDir: options.ScratchDir,
@@ -94,8 +93,7 @@ func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	return p, nil
 }
 
-// NewToken returns an initial-cluster-token that is unique by its random part; the time is for the
-// reader.
+// NewToken returns an initial-cluster-token with a random part for uniqueness and a timestamp for human readers.
 func NewToken() string {
 	var b [4]byte
 	rand.Read(b[:]) // never fails
@@ -129,8 +127,8 @@ func (p *Plan) setBuild(options Options) error {
 // Complete reports whether the plan builds every member of the new cluster.
 func (p *Plan) Complete() bool { return len(p.Build) == len(p.Members) }
 
-// warnAboutOthers warns if other members have to be built separately: with another token they form
-// no cluster, and with another revision their data differs.
+// warnAboutOthers warns if other members have to be built separately: with a different token they won't form a cluster,
+// and with a different revision their data differs.
 func (p *Plan) warnAboutOthers(options Options) {
 	if p.Complete() || options.Token != "" {
 		return
@@ -212,7 +210,7 @@ const (
 	growthBytes = 16 << 20 // bbolt grows a file in steps of this size (common.DefaultAllocSize)
 )
 
-// diskBytes returns the highest need on all file systems together.
+// diskBytes returns the peak space needed across all file systems.
 func (p *Plan) diskBytes() int64 {
 	need := int64(len(p.Build)) * p.memberBytes()
 	if p.ScratchDir != "" {

@@ -11,16 +11,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// Proof says up to which revision a restored snapshot is known to equal the source, by the hash
-// that the source's members gave. After that revision only gapless revisions and checksums speak
-// for it.
+// Proof says up to which revision a restored snapshot is known to equal the source, based on the hash that the source's
+// members reported. After that revision the only evidence is the checksums and the absence of gaps.
 type Proof struct {
 	Revision segment.Revision `json:"revision,omitempty"` // 0 if no hash could be compared
 	From     segment.Revision `json:"from,omitempty"`     // the compaction at which the hash starts
 	Hash     uint32           `json:"hash,omitempty"`
-	Members  []string         `json:"members,omitempty"` // the members that gave the hash
+	Members  []string         `json:"members,omitempty"` // the members that reported the hash
 	Voters   int              `json:"voters,omitempty"`
-	// Proven means that a quorum of the source's members gave this hash.
+	// Proven means that a quorum of the source's members reported this hash.
 	Proven bool   `json:"proven"`
 	Reason string `json:"reason,omitempty"` // why it is not proven
 }
@@ -28,8 +27,8 @@ type Proof struct {
 // ErrHash means that a snapshot's hash differs from that of its source.
 var ErrHash = errors.New("the restored data differs from the original")
 
-// Prove compares a snapshot with the hashes that members of its source gave, from the latest back
-// to the first that can be compared. It returns ErrHash if that one differs.
+// Prove compares a snapshot with the hashes that members of its source reported, from the latest back to the first that
+// can be compared. It returns ErrHash if that hash differs.
 func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int) (*Proof, error) {
 	info, err := file.Stat()
 	if err != nil {

@@ -198,8 +198,8 @@ func (w *work) place() error {
 	return durable.SyncDir(w.target.Dir)
 }
 
-// cleanUp removes the working files, and unless done also everything that was renamed into place or
-// created above it.
+// cleanUp removes the working files. Unless done is set, it also removes everything that was renamed into place, and
+// any parent directories that were created.
 func (b *builder) cleanUp(done bool) error {
 	var errs []error
 	if b.scratch != "" {

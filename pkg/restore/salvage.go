@@ -145,7 +145,7 @@ func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftp
 }
 
 // LogEnd returns the raft term and index of the last entry in a data directory's write-ahead log. Of two members, the
-// one with the higher term, or else the higher index, has all that was committed of what the other has.
+// one with the higher term, or else the higher index, has every committed entry that the other has.
 func LogEnd(dataDir string) (term, index uint64, err error) {
 	dir := filepath.Join(dataDir, "member", "wal")
 	_, entries, err := readLog(dir, math.MaxUint64)

@@ -130,13 +130,13 @@ func (w stepBuilder) stop() runbook.Step {
 	})
 }
 
-// moveAway returns a command that moves a manifest away, unless that was done.
+// moveAway returns a command that moves a manifest away, unless it has already been moved.
 func (w stepBuilder) moveAway(name string) string {
 	from, to := w.ManifestDir+"/"+name+".yaml", w.held+"/"+name+".yaml"
 	return fmt.Sprintf("test -f %[2]s || mv %[1]s %[2]s", command.Quote(from), command.Quote(to))
 }
 
-// moveBack returns a command that moves the manifest back, unless that was done.
+// moveBack returns a command that moves the manifest back, unless it has already been moved.
 func (w stepBuilder) moveBack(name string) string {
 	from, to := w.held+"/"+name+".yaml", w.ManifestDir+"/"+name+".yaml"
 	return fmt.Sprintf("test -f %[2]s || mv %[1]s %[2]s", command.Quote(from), command.Quote(to))

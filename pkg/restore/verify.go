@@ -110,7 +110,7 @@ type verifier struct {
 	badSegments []store.Segment
 }
 
-// dropFaulty removes what has a fault from the contents.
+// dropFaulty removes faulty objects from the contents.
 func (v *verifier) dropFaulty(context.Context) error {
 	v.contents = v.contents.Without(v.badBases, v.badSegments)
 	v.out.Spans = v.contents.Spans()
@@ -183,8 +183,8 @@ func (v *verifier) segments(ctx context.Context) error {
 	return nil
 }
 
-// checkPredecessors returns an error if a segment follows another one than those that end just
-// before it. A segment names the envelope of its predecessor.
+// checkPredecessors returns an error if a segment has a predecessor other than the segments that end just before it. A
+// segment names the envelope of its predecessor.
 func checkPredecessors(e *segment.Envelope, before []*segment.Envelope) error {
 	if e.Before.IsZero() || len(before) == 0 {
 		return nil
@@ -240,8 +240,8 @@ func (v *verifier) segment(ctx context.Context, s store.Segment, next []store.Se
 	}
 }
 
-// keyVersions checks the versions of keys: each put of a key counts one more than the previous one.
-// It needs about 60 bytes for each key that changed.
+// keyVersions checks the versions of keys: each put of a key increments its version by one. It needs about 60 bytes for
+// each key that changed.
 type keyVersions struct {
 	seed maphash.Seed
 	keys map[uint64]keyVersion

@@ -43,21 +43,20 @@ type When struct {
 	Now time.Time
 }
 
-// search finds the last revision at a time. Revisions give the order of changes. The recorded times
-// may contradict it if there are several writers, or if a clock was set. So the answer is before
-// the first revision that any record dates after the time: it is never too late, if the clocks were
-// right.
+// search finds the last revision at a time. Revisions give the order of changes. The recorded times may contradict it
+// if there are several writers, or if a clock was adjusted. So the answer is before the first revision that any record
+// dates after the time: it is never too late, if the clocks were right.
 type search struct {
 	at    time.Time
-	after segment.Revision // the first revision dated after at
-	made  segment.Revision // the last one before after that is dated not later than at; 0 if there is none
-	by    time.Time        // the latest of these dates of made
-	stray segment.Revision // the last one from after on that is clearly dated before at; 0 if there is none
+	after segment.Revision // the first revision dated later than s.at
+	made  segment.Revision // the last revision before s.after dated no later than s.at; 0 if there is none
+	by    time.Time        // the latest such date for s.made
+	stray segment.Revision // the last revision from s.after on that is clearly dated before s.at; 0 if there is none
 
-	labels []store.Mark // all that are not after at
+	labels []store.Mark // all labels that are no later than s.at
 }
 
-// label adds the record that the revisions first to last existed at the time by.
+// label records that the revisions first to last existed at the time by.
 func (s *search) label(first, last segment.Revision, by time.Time) {
 	if by.After(s.at) {
 		return
@@ -131,7 +130,7 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 			}
 		}
 	}
-	for _, one := range c.Segments { // a name without a signature must not date the answer
+	for _, one := range c.Segments { // an unsigned name must not determine the time of the result
 		if !a.Origin().Proven || one.First > s.made || one.Last < s.made {
 			continue
 		}
@@ -147,8 +146,8 @@ func revisionAt(ctx context.Context, a *store.Archive, c *store.Contents, when W
 	return s.answer(ctx, a, c)
 }
 
-// findSetBack returns the segments whose writer's clock was set back after its previous segment.
-// Such a segment may contain revisions from before a time that the previous one is after.
+// findSetBack returns the segments whose writer's clock was set back after its previous segment. Such a segment may
+// contain revisions from before a time even though the previous segment is dated after that time.
 func findSetBack(segments []store.Segment) map[store.Segment]bool {
 	found := map[store.Segment]bool{}
 	last := map[segment.WriterID]time.Time{}
@@ -169,7 +168,7 @@ func findSetBack(segments []store.Segment) map[store.Segment]bool {
 	return found
 }
 
-// answer returns the result, or an error if the recorded times leave it open.
+// answer returns the result, or an error if the recorded times are inconclusive.
 func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents) (segment.Revision, error) {
 	asked := s.at.UTC().Format(time.RFC3339)
 	newest, until := c.Latest()
