@@ -15,8 +15,8 @@ import (
 // Base is what an archive stores about a snapshot, so that changes can continue from it.
 type Base struct {
 	Contents etcd.Contents
-	// LastChange and Change are the digests without values of the last revision and of the
-	// requested one. A digest is zero if a compaction may have removed events of the revision.
+	// LastChange and Change are the digests (without values) of the last revision and of the requested one. A digest is
+	// zero if a compaction may have removed events of the revision.
 	LastChange, Change segment.Digest
 	AuthRevision       uint64 // number of changes to etcd's users and roles
 	Leases             int
@@ -63,8 +63,7 @@ func readBase(ctx context.Context, r io.ReaderAt, size int64, at segment.Revisio
 	return base, err
 }
 
-// change returns the digest without values of a revision, or zero if a compaction may have removed
-// some of its records.
+// change returns a revision's digest (without values), or zero if a compaction may have removed some of its records.
 func (d *Database) change(ctx context.Context, revision segment.Revision) (segment.Digest, error) {
 	if int64(revision) <= max(d.CompactRevision, 0) {
 		return segment.Digest{}, nil

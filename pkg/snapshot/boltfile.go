@@ -254,8 +254,8 @@ func (f *boltFile) last(ctx context.Context, b bucket) (key []byte, err error) {
 	}
 }
 
-// page reads a page with its overflow pages. Each depth has its own buffer, so that the pages above
-// stay valid, and the bounds that refer to them.
+// page reads a page with its overflow pages. Each depth has its own buffer, so that the pages above and the bounds that
+// refer to them stay valid.
 func (f *boltFile) page(id uint64, depth int) (page, error) {
 	if depth >= maxTreeDepth {
 		return page{}, damaged("page %d: the tree is deeper than %d", id, maxTreeDepth)

@@ -42,9 +42,9 @@ var ErrOutside = errors.New("the database does not have these revisions")
 
 // Database is an etcd database in a bbolt file.
 type Database struct {
-	Revision int64 // the last one
-	// CompactRevision is the revision of the last compaction, or -1 if there was none. Like in a
-	// server that has just started, it may be a compaction that is scheduled but not done yet.
+	Revision int64 // the last revision
+	// CompactRevision is the revision of the last compaction, or -1 if there was none. As in a server that has just
+	// started, it may be a compaction that is scheduled but not done yet.
 	CompactRevision int64
 
 	finished int64 // the last compaction that was completed; -1 if there was none
@@ -81,8 +81,8 @@ func OpenDatabase(ctx context.Context, r io.ReaderAt, size int64) (*Database, er
 	return d, d.readRevision(ctx)
 }
 
-// readRevision finds the revision like a starting server does (mvcc/kvstore.go, restore): it is
-// that of the last record, or that of a later compaction, which has removed its tombstone.
+// readRevision finds the revision like a starting server does (mvcc/kvstore.go, restore): it is the revision of the
+// last record, or of a later compaction, which has removed its tombstone.
 func (d *Database) readRevision(ctx context.Context) error {
 	scheduled, err := d.compaction(scheduledCompactKey)
 	if err != nil {

@@ -15,7 +15,7 @@ type DataDir struct {
 	Revision int64         // of the last record in the database; the write-ahead log may have later ones
 }
 
-// triesWhileWritten is how often a database is read again because a running etcd has changed it.
+// triesWhileWritten is how many times a database is read again because a running etcd has changed it.
 const triesWhileWritten = 20
 
 // ReadDataDir reads the database of a member's data directory (member/snap/db). It works while etcd
@@ -42,8 +42,8 @@ func ReadDataDir(ctx context.Context, path string) (*DataDir, error) {
 	return nil, fmt.Errorf("read database %s: it is changed faster than it can be read", path)
 }
 
-// readOnce reads the state of the last commit. It returns whole if there was no other commit
-// meanwhile, and the file hasn't grown for a commit that came before the first read.
+// readOnce reads the state of the last commit. whole is true if there was no other commit meanwhile, and the file
+// hasn't grown for a commit that came before the first read.
 func (d *DataDir) readOnce(ctx context.Context, r io.ReaderAt, sizeNow func() (int64, error)) (whole bool, err error) {
 	size, err := sizeNow()
 	if err != nil {

@@ -35,7 +35,7 @@ func (d *Database) Records(ctx context.Context, first, last int64, each func(r R
 	})
 }
 
-// Record returns one change of a revision: the one that sub counts.
+// Record returns the change with index sub within a revision.
 func (d *Database) Record(ctx context.Context, revision, sub int64) (found Record, err error) {
 	within := bounds{segment.AppendBackendKey(nil, segment.Revision(revision), int(sub), false), segment.AppendBackendKey(nil, segment.Revision(revision), int(sub)+1, false)}
 	err = d.file.walk(ctx, d.buckets[keyBucket], within, func(e entry) error {
@@ -109,9 +109,8 @@ var kubernetesPrefixes = [][]byte{[]byte("/registry/"), []byte("/kubernetes.io/"
 // (k8s.io/apiserver/pkg/storage/etcd3/compact.go).
 var compactKey = []byte("compact_rev_key")
 
-// isNamespaceKey reports whether a key is in a namespace of Kubernetes or is one. Every main etcd
-// of a Kubernetes has such keys; one for single resources may not (k8s.io/apiserver's
-// --etcd-servers-overrides).
+// isNamespaceKey reports whether a key is a Kubernetes namespace or is in one. Every main etcd of a Kubernetes cluster
+// has such keys; an etcd for individual resources may not (k8s.io/apiserver's --etcd-servers-overrides).
 func isNamespaceKey(key []byte) bool { return bytes.Contains(key, []byte("/namespaces/")) }
 
 func isKubernetesKey(key []byte) bool {

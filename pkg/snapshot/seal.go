@@ -19,7 +19,7 @@ import (
 // number of pages, so size%512 shows whether there is one.
 const sealSize = sha256.Size
 
-// checkSeal checks by its beginning and its size whether r is a snapshot with a sha256 at its end.
+// checkSeal uses the first bytes and the size of r to check whether it is a snapshot with a sha256 at its end.
 // Otherwise the error says what it is instead.
 func checkSeal(r io.ReaderAt, size int64) error {
 	meta, err := findMeta(r, size)

@@ -73,9 +73,9 @@ func Inspect(ctx context.Context, path string, sum uint32) (etcd.Contents, error
 	return f.Contents, nil
 }
 
-// OpenFile is Open for an open file, which must stay open while the File is used. sha256 is that of
-// the whole file, in hex, if the caller has just verified it; if it is empty, OpenFile verifies it.
-// Errors don't name the file, which may have no name.
+// OpenFile is Open for an open file, which must stay open while the File is used. sha256 is the hash of the whole file,
+// in hex, if the caller has just verified it; if it is empty, OpenFile verifies it. Errors don't name the file, which
+// may have no name.
 func OpenFile(ctx context.Context, file *os.File, sha256 string) (*File, error) {
 	check := checkSHA256
 	if sha256 != "" {
