@@ -5,15 +5,15 @@ import (
 	"iter"
 )
 
-// How many segments ReadAhead reads at once, and how many bytes they may have together.
+// How many segments ReadAhead reads at once, and their maximum total size in bytes.
 const (
 	aheadSegments = 16
 	aheadBytes    = 64 << 20
 )
 
-// ReadAhead yields what get returns for each segment, in their order. It calls get for the next ones
-// meanwhile: in an object store each is a round trip. It ends at the first error. drop gets the
-// results that the caller did not want any more.
+// ReadAhead yields the result of get for each segment, in order. It prefetches the following segments, because each one
+// is a round trip in an object store. It stops at the first error. drop receives the results that the caller no longer
+// wants.
 func ReadAhead[T any](ctx context.Context, segments []Segment, get func(context.Context, Segment) (T, error), drop func(T)) iter.Seq2[T, error] {
 	type result struct {
 		value T
@@ -30,7 +30,7 @@ func ReadAhead[T any](ctx context.Context, segments []Segment, get func(context.
 				}
 			}
 		}()
-		bytes := int64(0) // of those that have begun
+		bytes := int64(0) // size of the segments whose reads have started
 		for i := range segments {
 			for n := i + len(begun); n < len(segments) && (n == i || len(begun) < aheadSegments && bytes+segments[n].Size <= aheadBytes); n++ {
 				one := make(chan result, 1)

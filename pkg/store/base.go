@@ -111,8 +111,7 @@ func (c *counter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// CommitBase completes a base whose data is stored, by writing its .info. It signs that if the
-// writer has a key.
+// CommitBase completes a base whose data is stored, by writing its .info. It signs the .info if the writer has a key.
 func (a *Archive) CommitBase(ctx context.Context, timeline TimelineID, m Mark, info Info) error {
 	info.LastDigest = info.LastChange.String()
 	object := m.name("base") + infoSuffix
@@ -141,11 +140,10 @@ func (a *Archive) readInfo(ctx context.Context, timeline TimelineID, m Mark) (Ba
 // returns io.EOF only if size and hashes match the .info, and otherwise ErrDamaged. Errors are
 // ErrOrigin, ErrSealed, ErrNotFound and the store's.
 //
-// If only trusted writers' objects are read, the object is read twice: nothing is decrypted or
-// decompressed before the whole object had the hash that its writer signed. A copy on disk would
-// save the second read, but it needs space, and would contain Secrets in plain text if the archive
-// is not encrypted. If the object is replaced between the two reads, the second one ends with
-// ErrDamaged.
+// If only trusted writers' objects are read, the object is read twice: nothing is decrypted or decompressed until the
+// whole object has matched the hash that its writer signed. A copy on disk would save the second read, but it needs
+// space, and would contain Secrets in plain text if the archive is not encrypted. If the object is replaced between the
+// two reads, the second one ends with ErrDamaged.
 func (a *Archive) OpenBase(ctx context.Context, timeline TimelineID, b Base) (io.ReadCloser, error) {
 	if b.Refused != nil {
 		return nil, b.Refused

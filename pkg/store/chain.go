@@ -52,8 +52,8 @@ type run struct {
 	segments    []Segment
 }
 
-// runs combines segments to runs. Of overlapping segments it takes the one that reaches furthest,
-// and skips those that are within others.
+// runs combines segments into runs. Among overlapping segments it takes the one that reaches furthest, and skips those
+// that are within others.
 func runs(sorted []Segment) (list []run) {
 	for i := 0; i < len(sorted); {
 		r := run{first: sorted[i].First, last: sorted[i].Last, segments: []Segment{sorted[i]}}
@@ -172,7 +172,7 @@ func (r run) from(revision segment.Revision) []Segment {
 	return slices.Clip(r.segments[i:])
 }
 
-// Latest returns the highest revision that can be restored, and when it was last the latest.
+// Latest returns the highest revision that can be restored, and the last time it was still the current revision.
 func (c *Contents) Latest() (segment.Revision, time.Time) {
 	spans := c.Spans()
 	if len(spans) == 0 {

@@ -17,7 +17,7 @@ const maxDocument = 16 << 20
 type document struct {
 	SHA256  string          `json:"sha256"`
 	Content json.RawMessage `json:"content"`
-	// Signature is the writer's, for the content at this place; empty if there is none.
+	// Signature is the writer's signature of the content at this location; empty if there is none.
 	Signature []byte `json:"signature,omitempty"`
 }
 

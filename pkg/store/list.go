@@ -48,8 +48,8 @@ type Hole struct {
 // leave a file without its contents; such an object counts as missing.
 const minSegment = 212 + 8 + 1 + 32
 
-// maxInfo limits the size of an .info, because all of a timeline are in memory. With 255 members it
-// has about 5 KiB.
+// maxInfo limits the size of an .info, because all of a timeline's .info files are kept in memory. With 255 members one
+// is about 5 KiB.
 const maxInfo = 64 << 10
 
 // Contents lists the objects of a timeline. A base with a damaged .info is listed in Damaged; the
@@ -121,9 +121,8 @@ func parseData(name string) (Mark, bool) {
 	return parseMark(basePattern, plain)
 }
 
-// dataOf finds the data of a base, encrypted or not. If both exist, someone has planted one of
-// them. That must not hide the base, or make its real data look unused. So the size decides, or
-// else the content, whoever signed it.
+// dataOf finds the data of a base, encrypted or not. If both exist, someone has planted one of them. That must not hide
+// the base, or make its real data look unused. So the size decides, or else the content, regardless of who signed it.
 func (a *Archive) dataOf(ctx context.Context, timeline TimelineID, b Base, data map[string]stored) (_ stored, there bool, err error) {
 	plain, isPlain := data[a.baseObject(b.Mark, false)]
 	sealed, isSealed := data[a.baseObject(b.Mark, true)]

@@ -116,7 +116,7 @@ type Origin struct {
 	Writers []string `json:"writers,omitempty"`
 }
 
-// Origin returns the origin of everything that the archive lets be read.
+// Origin returns the origin of everything that can be read through the archive.
 func (a *Archive) Origin() Origin {
 	o := Origin{Proven: a.requiresSignature()}
 	for _, key := range a.keys.Trusted {

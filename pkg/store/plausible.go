@@ -117,9 +117,9 @@ func (c *Contents) counted(now time.Time) (*Contents, []Ignored) {
 	return &rest, ignored
 }
 
-// RealSegments returns the contents without the segments that must not count towards the size,
-// because no trusted writer signed them or they are from another cluster. It also returns how many
-// those are. It reads the envelopes of segments that are not in read, and adds the results to read.
+// RealSegments returns the contents without the segments that must not count towards the size, because no trusted
+// writer signed them or they are from another cluster. It also returns how many it left out. It reads the envelopes of
+// segments that are not in read, and adds the results to read.
 func (a *Archive) RealSegments(ctx context.Context, c *Contents, read map[Segment]bool) (*Contents, int, error) {
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
@@ -171,8 +171,8 @@ func (a *Archive) WithoutPlanted(ctx context.Context, c *Contents) (*Contents, e
 	}
 }
 
-// Signed returns the contents without the bases that no trusted writer signed, and without such segments as far as
-// they tell what the newest moment is.
+// Signed returns the contents without the bases that no trusted writer signed, and without such segments where they
+// would determine the newest moment.
 func (a *Archive) Signed(ctx context.Context, c *Contents) (*Contents, error) {
 	var refused []Mark
 	for _, b := range c.Bases {

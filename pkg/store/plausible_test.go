@@ -223,7 +223,7 @@ func TestPlantedBaseTakesOnePlace(t *testing.T) {
 				for last := segment.Revision(2); last < 460; last += 41 {
 					c := written()
 					planted := baseAt(label, 0, last)
-					planted.Writer, planted.Stored = 0xbad, now // the store's clock is not the stranger's
+					planted.Writer, planted.Stored = 0xbad, now // the attacker doesn't control the store's clock
 					c.Bases = append(c.Bases, planted)
 					c.order()
 					var more []string

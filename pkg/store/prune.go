@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Prune deletes what a Pruning lists. It first records which revisions will be missing, and deletes
-// the .info of a base before its data, so that an interruption leaves a valid archive. Objects that
-// are already gone are no error.
+// Prune deletes what a Pruning lists. It first records which revisions will be missing, and deletes the .info of a base
+// before its data, so that an interruption leaves a valid archive. Objects that are already gone are not an error.
 func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 	if p.Empty() {
 		return nil

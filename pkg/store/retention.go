@@ -12,9 +12,8 @@ import (
 // spared is the age, by the time in its name, up to which an object is never deleted.
 const spared = 24 * time.Hour
 
-// Keep contains the rules of retention. Last and Within keep bases together with all changes since
-// the oldest of them, so that every moment can be restored. The others keep only a base of each
-// period, the newest.
+// Keep contains the rules of retention. Last and Within keep bases together with all changes since the oldest of them,
+// so that every moment can be restored. The others keep only the newest base of each period.
 type Keep struct {
 	Last    int           `json:"last,omitempty"`
 	Within  time.Duration `json:"within,omitempty"`
@@ -48,9 +47,9 @@ type Pruning struct {
 // Empty reports whether nothing is deleted.
 func (p *Pruning) Empty() bool { return len(p.Names) == 0 }
 
-// PlanPruning returns what the rules delete. They never delete the newest base with the changes
-// after it, or anything of the last day. Ages are relative to the newest time in the timeline, so
-// that a writer that stopped loses nothing, even if the clock here is wrong.
+// PlanPruning returns what the rules delete. They never delete the newest base with the changes after it, or anything
+// from the last day. Ages are relative to the newest time in the timeline, so that a writer that stopped loses nothing,
+// even if the clock here is wrong.
 func (c *Contents) PlanPruning(keep Keep, now time.Time) *Pruning {
 	counted, ignored := c.counted(now)
 	p := &Pruning{Timeline: c.Timeline.ID, Ignored: ignored}
@@ -79,7 +78,7 @@ type retention struct {
 	contents *Contents
 	bases    []Base // by revision, newest first
 	readings
-	ages    []time.Duration  // of the bases, at least
+	ages    []time.Duration  // minimum ages of the bases
 	settled segment.Revision // last revision of the newest base older than a day; everything before it is older too
 }
 
@@ -133,10 +132,10 @@ func (b Base) atMost(now time.Time) (at time.Time) {
 	return at
 }
 
-// newest returns the newest time that two objects confirm, so that a single wrong one has no
-// effect. Times in the future don't count. Segments and idle notes can only confirm a base's time,
-// not exceed it: anyone who can write to the bucket could add some with the current time, and would
-// make everything old in an archive whose writer has stopped.
+// newest returns the newest time that two objects confirm, so that a single wrong one has no effect. Times in the
+// future don't count. Segments and idle notes can only confirm a base's time, not exceed it: anyone who can write to
+// the bucket could add some with the current time, and would make everything look old in an archive whose writer has
+// stopped.
 func (c *Contents) newest(now time.Time) time.Time {
 	var first, second, base time.Time
 	add := func(t time.Time) {
@@ -270,9 +269,8 @@ func (r *retention) fill(p *Pruning, kept map[Mark]bool, anchor int) {
 	}
 }
 
-// shrink removes the oldest bases until the timeline is small enough or only the newest chain is
-// left. The window of changes gets shorter only if there is no older base left. shrink returns the
-// base at which it starts.
+// shrink removes the oldest bases until the timeline is small enough or only the newest chain is left. The window of
+// changes gets shorter only if there is no older base left. shrink returns the base at which the window starts.
 func (r *retention) shrink(kept map[Mark]bool, anchor int) int {
 	for i := len(r.bases) - 1; i > 0 && r.size(kept, anchor) > r.MaxSize; i-- {
 		if b := r.bases[i]; kept[b.Mark] && !r.recent(i) {

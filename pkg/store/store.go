@@ -83,9 +83,8 @@ func (a *Archive) key(timeline TimelineID, object string) string {
 	return a.id.String() + "/" + string(timeline) + "/" + object
 }
 
-// SameCluster returns ErrOtherCluster if two identities can't belong to the same cluster. If both
-// have the UID of kube-system, it decides, because cluster IDs are not unique and a restored
-// cluster may get another one.
+// SameCluster returns ErrOtherCluster if two identities can't belong to the same cluster. If both have the UID of
+// kube-system, that UID decides, because cluster IDs are not unique and a restored cluster may get another one.
 func SameCluster(archived, live segment.Identity) error {
 	if archived.KubeSystemUID != "" && live.KubeSystemUID != "" {
 		if archived.KubeSystemUID != live.KubeSystemUID {

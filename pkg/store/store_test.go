@@ -263,7 +263,7 @@ func pruneAll(t *testing.T, a *Archive, timeline Timeline) {
 	t.Helper()
 	c := contentsOf(t, a, timeline)
 	p := &Pruning{Timeline: timeline.ID, Bases: c.Bases, Names: []string{"x"}, Holes: []Hole{{First: 3, Last: 9, At: noon}}}
-	for range 2 { // what is gone already is no error
+	for range 2 { // deleting objects that are already gone is not an error
 		if err := a.Prune(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,6 @@
-// Package gcs is a driver of Google Cloud Storage for gocloud.dev/blob. Google's generated
-// client of the JSON API does the work: credentials, requests, and uploads in chunks. Google's
-// full client, cloud.google.com/go/storage, uploads with the same code.
+// Package gcs is a Google Cloud Storage driver for gocloud.dev/blob. Google's generated client for the JSON API does
+// the work: credentials, requests, and uploads in chunks. Google's full client, cloud.google.com/go/storage, uploads
+// with the same code.
 //
 // gocloud.dev has a driver of its own, gcsblob. It needs the full client, whose gRPC half makes
 // a release larger than test/release allows (80 MB, and 25 MB compressed):
@@ -213,8 +213,8 @@ func before(callback func(func(any) bool) error) error {
 	return callback(func(any) bool { return false })
 }
 
-// ErrorCode returns gocloud.dev's code for an error. gocloud.dev's own driver returns NotFound
-// for 403, which makes an archive that may not be read look empty.
+// ErrorCode returns gocloud.dev's code for an error. gocloud.dev's own driver returns NotFound for 403, which makes an
+// archive look empty when access is denied.
 func (b *bucket) ErrorCode(err error) gcerrors.ErrorCode {
 	switch {
 	case errors.Is(err, errNoSigning):

@@ -36,7 +36,7 @@ func answering(t *testing.T, answer http.HandlerFunc) *bucket {
 	return b
 }
 
-// calls counts the requests, as "GET /storage/v1/b/archive/o/x?…".
+// calls records the requests, as "GET /storage/v1/b/archive/o/x?…".
 type calls struct {
 	mu   sync.Mutex
 	list []string
@@ -56,7 +56,7 @@ func (c *calls) all() []string {
 	return slices.Clone(c.list)
 }
 
-// TestAnswers: what is asked again, and what gocloud.dev calls the error in the end.
+// TestAnswers checks which requests are retried, and which gocloud.dev code the final error has.
 func TestAnswers(t *testing.T) {
 	for _, test := range []struct {
 		status, asked int

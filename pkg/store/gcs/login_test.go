@@ -93,7 +93,7 @@ func refusal(status int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, `{"error":"said by the test"}`, status) }
 }
 
-// TestLogin: the credentials' token comes with each request, and is asked for again as all is.
+// TestLogin: the credentials' token is sent with each request, and fetching it is retried like any other request.
 func TestLogin(t *testing.T) {
 	for _, test := range []struct {
 		domain  string

@@ -17,7 +17,7 @@ type reader struct {
 	b          *bucket
 	ctx        context.Context // NewRangeReader's
 	key        string
-	next, end  int64 // position of the next byte, and behind the last one; end is -1 until the first answer
+	next, end  int64 // offsets of the next byte and just past the last one; end is -1 until the first response
 	generation int64
 	body       io.ReadCloser // nil after the connection broke
 	attributes driver.ReaderAttributes
@@ -83,7 +83,7 @@ func (r *reader) open() error {
 	return nil
 }
 
-// Read gives up if several attempts in a row bring no byte.
+// Read gives up if several attempts in a row return no data.
 func (r *reader) Read(p []byte) (n int, err error) {
 	if r.next == r.end {
 		return 0, io.EOF

@@ -13,11 +13,11 @@ import (
 	"github.com/googleapis/gax-go/v2"
 )
 
-// maxAttempts limits how often a request is sent. Without a limit Google's client continues until
-// the context ends. The clients of S3 and Azure try three and four times.
+// maxAttempts limits how many times a request is sent. Without a limit Google's client continues until the context
+// ends. The clients of S3 and Azure try three and four times.
 const maxAttempts = 4
 
-// retry repeats a request that failed for a reason that may pass.
+// retry repeats a request that failed for a possibly transient reason.
 func (b *bucket) retry(ctx context.Context, request func() error) error {
 	again, backoff := limited(), b.backoff
 	for {
@@ -31,8 +31,8 @@ func (b *bucket) retry(ctx context.Context, request func() error) error {
 	}
 }
 
-// limited returns a func that decides after each attempt whether there is another one. A
-// success starts the count again: an upload uses one func for all of its chunks.
+// limited returns a func that decides after each attempt whether to retry. A success resets the count: an upload uses
+// one func for all of its chunks.
 func limited() func(error) bool {
 	failed := 0
 	return func(err error) bool {

@@ -16,8 +16,8 @@ import (
 // recommends at least 8 MiB: https://cloud.google.com/storage/docs/performing-resumable-uploads
 const chunkSize = 8 << 20
 
-// chunkDeadline is when a chunk that fails is not sent again. It includes the time of sending, and
-// with Google's default of 32 s an upload over a slow line would end when the connection breaks once.
+// chunkDeadline is how long a failing chunk is retried. It includes the time spent sending, so with Google's default of
+// 32 s, a single broken connection would end an upload over a slow link.
 const chunkDeadline = time.Hour
 
 // writer passes what is written to an upload that runs in a goroutine.
@@ -52,13 +52,13 @@ func (b *bucket) NewTypedWriter(ctx context.Context, key, contentType string, o 
 			googleapi.ChunkSize(cmp.Or(o.BufferSize, chunkSize)), googleapi.ChunkRetryDeadline(chunkDeadline))
 		_, err := call.Do()
 		err = withoutQuery(err)
-		_ = content.CloseWithError(err) // ends a Write that waits
+		_ = content.CloseWithError(err) // unblocks a waiting Write
 		w.done <- err
 	}()
 	return w, nil
 }
 
-// Close ends the object, or cancels the upload if the context has ended.
+// Close completes the object, or cancels the upload if the context has ended.
 func (w *writer) Close() error {
 	_ = w.CloseWithError(w.ctx.Err()) // without an error the content ends here
 	err := <-w.done

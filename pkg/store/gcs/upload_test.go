@@ -35,7 +35,7 @@ type session struct {
 	done []byte   // the object; nil if there is none
 	sum  string   // X-Goog-Hash of the last request
 	asks []string // Content-Range of each request
-	// trouble does something else with a request than to take it; n counts the session's from 1.
+	// trouble intercepts a request instead of accepting it; n counts the session's requests from 1.
 	trouble func(w http.ResponseWriter, n int, body []byte) (handled bool)
 }
 
@@ -110,7 +110,7 @@ func upload(ctx context.Context, b *blob.Bucket, content []byte) error {
 	return errors.Join(err, w.Close())
 }
 
-// numbered is content of which each part differs.
+// numbered returns content in which every part is different.
 func numbered(size int) []byte {
 	var b bytes.Buffer
 	for i := 0; b.Len() < size; i++ {
