@@ -81,7 +81,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// fill reads all of b. If the source ends before, the segment is damaged.
+// fill reads all of b. If the source ends early, the segment is damaged.
 func (s *source) fill(b []byte) error {
 	if _, err := io.ReadFull(s, b); err != nil {
 		return s.ended()

@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-// Decoder reads a body. It is for one goroutine.
+// Decoder reads a body. It is not safe for concurrent use.
 //
 // The records stay valid, because no memory is reused. A record that is kept keeps the memory of
 // its whole block.

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Encoder writes a body. It is for one goroutine.
+// Encoder writes a body. It is not safe for concurrent use.
 type Encoder struct {
 	w       io.Writer
 	zstd    *zstd.Encoder

@@ -72,7 +72,7 @@ func TestEncoderRefuses(t *testing.T) {
 	}
 }
 
-// A progress before the first change limits what may follow.
+// A Progress record before the first change limits what may follow.
 func TestEncoderProgressFirst(t *testing.T) {
 	e := NewEncoder(io.Discard)
 	if err := e.Encode(Progress{Revision: 10, Time: at(5)}); err != nil {

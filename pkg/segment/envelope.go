@@ -21,8 +21,8 @@ type Envelope struct {
 	// Timeline is the archive's name of the unbroken history that the changes belong to.
 	Timeline string
 	Writer   WriterID
-	// Summary is that of the body, except that Attestation may come from an earlier segment: it is
-	// the last one that the writer knew.
+	// Summary is the body's summary, except that Attestation may come from an earlier segment: it is the last one that
+	// the writer knew.
 	Summary Summary
 	Body    Body
 	// Before is the Digest of the previous segment's envelope, or zero if unknown. That envelope

@@ -16,7 +16,7 @@ type LeaseID int64
 
 func (id LeaseID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 
-// ID identifies a cluster or a member. It is printed like etcdctl does; 0 means none.
+// ID identifies a cluster or a member. It is printed the way etcdctl prints it; 0 means none.
 type ID uint64
 
 func (id ID) String() string { return fmt.Sprintf("%x", uint64(id)) }

@@ -47,8 +47,7 @@ func (o *order) admitChange(c Change) error {
 	return nil
 }
 
-// admitProgress refuses a progress beyond the last change, because it means that changes are
-// missing.
+// admitProgress refuses a Progress record beyond the last change, because it means that changes are missing.
 func (o *order) admitProgress(p Progress) error {
 	switch {
 	case o.last != 0 && p.Revision > o.last:

@@ -26,7 +26,7 @@ func (s spec) encode(t testing.TB) ([]byte, Summary) {
 	return s.encodeIn(t, BlockSize)
 }
 
-// encodeIn is encode with another size of blocks.
+// encodeIn is encode with a different block size.
 func (s spec) encodeIn(t testing.TB, block int) ([]byte, Summary) {
 	t.Helper()
 	var body bytes.Buffer

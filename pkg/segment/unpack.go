@@ -11,7 +11,7 @@ import (
 // maxWindow is the window size that every zstd reader should support (RFC 8878 section 3.1.1.1.2).
 const maxWindow = 8 << 20
 
-// trusted is the largest size that is allocated at once because a block claims it.
+// trusted is the largest size that is allocated up front based only on what a block claims.
 const trusted = 4 * BlockSize
 
 // unpacker decompresses blocks. Its zero value is ready to use.
