@@ -334,8 +334,7 @@ func (m *movingOn) Get(ctx context.Context, key string, options ...clientv3.OpOp
 	return response, err
 }
 
-// A revision that was the latest and can't be read any more is not necessarily that of the
-// compaction.
+// A revision that was the latest and can't be read any more is not necessarily the compaction revision.
 func TestCompactionIsFoundWhileItMovesOn(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	source := sourcesOf(cluster)[0]

@@ -1,8 +1,8 @@
 // Package capture follows every change of an etcd cluster, revision by revision.
 //
-// Revisions count without gaps, and each has at least one event. So nothing is missing if each
-// revision is one above the last. The exception is a revision at which etcd was compacted: its
-// events may be shown only in part (see follower.begin).
+// Revisions are consecutive, and each has at least one event. So nothing is missing if each revision is one above the
+// last. The exception is a revision at which etcd was compacted: its events may be shown only in part (see
+// follower.begin).
 //
 // When a connection breaks, the watch starts again at the last captured revision, not after it, and
 // its events must be the same as before. This finds a restored cluster, another history or a hole.
@@ -69,7 +69,7 @@ type Options struct {
 
 // Event reports a change of the connection, or the result of comparing members' hashes.
 type Event struct {
-	// Connected is the member that is now followed. Lost is why the previous one no longer is.
+	// Connected is the member that is now followed. Lost is why the previous member is no longer followed.
 	Connected string
 	Lost      error
 	// Head is etcd's revision when the watch began.

@@ -104,8 +104,8 @@ func watch(ctx context.Context, source etcd.Source, at Point, head segment.Revis
 		return nil, err
 	}
 	f := &feed{source: source, cancel: cancel, stream: stream, head: head}
-	// Start at the last captured revision even if there is nothing to compare: etcd may have been
-	// compacted at that one, but it shows all of the next.
+	// Start at the last captured revision even if there is nothing to compare: etcd may have been compacted at that
+	// revision, but it shows the next one in full.
 	start := max(int64(at.Revision), 1)
 	request := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: start, Fragment: true}
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}); err != nil {

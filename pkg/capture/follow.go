@@ -16,9 +16,8 @@ import (
 const (
 	// inFlight limits the responses waiting to be taken; etcd holds back the rest.
 	inFlight = 8
-	// maxWithheld is how often in a row a watch may end with missing revisions before
-	// ErrEventsWithheld is returned. Older servers may send a progress notification before its
-	// events (fixed in etcd 3.5.7).
+	// maxWithheld is how many times in a row a watch may end with missing revisions before ErrEventsWithheld is
+	// returned. Older servers may send a progress notification before its events (fixed in etcd 3.5.7).
 	maxWithheld = 3
 
 	minPause, maxPause = 100 * time.Millisecond, 5 * time.Second
@@ -146,7 +145,7 @@ func (f *follower) listen(ctx context.Context, feed *feed, answers <-chan answer
 			if err := f.answer(ctx, feed, a, &compared); err != nil {
 				return err
 			}
-			heard = time.Now() // after handling the answer: a slow take is not etcd's silence
+			heard = time.Now() // after handling the answer: a slow take doesn't mean that etcd is silent
 		}
 	}
 }
@@ -188,11 +187,10 @@ func (f *follower) answer(ctx context.Context, feed *feed, a answer, compared *b
 // begin notes the first revision of a response, and whether etcd may have sent only a part of its
 // events.
 //
-// A watch that is even one revision behind etcd's latest is answered from the database, where the
-// first revision may be the one of a compaction (server/storage/mvcc/watchable_store.go,
-// syncWatchers). A compaction keeps one event per key, a delete if there is one (key_index.go,
-// doCompact), and no revision puts a key twice (api/v3rpc/key.go, checkIntervals). So if events
-// were lost, the rest contains a delete.
+// A watch that is even one revision behind etcd's latest is answered from the database, where the first revision may be
+// the compaction revision (server/storage/mvcc/watchable_store.go, syncWatchers). A compaction keeps one event per key,
+// a delete if there is one (key_index.go, doCompact), and no revision puts a key twice (api/v3rpc/key.go,
+// checkIntervals). So if events were lost, the rest contains a delete.
 func (f *follower) begin(feed *feed, r *pb.WatchResponse) {
 	if len(r.Events) == 0 {
 		return

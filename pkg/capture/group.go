@@ -71,8 +71,7 @@ func (c *clock) answered(head segment.Revision) {
 	}
 }
 
-// see notes that etcd's latest revision was at most head when it was asked. The answer may have
-// taken long.
+// see notes that etcd's latest revision was at most head when it was asked. The answer may have taken a long time.
 func (c *clock) see(head segment.Revision, asked time.Time) {
 	if n := len(c.known); n > 0 && c.known[n-1].head >= head {
 		if c.known[n-1].head == head && asked.After(c.known[n-1].at) {

@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// slowHash is how long a member may take for a hash. One that it kept from a compaction takes about
-// 12 ms; otherwise it reads its whole database.
+// slowHash is how long a member may take to return a hash. A hash cached from a compaction takes about 12 ms; otherwise
+// it reads its whole database.
 const slowHash = 100 * time.Millisecond
 
 // watch checks for compactions, and asks the members for their hash after each.

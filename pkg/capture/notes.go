@@ -36,7 +36,7 @@ func newNotes(o Options) *notes {
 	return &notes{options: o, known: map[segment.LeaseID]bool{}, unanswered: map[segment.LeaseID]bool{}, listed: o.Now()}
 }
 
-// before returns records of the leases that a change is the first to name.
+// before returns records of the leases that first appear in a change.
 func (n *notes) before(ctx context.Context, source etcd.Source, c segment.Change) []segment.Record {
 	var ids []segment.LeaseID
 	for _, event := range c.Events {
@@ -48,7 +48,7 @@ func (n *notes) before(ctx context.Context, source etcd.Source, c segment.Change
 	return n.ask(ctx, source, ids)
 }
 
-// ask reads the TTL that was granted to each lease. Leases without an answer are unanswered.
+// ask reads the TTL that was granted to each lease. Leases without an answer are recorded in the unanswered map.
 func (n *notes) ask(ctx context.Context, source etcd.Source, ids []segment.LeaseID) (records []segment.Record) {
 	if len(ids) == 0 {
 		return nil
