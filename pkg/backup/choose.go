@@ -113,8 +113,8 @@ func sameCluster(candidates []candidate) error {
 	return nil
 }
 
-// sameAuthority returns ErrAuthority if some members have a certificate that the given authority
-// didn't sign, and the verified ones are no majority: the verified ones may belong to another etcd.
+// sameAuthority returns ErrAuthority if some members have a certificate that the given authority didn't sign, and the
+// verified ones are not a majority: the verified ones may belong to another etcd.
 func sameAuthority(sources []etcd.Source, failures []Failure, options Options) error {
 	if options.From != "" {
 		return nil
@@ -174,7 +174,7 @@ func (c candidate) warn(highest uint64) (warnings []string) {
 	return warnings
 }
 
-// leaderless reports whether the member has lost its quorum. A leader that did steps down within an
+// leaderless reports whether the member has lost its quorum. A leader that loses its quorum steps down within an
 // election timeout (raft, CheckQuorum).
 func (c candidate) leaderless() bool { return c.status.Leader == 0 }
 

@@ -55,9 +55,9 @@ type Options struct {
 	// Unreached are the members that can't be connected to. They are reported with those that fail
 	// later.
 	Unreached []Failure
-	// AbortAtQuota is the share of its quota at which the member's database stops the stream,
-	// because etcd can't reuse freed pages while a snapshot is open. 0 means 0.9; a negative value
-	// means never. See guard for a database that is above it from the start.
+	// AbortAtQuota is the share of its quota that the member's database may reach before the stream is stopped, because
+	// etcd can't reuse freed pages while a snapshot is open. 0 means 0.9; a negative value means never. See guard for a
+	// database that is above it from the start.
 	AbortAtQuota float64
 	// OnEvent receives every start, retry and progress, one event at a time; it may be nil.
 	OnEvent func(Event)

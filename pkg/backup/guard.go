@@ -24,7 +24,7 @@ type guard struct {
 	quota   int64
 	limit   int64 // 0 means none
 	note    string
-	warned  bool // that the size is unknown
+	warned  bool // already warned that the size is unknown
 }
 
 func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {

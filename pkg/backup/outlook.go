@@ -42,8 +42,8 @@ type Outlook struct {
 // outlookReads is how long reads are measured before the first base.
 const outlookReads = 3 * time.Second
 
-// Measure streams one base without storing it, and follows the changes for the time of sample. It
-// writes nothing, neither to the archive nor to etcd.
+// Measure streams one base without storing it, and follows the changes for the sample duration. It writes nothing,
+// neither to the archive nor to etcd.
 func Measure(ctx context.Context, options ArchiveOptions, sample time.Duration) (*Outlook, error) {
 	o := options.withDefaults()
 	out := &Outlook{Sampled: sample, WorstLoss: o.Flush}
@@ -123,7 +123,7 @@ func (c *counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// changes follows etcd for the time of sample, and returns how many bytes were written.
+// changes follows etcd for the sample duration, and returns how many bytes were written.
 func (out *Outlook) changes(ctx context.Context, o ArchiveOptions, sample time.Duration) (written int64, err error) {
 	asked := o.Now()
 	head, _, err := capture.Head(ctx, o.Sources, callTimeout)

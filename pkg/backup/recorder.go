@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// maxSegment is the size in bytes at which a segment is completed before its time.
+// maxSegment is the size in bytes at which a segment is completed early.
 const maxSegment = 16 << 20
 
 // sealedBody is the complete body of a segment.
@@ -63,7 +63,7 @@ func (r *recorder) take(record segment.Record) error {
 		return nil
 	}
 	err := r.open.encoder.Encode(record)
-	if errors.Is(err, segment.ErrTimeBack) { // only a progress has this error here, and noteIdle records it too
+	if errors.Is(err, segment.ErrTimeBack) { // only a Progress record causes this error here, and noteIdle records it too
 		return r.finish()
 	}
 	return err
@@ -142,7 +142,7 @@ func (r *recorder) due(all bool) error {
 	return r.finish()
 }
 
-// idle returns the last progress. It is false if a change came later or waits in an open segment.
+// idle returns the last progress. It returns false if a change came later or waits in an open segment.
 func (r *recorder) idle() (segment.Progress, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -27,8 +27,8 @@ type tip struct {
 	unusable []error
 }
 
-// findTip returns the newest timeline and its end: the one that no other timeline continues, and if
-// there are several, the one opened last. Its cluster must be identity.
+// findTip returns the newest timeline and its end: the one that no other timeline continues, and if there are several,
+// the one opened last. Its cluster must match identity.
 //
 // Unusable timelines are ignored as long as there is another one. Otherwise anyone who can write to
 // the bucket could stop the backup by adding one.

@@ -75,13 +75,13 @@ func TestBlockedWriterEnds(t *testing.T) {
 	}
 }
 
-// announced closes began at the first Write.
+// announced closes its began channel at the first Write.
 type announced struct {
 	to    *os.File
 	began chan struct{}
 }
 
 func (a *announced) Write(p []byte) (int, error) {
-	close(a.began) // the pipe is full: there is no second one
+	close(a.began) // the pipe is full: there is no second Write
 	return a.to.Write(p)
 }
