@@ -101,7 +101,7 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	switch {
 	case view.Member.Name == "":
 		p.warn("%s has not started yet, and the command waits for it; show again how to start it: %s",
-			listName(view), command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", strings.Join(view.Member.PeerURLs, ",")))
+			listName(view), view.AddCommand())
 	case view.Status == nil:
 		p.warn("%s does not answer, so the leader's view of it is used%s", listName(view), because(view))
 	}

@@ -109,7 +109,7 @@ var kubernetesPrefixes = [][]byte{[]byte("/registry/"), []byte("/kubernetes.io/"
 // (k8s.io/apiserver/pkg/storage/etcd3/compact.go).
 var compactKey = []byte("compact_rev_key")
 
-// isNamespaceKey reports whether a key is a Kubernetes namespace or is in one. Every main etcd of a Kubernetes cluster
+// isNamespaceKey reports whether a key is a Kubernetes namespace. Every main etcd of a Kubernetes cluster
 // has such keys; an etcd for individual resources may not (k8s.io/apiserver's --etcd-servers-overrides).
 func isNamespaceKey(key []byte) bool { return bytes.Contains(key, []byte("/namespaces/")) }
 
