@@ -128,7 +128,7 @@ func (m *meter) estimate(elapsed time.Duration) string {
 	}
 	rate := float64(m.bytes) / elapsed.Seconds()
 	whole := time.Duration(float64(m.total) / rate * float64(time.Second)).Round(time.Second)
-	return fmt.Sprintf("about %s in all at %.1f MB/s; so long %s can't reuse space that is freed",
+	return fmt.Sprintf("about %s in total at %.1f MB/s; until then, %s can't reuse freed space",
 		whole, rate/1e6, m.attempt.candidate.Name)
 }
 

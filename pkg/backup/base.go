@@ -84,7 +84,7 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	var streamed error
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watchdog := time.AfterFunc(storeStall, func() { cancel(fmt.Errorf("%w: it took nothing for %s", errStore, storeStall)) })
+	watchdog := time.AfterFunc(storeStall, func() { cancel(fmt.Errorf("%w: it accepted no data for %s", errStore, storeStall)) })
 	defer watchdog.Stop()
 	size, sum, err := b.options.Archive.PutBase(ctx, b.timeline, mark, func(w io.Writer) error {
 		out := io.MultiWriter(&throttled{ctx, w, limiter(b.options.Rate), watchdog}, marked{file})

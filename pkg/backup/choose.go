@@ -105,7 +105,7 @@ func sameCluster(candidates []candidate) error {
 	for _, c := range candidates {
 		if first := candidates[0]; c.status.ClusterID != first.status.ClusterID {
 			return errors.Join(
-				fmt.Errorf("the members are of different clusters: %s of %s, %s of %s",
+				fmt.Errorf("the members belong to different clusters: %s to %s, %s to %s",
 					first.Name, first.status.ClusterID, c.Name, c.status.ClusterID),
 				errors.New("name the one to take"))
 		}
@@ -185,8 +185,8 @@ func (c candidate) leaderlessWarnings() []string {
 	return []string{
 		fmt.Sprintf("%s knows no leader: this is the state that it had applied by itself, up to revision %d", c.Name, c.status.Revision),
 		"all of it was committed by a quorum once, though perhaps never acknowledged to the client that wrote it",
-		"later writes that the other members acknowledged may be missing, and whether there are any this member can't tell: " +
-			"before you restore it, see if another member, or its data directory, has a higher revision; if the others go on by themselves, they are right and this is old",
+		"later writes that the other members acknowledged may be missing, and this member can't detect that: " +
+			"before you restore it, see if another member, or its data directory, has a higher revision; if the others still have a quorum, this snapshot is out of date",
 	}
 }
 

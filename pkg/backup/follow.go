@@ -156,7 +156,7 @@ func (s *session) settle(ctx context.Context, c *snapshot.Base) (store.TimelineI
 		detail := fmt.Sprintf("the base goes back to revision %d, and the archive ended at %d", c.Contents.CompactRevision, was.Revision)
 		return s.newTimeline(ctx, store.Gap, detail)
 	case was.Change.IsZero() || c.Change != was.Change:
-		return s.newTimeline(ctx, store.Fork, fmt.Sprintf("the events of revision %d are others", was.Revision))
+		return s.newTimeline(ctx, store.Fork, fmt.Sprintf("the events of revision %d are different", was.Revision))
 	}
 	return s.timeline, nil
 }
@@ -311,7 +311,7 @@ func (s *session) holdOff() time.Duration {
 		return 0
 	}
 	hold := min(time.Minute<<min(recent-1, 10), s.options.Every)
-	s.notify(Notice{Warning: fmt.Sprintf("%d bases of the last hour were begun and are not whole: the next one is taken in %s", recent, hold)})
+	s.notify(Notice{Warning: fmt.Sprintf("%d bases of the last hour did not finish: the next one is taken in %s", recent, hold)})
 	return hold
 }
 
@@ -334,7 +334,7 @@ func (s *session) finish(ctx context.Context, rec *recorder, err error) error {
 	}
 	if s.up.decided() == "" {
 		s.up.discard()
-		return errors.Join(err, errors.New("what was captured is not put: no base has shown where it belongs"))
+		return errors.Join(err, errors.New("the captured changes were not uploaded: no base has confirmed their timeline"))
 	}
 	if putErr := s.up.drain(ctx); putErr != nil {
 		n := s.up.waiting()

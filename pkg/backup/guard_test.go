@@ -212,7 +212,7 @@ func TestEstimate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(events) == 0 || !strings.Contains(events[0].Note, "about 40s in all at 0.1 MB/s") || events[0].Total != 4<<20 {
+	if len(events) == 0 || !strings.Contains(events[0].Note, "about 40s in total at 0.1 MB/s") || events[0].Total != 4<<20 {
 		t.Fatalf("events %+v", events)
 	}
 	for _, e := range events[1:] {

@@ -146,5 +146,5 @@ func identify(ctx context.Context, o ArchiveOptions) (segment.Identity, error) {
 		slices.Sort(id.Members)
 		return id, nil
 	}
-	return id, fmt.Errorf("ask etcd who it is: %w", errors.Join(failed...))
+	return id, fmt.Errorf("read etcd's cluster ID: %w", errors.Join(failed...))
 }

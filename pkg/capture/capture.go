@@ -24,7 +24,7 @@ import (
 var (
 	// ErrFork means that the cluster's history differs from what was captured: it was restored, or
 	// it is another cluster.
-	ErrFork = errors.New("the cluster shows another history than what was captured")
+	ErrFork = errors.New("the cluster's history differs from the captured one")
 	// ErrCompacted means that the next changes were compacted before they were captured.
 	ErrCompacted = errors.New("the next changes are compacted already")
 	// ErrFarBehind means that a watch from so far back would harm the server (etcd issue 22264).

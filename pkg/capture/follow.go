@@ -132,7 +132,7 @@ func (f *follower) listen(ctx context.Context, feed *feed, answers <-chan answer
 			return ctx.Err()
 		case <-ticker.C:
 			if silent := time.Since(heard); silent > 3*f.Every+f.Timeout {
-				return fmt.Errorf("the watch is silent since %s", silent.Round(time.Second))
+				return fmt.Errorf("the watch has been silent since %s", silent.Round(time.Second))
 			}
 			f.group.clock.ask(f.Now())
 			if err := feed.requestProgress(); err != nil {
@@ -230,7 +230,7 @@ func (f *follower) compare(ctx context.Context, feed *feed, c segment.Change) er
 	if c.Revision != f.at.Revision {
 		return f.missing(c.Revision - 1)
 	}
-	return fmt.Errorf("%w: the events of revision %d are others", ErrFork, c.Revision)
+	return fmt.Errorf("%w: the events of revision %d are different", ErrFork, c.Revision)
 }
 
 // missing returns an error for a revision whose events did not come. A new watch at the last

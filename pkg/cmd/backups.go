@@ -198,7 +198,7 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 		fact(s, "damaged", "%s", damage)
 	}
 	if len(h.Uncommitted) > 0 {
-		fact(s, "unfinished", "%s: bases that never became whole, or are being written", strings.Join(h.Uncommitted, ", "))
+		fact(s, "unfinished", "%s: bases that were not finished, or are being written", strings.Join(h.Uncommitted, ", "))
 	}
 	picture(s, h)
 	if s.Wide {

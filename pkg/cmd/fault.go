@@ -169,7 +169,7 @@ func causeHints(err error) []command.Text {
 		return texts("on that node: systemctl start kubelet; then run this again: %s", sameAgain)
 	case is(recover.ErrRefused, "not all nodes could go back"):
 		return texts("start all control plane nodes, then run this again: %s", sameAgain)
-	case is(store.ErrNoBase, ": take --latest"):
+	case is(store.ErrNoBase, ": use --latest"):
 		return texts("restore the newest state: %s", command.Again("--latest").Without("--to-time"))
 	case !errors.Is(err, recover.ErrRefused) && (is(restore.ErrNoSpace, "base of revision") || is(restore.ErrNoSpace, "of the changes")):
 		return texts("put the temporary files on a disk with more space: %s", command.Again("--scratch-dir", "DIR"))

@@ -34,7 +34,7 @@ var examples = map[string][]any{
 	"%w: %d bytes arrived, without the final sha256":                                                    {keep, 47185920},
 	"%w: %d bytes wait for the store":                                                                   {keep, 1073741824},
 	"%w: its database grew from %d to %d bytes meanwhile, %.0f%% of its quota of %d":                    {keep, 1900000000, 2040109465, 95.0, 2147483648},
-	"%w: %s is after the last that was captured, revision %d at %s: take --latest":                      {keep, "2026-07-12T09:00:00Z", 184467, "2026-07-12T06:00:00Z"},
+	"%w: %s is after the last that was captured, revision %d at %s: use --latest":                       {keep, "2026-07-12T09:00:00Z", 184467, "2026-07-12T06:00:00Z"},
 	"%w: revision %d is after %d, the last that was captured, at %s":                                    {keep, 190000, 184467, "2026-07-12T06:00:00Z"},
 	"%w: revision %d is before %d, the first that can be restored":                                      {keep, 170000, 180000},
 	"%w: revision %d is before %d, the first in the database":                                           {keep, 170000, 180000},

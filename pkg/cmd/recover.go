@@ -347,7 +347,7 @@ func newRecoverUndoCommand(s *session) *cobra.Command {
 func newRecoverStatusCommand(s *session) *cobra.Command {
 	o := &recoverOptions{session: s}
 	c := &cobra.Command{
-		Use: "status", Short: "Show what is left on the nodes, and how far a recovery is", Args: cobra.NoArgs,
+		Use: "status", Short: "Show what is left on the nodes, and a recovery's progress", Args: cobra.NoArgs,
 		Example: "  # All nodes\n  kubectl etcd recover status --ssh root@node0,root@node1,root@node2\n\n" +
 			"  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -125,7 +125,7 @@ func viewRestore(s *render.Screen, r restored) {
 		viewLoss(s, r.Undone, segment.Revision(r.Made.Moment.Revision), segment.Revision(r.Newest))
 	}
 	if r.Proven {
-		fact(s, "checked", "the keys of what was made hash to %d, as in the snapshot", r.HashKV)
+		fact(s, "checked", "the restored keys hash to %d, as in the snapshot", r.HashKV)
 	} else {
 		s.Say(2, s.State("not proven", render.Warn), render.Cell{Text: ": the result's hash was not compared with the snapshot's"})
 	}

@@ -15,8 +15,8 @@ import (
 
 // tuneFacts returns the facts for tune. logged has the settings that each pod logged.
 func tuneFacts(f *health.Facts, c *connect.Cluster, connects []tune.RTT, logged map[string]tune.Settings) tune.Facts {
-	facts := tune.Facts{Kubernetes: tune.Unknown[bool]("whose keys they are is not known without Kubernetes")}
-	facts.Compaction = tune.Unknown[time.Duration]("no API server was looked at")
+	facts := tune.Facts{Kubernetes: tune.Unknown[bool]("without Kubernetes, it is not known what uses this etcd")}
+	facts.Compaction = tune.Unknown[time.Duration]("no API server was checked")
 	if c.Kubernetes != nil {
 		facts.Kubernetes = tune.Known(c.ControlPlane)
 		facts.Compaction = compactionOf(c.Kubernetes.APIServers)
@@ -113,7 +113,7 @@ func diskTime(m health.Member, name string) tune.Fact[time.Duration] {
 	}
 	all, ok := m.Now.Value.Quantile(0.99, nil, name)
 	if !ok || all.Count < enoughSyncs {
-		return tune.Unknown[time.Duration]("it has not written enough yet to tell")
+		return tune.Unknown[time.Duration]("it has not written enough yet to measure")
 	}
 	worst := atLeastEdge(all)
 	if sample.Count >= someSyncs {

@@ -100,7 +100,7 @@ func (o *tuneOptions) startLogs(ctx context.Context, c *connect.Cluster) map[str
 			defer stream.Close() //nolint:errcheck // it was only read
 			settings, err := tune.ParseStarted(io.LimitReader(stream, startLog))
 			if err != nil {
-				o.log.Info("log does not tell the settings", "pod", pod.Name, "because", err)
+				o.log.Info("the log does not show the settings", "pod", pod.Name, "because", err)
 			}
 			logged[i] = settings
 		})

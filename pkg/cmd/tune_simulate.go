@@ -54,7 +54,7 @@ func (s *simulation) set(key, value string) (err error) {
 	case "members":
 		s.Members, err = strconv.Atoi(value)
 		if err != nil || s.Members < 1 || s.Members > maxSimulated {
-			return fmt.Errorf("members=%s is no number from 1 to %d", value, maxSimulated)
+			return fmt.Errorf("members=%s is not a number from 1 to %d", value, maxSimulated)
 		}
 	default:
 		return fmt.Errorf("%q is not one of rtt, fsync, members", key)

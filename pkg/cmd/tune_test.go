@@ -33,8 +33,8 @@ func TestParseSimulation(t *testing.T) {
 		"rtt=1ms,rtt=2ms":       "rtt is there twice",
 		"rtt=1ms,":              `"" is not like`,
 		"rtt=1ms,fsync=":        "fsync= is not a duration",
-		"rtt=1ms,members=0":     "members=0 is no number from 1 to 99",
-		"rtt=1ms,members=three": "members=three is no number from 1 to 99",
+		"rtt=1ms,members=0":     "members=0 is not a number from 1 to 99",
+		"rtt=1ms,members=three": "members=three is not a number from 1 to 99",
 		"rtt=1ms,nodes=3":       `"nodes" is not one of rtt, fsync, members`,
 	} {
 		if _, err := parseSimulation(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -86,7 +86,7 @@ func viewRemoved(s *render.Screen, r tuneReport) {
 	if r.ForVersion != "" && len(r.Removed) == 0 {
 		text := "etcd " + r.ForVersion + " has every flag that is set"
 		if r.Facts != nil && len(r.Facts.Members) == 0 {
-			text = "which flags etcd " + r.ForVersion + " does not have is not known: no member is"
+			text = "which flags etcd " + r.ForVersion + " does not have is unknown: no member was found"
 		}
 		s.Item(text, render.Plain)
 	}

@@ -16,7 +16,7 @@ type answer struct{ text bytes.Buffer }
 func (a *answer) Write(p []byte) (int, error) {
 	if a.text.Len()+len(p) > maxAnswer {
 		a.text.Reset()
-		return 0, fmt.Errorf("it printed more than %d KiB, which is no answer", maxAnswer>>10)
+		return 0, fmt.Errorf("it printed more than %d KiB, which is too much for an answer", maxAnswer>>10)
 	}
 	return a.text.Write(p)
 }

@@ -9,7 +9,7 @@ import (
 
 // An "etcdctl" whose output never ends must not fill the memory.
 func TestExecAnswerIsBounded(t *testing.T) {
-	for size, want := range map[int]string{maxAnswer: "", maxAnswer + 1: "etcdctl member list --consistency=s: it printed more than 1024 KiB, which is no answer"} {
+	for size, want := range map[int]string{maxAnswer: "", maxAnswer + 1: "etcdctl member list --consistency=s: it printed more than 1024 KiB, which is too much for an answer"} {
 		m := newMember(tlsCluster.Pods[0])
 		m.exec(execDialer{func(tunnel.Pod, string, []string) (string, error) {
 			return `{"members":[]}` + strings.Repeat("\n", size-len(`{"members":[]}`)), nil

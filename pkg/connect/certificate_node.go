@@ -71,7 +71,7 @@ func (f Files) notes() []string {
 	if err != nil || info.Mode().Perm()&0o077 == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("others than its owner may read the key %s (mode %04o): chmod 600 %s",
+	return []string{fmt.Sprintf("other users can read the key %s (mode %04o): chmod 600 %s",
 		f.Key, info.Mode().Perm(), command.Quote(f.Key))}
 }
 

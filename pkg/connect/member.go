@@ -112,7 +112,7 @@ func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Clien
 // for peers.
 func (c *Cluster) PeerCertificates(ctx context.Context, m *Member) (certificates []etcd.Certificate, err error) {
 	if c.Transport != Direct && c.Transport != OnNode {
-		return nil, errors.New("no tunnel leads to its peer port")
+		return nil, errors.New("there is no tunnel to its peer port")
 	}
 	urls := m.Peers
 	if len(urls) == 0 && m.Reader != nil {

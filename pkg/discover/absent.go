@@ -83,7 +83,7 @@ func byEtcdServers(servers []APIServer) *NotFoundError {
 		return external(servers[0], strings.Join(slices.Compact(remote), ","))
 	}
 	if len(local) > 0 {
-		return onNodes("the API servers use an etcd on their own nodes at " + local[0] + " that is no pod: a system service")
+		return onNodes("the API servers use an etcd on their own nodes at " + local[0] + " that runs as a system service, not in a pod")
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func TestTwoManifestsOfOnePod(t *testing.T) {
 	if len(local.Notes) != 1 {
 		t.Fatalf("notes %q", local.Notes)
 	}
-	wantParts(t, "note", local.Notes[0], []string{"two manifests", etcd + ", which is taken here", etcd + ".bak: move"})
+	wantParts(t, "note", local.Notes[0], []string{"two manifests", etcd + ", which is used here", etcd + ".bak: move"})
 
 	if err := os.Remove(etcd + ".bak"); err != nil {
 		t.Fatal(err)

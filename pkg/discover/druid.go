@@ -43,7 +43,7 @@ func druid() distro {
 				"and gives a member that lost its data new data by itself, from its peers or its backups",
 			Restore: "see https://gardener.github.io/etcd-druid/usage/recovering-etcd-clusters.html",
 			// api/core/v1alpha1/etcd.go, EtcdConfig
-			Upkeep: "set spec.etcd.defragmentationSchedule of the Etcd " + pods[0].Labels[partOfLabel] + ": the sidecar defragments by it",
+			Upkeep: "set spec.etcd.defragmentationSchedule of the Etcd " + pods[0].Labels[partOfLabel] + ": the sidecar defragments on that schedule",
 		}
 	}
 	// The Etcd object defines the names of the Secrets. We find them because the pod mounts them.

@@ -232,7 +232,7 @@ func TestDamagedManifest(t *testing.T) {
 		}
 		_, err := ReadNode(root)
 		var notFound *NotFoundError
-		if !errors.As(err, &notFound) || !strings.Contains(notFound.Reason, file+" is no pod") {
+		if !errors.As(err, &notFound) || !strings.Contains(notFound.Reason, file+" is not a pod") {
 			t.Errorf("%q: %v", content, err)
 		}
 	}

@@ -100,8 +100,8 @@ func onePerPod(manifests []manifest) (kept []manifest, notes []string) {
 		case at < 0:
 			kept = append(kept, m)
 		case !sameFile(kept[at].path, m.path):
-			notes = append(notes, fmt.Sprintf("two manifests are of one pod, and kubelet may run either: %s, which is taken here, and %s: "+
-				"move the one that is not meant out of its directory", kept[at].path, m.path))
+			notes = append(notes, fmt.Sprintf("two manifests define the same pod, and the kubelet may run either: %s, which is used here, and %s: "+
+				"move the wrong one out of its directory", kept[at].path, m.path))
 		}
 	}
 	return kept, notes
@@ -126,10 +126,10 @@ func (d disk) readManifest(name, node string) (*manifest, error) {
 	}
 	m := &manifest{path: d.at(name)}
 	if err := yaml.Unmarshal(data, &m.pod); err != nil {
-		return nil, fmt.Errorf("%s is no pod: %w", m.path, err)
+		return nil, fmt.Errorf("%s is not a pod: %w", m.path, err)
 	}
 	if m.pod.Kind != "Pod" || len(m.pod.Spec.Containers) == 0 {
-		return nil, fmt.Errorf("%s is no pod: its kind is %q, with %d containers", m.path, m.pod.Kind, len(m.pod.Spec.Containers))
+		return nil, fmt.Errorf("%s is not a pod: its kind is %q, with %d containers", m.path, m.pod.Kind, len(m.pod.Spec.Containers))
 	}
 	m.pod.Namespace = cmp.Or(m.pod.Namespace, corev1.NamespaceDefault)
 	m.pod.Name += "-" + node

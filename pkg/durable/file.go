@@ -38,7 +38,7 @@ func Create(path string, overwrite bool) (*File, error) {
 	case !overwrite:
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrExist)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	// CreateTemp opens with O_EXCL and 0600.
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.part")

@@ -55,7 +55,7 @@ func Open(endpoint Endpoint, options Options) (*Client, error) {
 		return nil, fmt.Errorf("parse endpoint of %s: %w", endpoint.Name, err)
 	}
 	if (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return nil, fmt.Errorf("endpoint %q of %s is no http or https URL", endpoint.URL, endpoint.Name)
+		return nil, fmt.Errorf("endpoint %q of %s is not an http or https URL", endpoint.URL, endpoint.Name)
 	}
 	c := &Client{
 		endpoint: endpoint,

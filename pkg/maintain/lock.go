@@ -131,7 +131,7 @@ func (l *lock) renewThroughAny(ctx context.Context) error {
 			asked.Go(func() { answers <- member.Client.RenewLease(ctx, lockID) })
 		}
 	}
-	err := errors.New("no way leads to a member")
+	err := errors.New("no member can be reached")
 	for ; waiting > 0; waiting-- {
 		if err = <-answers; err == nil || errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			break

@@ -41,7 +41,7 @@ func sharedConfig(kubernetes string) (*tls.Config, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("read the key that all control plane nodes share: %s is no PEM file", path)
+		return nil, fmt.Errorf("read the key that all control plane nodes share: %s is not a PEM file", path)
 	}
 	key, err := relay.DeriveKey(block.Bytes, protocol)
 	if err != nil {

@@ -29,7 +29,7 @@ func ParsePin(text string) (Pin, error) {
 	encoded, ok := strings.CutPrefix(text, pinPrefix)
 	sum, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	if !ok || err != nil || len(sum) != sha256.Size {
-		return Pin{}, fmt.Errorf("%q is no pin of the form %s<base64>", text, pinPrefix)
+		return Pin{}, fmt.Errorf("%q is not a pin of the form %s<base64>", text, pinPrefix)
 	}
 	return Pin(sum), nil
 }
@@ -85,7 +85,7 @@ func (k *Key) Pin() Pin { return k.pin }
 func pinOf(c *x509.Certificate) Pin { return sha256.Sum256(c.RawSubjectPublicKeyInfo) }
 
 // errPin is the error of a handshake with a peer that has another key.
-var errPin = errors.New("its key is another one")
+var errPin = errors.New("it has a different key")
 
 // config returns the TLS configuration for either end of a relay.
 func (k *Key) config(peer Pin) *tls.Config { return k.Config(peer, protocol) }

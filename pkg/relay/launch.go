@@ -55,7 +55,7 @@ func (r *Relay) readPin(ctx context.Context, i *instance) (Pin, error) {
 			return parseLogLine(line)
 		}
 		if !pause(ctx) {
-			return Pin{}, fmt.Errorf("%w: it runs, but does not say its key", context.Cause(ctx))
+			return Pin{}, fmt.Errorf("%w: it runs, but does not print its key", context.Cause(ctx))
 		}
 	}
 }

@@ -197,7 +197,7 @@ func TestStartFails(t *testing.T) {
 				return line
 			}
 		}, "node9"},
-		{"a folder instead of a file", func(_ *kube, o *Options) { o.Place.CA = "/etc/kubernetes/pki/etcd/" }, "no path of a file"},
+		{"a folder instead of a file", func(_ *kube, o *Options) { o.Place.CA = "/etc/kubernetes/pki/etcd/" }, "not the path of a file"},
 		{"no member", func(_ *kube, o *Options) { o.Place.Members = nil }, "address is not known"},
 	} {
 		k, _, options := startWith(t)

@@ -63,7 +63,7 @@ func (p Place) validateFiles() error {
 	}
 	for _, file := range []string{p.CA, p.Cert, p.Key} {
 		if !path.IsAbs(file) || path.Clean(file) != file || strings.HasSuffix(file, "/") {
-			return fmt.Errorf("%q is no path of a file on the node", file)
+			return fmt.Errorf("%q is not the path of a file on the node", file)
 		}
 	}
 	return nil

@@ -112,7 +112,7 @@ func (k podClient) get(ctx context.Context, i *instance) (*corev1.Pod, error) {
 }
 
 func (k podClient) awaitRunning(ctx context.Context, i *instance) error {
-	reason := "nothing is known of it"
+	reason := "its state is unknown"
 	for {
 		pod, err := k.get(ctx, i)
 		switch {

@@ -17,7 +17,7 @@ var (
 	// caller.
 	ErrForeign = errors.New("another pod answered instead of the relay")
 	// ErrTarget means that the relay may not connect to that address.
-	ErrTarget = errors.New("no target of this relay")
+	ErrTarget = errors.New("not a target of this relay")
 	// ErrMember means that the relay works, but can't connect to the member.
 	ErrMember = errors.New("the relay can't reach the member")
 	// ErrNotStarted means that the pod did not start.

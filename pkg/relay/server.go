@@ -36,7 +36,7 @@ type Server struct {
 }
 
 // errIdle is the reason if a relay ends because it is idle.
-var errIdle = errors.New("no byte for too long")
+var errIdle = errors.New("no data for too long")
 
 // Serve accepts connections from listener until ctx ends or the relay has been idle for too
 // long. In both cases it returns nil. It closes listener.

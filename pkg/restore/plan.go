@@ -188,7 +188,7 @@ func (p *Plan) setRevision(options Options) error {
 	}
 	highest := max(contents.Revision, options.HighestKnown)
 	if p.Bump > maxRevision || highest > maxRevision-p.Bump {
-		return fmt.Errorf("bump revision %d by %d: the result is beyond what etcd can count on from", highest, p.Bump)
+		return fmt.Errorf("bump revision %d by %d: the result is too close to etcd's maximum revision", highest, p.Bump)
 	}
 	p.NewRevision = highest + p.Bump
 	return nil

@@ -69,7 +69,7 @@ func (p *Proof) by(group []segment.Hash) *Proof {
 		}
 	}
 	if p.Proven = p.Voters > 0 && len(p.Members) > p.Voters/2; !p.Proven {
-		p.Reason = fmt.Sprintf("%d of %d members gave the hash, which is no quorum", len(p.Members), p.Voters)
+		p.Reason = fmt.Sprintf("%d of %d members reported the hash, which is not a quorum", len(p.Members), p.Voters)
 	}
 	return p
 }

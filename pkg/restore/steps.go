@@ -174,7 +174,7 @@ func (w stepBuilder) swap() runbook.Step {
 	return w.everywhere(runbook.Step{
 		ID: "swap", Title: "Replace the old data with the new",
 		Commands: []string{
-			fmt.Sprintf(`{ %[1]s; } || { test ! -e %[3]s && test -e %[2]s; } || { echo "copy this node's data to it first; what is left of a copy that broke off has to go before: rm -rf "%[3]s >&2; false; }`, arrived, old, fresh),
+			fmt.Sprintf(`{ %[1]s; } || { test ! -e %[3]s && test -e %[2]s; } || { echo "copy this node's data to it first; if a copy was interrupted, remove it before you retry: rm -rf "%[3]s >&2; false; }`, arrived, old, fresh),
 			fmt.Sprintf(`test ! -e %[1]s || { %[2]s; chown -R --reference="$like" %[1]s && chmod --reference="$like" %[1]s; }`, fresh, like),
 			fmt.Sprintf(`test ! -e %[1]s || { %[2]s; if command -v selinuxenabled >/dev/null && selinuxenabled; then chcon -R --reference="$like" %[1]s; fi; }`, fresh, like),
 			fmt.Sprintf("test -e %[1]s || { %[2]s && if test -e %[3]s; then mv -T %[3]s %[1]s; else mkdir -m 700 %[1]s; fi; }", old, arrived, member),

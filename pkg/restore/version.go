@@ -27,7 +27,7 @@ func (p *Plan) setVersion(options Options) error {
 		return nil
 	}
 	if !slices.Contains(targetVersions, p.TargetVersion) {
-		return fmt.Errorf("target version %q: known are %s", p.TargetVersion, strings.Join(targetVersions, ", "))
+		return fmt.Errorf("target version %q: use one of %s", p.TargetVersion, strings.Join(targetVersions, ", "))
 	}
 	return nil
 }

@@ -173,7 +173,7 @@ func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents
 	asked := s.at.UTC().Format(time.RFC3339)
 	newest, until := c.Latest()
 	if s.stray == 0 && s.made == 0 {
-		return 0, fmt.Errorf("%w: %s is before the first that was captured", store.ErrNoBase, asked)
+		return 0, fmt.Errorf("%w: %s is before the first captured revision", store.ErrNoBase, asked)
 	}
 	if err := a.VerifyRevisionOrigin(ctx, c, s.made); err != nil {
 		return 0, err
@@ -185,7 +185,7 @@ func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents
 	case certain > 0:
 		return 0, &ClocksError{s.at, certain, s.made}
 	case s.at.After(until):
-		return 0, fmt.Errorf("%w: %s is after the last that was captured, revision %d at %s: take --latest",
+		return 0, fmt.Errorf("%w: %s is after the last that was captured, revision %d at %s: use --latest",
 			store.ErrNoBase, asked, newest, until.UTC().Format(time.RFC3339))
 	case !c.Known(s.made, s.at):
 		return 0, c.Unknown(s.made, s.at)

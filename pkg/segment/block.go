@@ -34,7 +34,7 @@ func newBodyHead() []byte {
 // checkBodyHead checks the first bodyHeadSize bytes of a body.
 func checkBodyHead(b []byte) error {
 	if string(b[:8]) != bodyMagic {
-		return damaged("it does not begin as a body does")
+		return damaged("it does not start like a body")
 	}
 	if checksum(b[:12]) != binary.BigEndian.Uint32(b[12:]) {
 		return damaged("checksum of its first bytes")

@@ -32,7 +32,7 @@ func (b *bodyReader) Read(p []byte) (int, error) {
 	n, err := b.r.Read(p)
 	ended := errors.Is(err, io.EOF)
 	if int64(n) > b.left {
-		n, err, ended = int(b.left), damaged("there are bytes behind the body"), false
+		n, err, ended = int(b.left), damaged("unexpected data after the body"), false
 	}
 	b.left -= int64(n)
 	b.hash.Write(p[:n])
@@ -60,7 +60,7 @@ func (e *Envelope) Check(read Summary) error {
 		want.Attestation = Hash{} // it comes from an earlier segment
 	}
 	if want != read {
-		return damaged("the envelope tells of the revisions %d to %d with %d events, the body holds %d to %d with %d",
+		return damaged("the envelope lists revisions %d to %d with %d events, but the body contains %d to %d with %d",
 			want.First, want.Last, want.Events, read.First, read.Last, read.Events)
 	}
 	return nil

@@ -115,7 +115,7 @@ func (d *Decoder) checkBlock() error {
 		return nil
 	}
 	if d.seen != d.head.span || d.events != int(d.head.events) {
-		return damaged("its header tells of other records: %d events of the revisions %d to %d",
+		return damaged("the records don't match the header, which lists %d events in revisions %d to %d",
 			d.head.events, d.head.span.first, d.head.span.last)
 	}
 	d.summary.Size += int64(d.head.size)
@@ -207,10 +207,10 @@ func (d *Decoder) end() error {
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return damaged("it is not of these blocks")
+		return damaged("it doesn't match these blocks")
 	}
 	if n, _ := io.ReadFull(&d.r, got[:1]); n > 0 {
-		return damaged("there are bytes behind it")
+		return damaged("unexpected data after it")
 	}
 	return d.r.err
 }

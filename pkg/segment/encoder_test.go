@@ -38,7 +38,7 @@ func TestEncoderRefuses(t *testing.T) {
 		{"other mod revision", change(11, 30, putOf(keyValue{key: []byte("b"), create: 9, modified: 10, version: 2})), "mod revision 10"},
 		{"create after mod", change(11, 30, putOf(keyValue{key: []byte("b"), create: 12, modified: 11, version: 2})), "create revision 12"},
 		{"no version", change(11, 30, putOf(keyValue{key: []byte("b"), create: 11, modified: 11})), "version 0"},
-		{"tombstone with a value", change(11, 30, Event{Tombstone: true, Record: put("b", "1").Record}), "delete holds more"},
+		{"tombstone with a value", change(11, 30, Event{Tombstone: true, Record: put("b", "1").Record}), "delete contains more"},
 		{"tombstone of nothing", change(11, 30, Event{Tombstone: true}), "delete of an empty key"},
 		{"garbage", change(11, 30, Event{Record: []byte("x")}), "no KeyValue"},
 		{"cut record", change(11, 30, Event{Record: []byte{0x0a, 5, 'k'}}), "no KeyValue"},

@@ -203,7 +203,7 @@ func (e *Envelope) read(r *source) error {
 	}
 	size := binary.BigEndian.Uint32(head[12:])
 	if string(head[:8]) != envelopeMagic || size > MaxEnvelope || size < envelopeHead+sha256.Size {
-		return damaged("it does not begin as a segment does")
+		return damaged("it does not start like a segment")
 	}
 	b := make([]byte, size)
 	copy(b, head)

@@ -104,7 +104,7 @@ func (kv *keyValue) validateTombstone() error {
 		return errors.New("delete of an empty key")
 	}
 	if kv.create != 0 || kv.modified != 0 || kv.version != 0 || kv.lease != 0 || len(kv.value) != 0 {
-		return errors.New("delete holds more than the key")
+		return errors.New("delete contains more than the key")
 	}
 	return nil
 }

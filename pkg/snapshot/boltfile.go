@@ -129,7 +129,7 @@ func (f *boltFile) buckets(ctx context.Context) ([]bucket, error) {
 	var all []bucket
 	err := f.descend(ctx, f.meta.root, bounds{}, bounds{}, 0, func(e entry) error {
 		if e.flags != flagBucket || len(e.value) < bucketHeader {
-			return damaged("%q at the top is no bucket", e.key)
+			return damaged("%q at the top is not a bucket", e.key)
 		}
 		b := bucket{name: bytes.Clone(e.key), root: bo.Uint64(e.value)}
 		if b.root == 0 {
@@ -246,7 +246,7 @@ func (f *boltFile) last(ctx context.Context, b bucket) (key []byte, err error) {
 			return bytes.Clone(e.key), err
 		}
 		if p.flags != flagBranch || p.count == 0 {
-			return nil, damaged("page %d: flags %#x and %d elements are no tree's", id, p.flags, p.count)
+			return nil, damaged("page %d: flags %#x and %d elements are not valid in a tree", id, p.flags, p.count)
 		}
 		if _, id, err = p.branch(p.count - 1); err != nil {
 			return nil, err
@@ -283,7 +283,7 @@ func (f *boltFile) page(id uint64, depth int) (page, error) {
 
 func (f *boltFile) read(id, pages uint64, depth int) ([]byte, error) {
 	if id < 2 || id >= f.meta.high || pages > f.meta.high-id {
-		return nil, damaged("page %d and %d behind it are outside the file's %d", id, pages-1, f.meta.high)
+		return nil, damaged("page %d and %d after it are outside the file's %d", id, pages-1, f.meta.high)
 	}
 	n := int64(pages) * f.pageSize
 	if int64(cap(f.buffers[depth])) < n {

@@ -67,7 +67,7 @@ func TestBoltFileFindsDamage(t *testing.T) {
 			bo.PutUint32(b[4:], first-pageElementSize)
 		}, "not above the one before"},
 		{"a bucket inside a bucket", func(p patched, _ uint64) { bo.PutUint32(p.element(p.child(), 0), flagBucket) }, "unknown flags"},
-		{"no bucket at the top", func(p patched, _ uint64) { bo.PutUint32(p.element(p.meta.root, 0), 0) }, "is no bucket"},
+		{"no bucket at the top", func(p patched, _ uint64) { bo.PutUint32(p.element(p.meta.root, 0), 0) }, "is not a bucket"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			p := patch(t)

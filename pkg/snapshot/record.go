@@ -64,12 +64,12 @@ func ParseRecord(name, value []byte) (Record, error) {
 	for b := value; len(b) > 0; {
 		number, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
-			return r, damaged("revision %d_%d holds no key and value", r.Revision, r.Sub)
+			return r, damaged("revision %d_%d contains no key and value", r.Revision, r.Sub)
 		}
 		b = b[n:]
 		size := protowire.ConsumeFieldValue(number, kind, b)
 		if size < 0 {
-			return r, damaged("revision %d_%d holds no key and value", r.Revision, r.Sub)
+			return r, damaged("revision %d_%d contains no key and value", r.Revision, r.Sub)
 		}
 		switch {
 		case number == 1 && kind == protowire.BytesType:

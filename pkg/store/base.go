@@ -180,7 +180,7 @@ func (b damagedBase) Read([]byte) (int, error) { return 0, b.error }
 
 func (damagedBase) Close() error { return nil }
 
-var errTooMuch = errors.New("it unpacks to more than its .info tells")
+var errTooMuch = errors.New("it unpacks to more than the size in its .info")
 
 // baseReader decompresses a base, and checks size and hashes at the end.
 type baseReader struct {
@@ -223,13 +223,13 @@ func (r *baseReader) end(err error) error {
 	case !errors.Is(err, io.EOF):
 		return fmt.Errorf("read %s: %w", r.object, damaged("%w", err))
 	case r.n != r.info.Size || hex.EncodeToString(r.sum.Sum(nil)) != r.info.SHA256:
-		return fmt.Errorf("read %s: %w", r.object, damaged("it is not what its .info tells"))
+		return fmt.Errorf("read %s: %w", r.object, damaged("it doesn't match its .info"))
 	}
 	if _, err := io.Copy(io.Discard, r.stored); err != nil {
 		return fmt.Errorf("get %s: %w", r.object, err)
 	}
 	if r.stored.n != r.info.StoredSize || hex.EncodeToString(r.stored.sum.Sum(nil)) != r.info.StoredSHA256 {
-		return fmt.Errorf("read %s: %w", r.object, damaged("it is not what its .info tells"))
+		return fmt.Errorf("read %s: %w", r.object, damaged("it doesn't match its .info"))
 	}
 	return io.EOF
 }
@@ -274,7 +274,7 @@ func (a *Archive) CheckStored(ctx context.Context, timeline TimelineID, b Base) 
 		return fmt.Errorf("get %s: %w", object, err)
 	}
 	if n != b.Info.StoredSize || hex.EncodeToString(h.Sum(nil)) != b.Info.StoredSHA256 {
-		return fmt.Errorf("read %s: %w", object, damaged("it is not what its .info tells"))
+		return fmt.Errorf("read %s: %w", object, damaged("it doesn't match its .info"))
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func decodeDocument(b []byte, v any) (d document, err error) {
 		return d, damaged("%w", err)
 	}
 	if rest, err := io.ReadAll(strict.Buffered()); err != nil || string(bytes.TrimRight(rest, "\n")) != "" || strict.More() {
-		return d, damaged("there is more behind the document")
+		return d, damaged("unexpected data after the document")
 	}
 	sum := sha256.Sum256(d.Content)
 	if d.SHA256 != hex.EncodeToString(sum[:]) {

@@ -90,7 +90,7 @@ func parseRecipient(text string) ([]age.Recipient, error) {
 	}
 	content, err := os.ReadFile(text)
 	if err != nil {
-		return nil, fmt.Errorf("it is neither age1…, ssh-ed25519 … or ssh-rsa … nor a file of such: %w", err)
+		return nil, fmt.Errorf("it is not age1…, ssh-ed25519 …, ssh-rsa … or a file with such keys: %w", err)
 	}
 	return parseLines(string(content), parsePublicKey)
 }
@@ -109,7 +109,7 @@ func parseLines[K any](content string, parse func(line string) (K, error)) (list
 		list = append(list, one)
 	}
 	if len(list) == 0 {
-		return nil, errors.New("there is none in that file")
+		return nil, errors.New("that file contains no key")
 	}
 	return list, nil
 }

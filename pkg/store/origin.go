@@ -62,14 +62,14 @@ func (a *Archive) originProblem(place string, content, signature []byte) string 
 	case len(signature) == 0:
 		return "it is not signed"
 	case len(signature) != signatureSize:
-		return fmt.Sprintf("a signature of %d bytes is none", len(signature))
+		return fmt.Sprintf("a signature of %d bytes is invalid", len(signature))
 	}
 	key, made := ed25519.PublicKey(signature[:ed25519.PublicKeySize]), signature[ed25519.PublicKeySize:]
 	switch {
 	case !slices.ContainsFunc(a.keys.Trusted, func(t ed25519.PublicKey) bool { return t.Equal(key) }):
 		return "it names the key " + WriterFingerprint(key)
 	case !ed25519.Verify(key, signed(place, content), made):
-		return "its signature is of something else, or of another place"
+		return "its signature doesn't match its content or location"
 	}
 	return ""
 }
@@ -164,14 +164,14 @@ func parseWriter(text string) ([]ed25519.PublicKey, error) {
 	}
 	content, err := os.ReadFile(text)
 	if err != nil {
-		return nil, fmt.Errorf("it is neither ssh-ed25519 … nor a file of such: %w", err)
+		return nil, fmt.Errorf("it is not ssh-ed25519 … or a file with such keys: %w", err)
 	}
 	return parseLines(string(content), parseWriterKey)
 }
 
 func parseWriterKey(line string) (ed25519.PublicKey, error) {
 	if strings.Contains(line, "PRIVATE KEY") {
-		return nil, errors.New("there is a secret key: to trust a writer takes the public one, ssh-ed25519 …")
+		return nil, errors.New("this is a secret key: use the writer's public key, ssh-ed25519 …")
 	}
 	public, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	if err != nil {
@@ -182,7 +182,7 @@ func parseWriterKey(line string) (ed25519.PublicKey, error) {
 			return key, nil
 		}
 	}
-	return nil, fmt.Errorf("a key of the type %s: a writer's is ssh-ed25519", public.Type())
+	return nil, fmt.Errorf("the key has the type %s, but must be ssh-ed25519", public.Type())
 }
 
 // ReadSigner reads a writer's private key: ed25519, in the format of ssh-keygen or PKCS #8. It must

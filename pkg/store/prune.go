@@ -18,7 +18,7 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 		return nil
 	}
 	if err := a.replaceDocument(ctx, p.Timeline, prunedObject, p.Holes); err != nil {
-		return fmt.Errorf("note what goes: %w", err)
+		return fmt.Errorf("record the revisions to prune: %w", err)
 	}
 	for _, b := range p.Bases {
 		for _, object := range []string{b.name("base") + infoSuffix, a.baseObject(b.Mark, b.Sealed)} {

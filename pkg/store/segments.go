@@ -93,9 +93,9 @@ func checkPlace(e *segment.Envelope, timeline TimelineID, s Segment) error {
 	case err != nil:
 		return err
 	case e.Name() != s.Name:
-		return damaged("it is that of %s", e.Name())
+		return damaged("it belongs to %s", e.Name())
 	case e.Timeline != string(timeline):
-		return damaged("it is of the timeline %s", e.Timeline)
+		return damaged("it belongs to timeline %s", e.Timeline)
 	case int64(len(head))+e.Body.Size != s.Size:
 		return damaged("it has %d bytes, and should have %d", s.Size, int64(len(head))+e.Body.Size)
 	}
@@ -164,7 +164,7 @@ func (r *SegmentReader) end() error {
 	}
 	n, err := io.Copy(io.Discard, r.checked)
 	if err == nil && n > 0 {
-		err = damaged("%d bytes behind what is encrypted", n)
+		err = damaged("%d unexpected bytes after the encrypted data", n)
 	}
 	return err
 }

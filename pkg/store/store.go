@@ -59,7 +59,7 @@ func (id ArchiveID) String() string { return id.Name + "/" + id.Etcd }
 func (id ArchiveID) Validate() error {
 	for _, part := range []string{id.Name, id.Etcd} {
 		if !folderPattern.MatchString(part) {
-			return fmt.Errorf("archive name %q: letters, digits, dot, dash and underscore, and first a letter or digit", part)
+			return fmt.Errorf("archive name %q: use letters, digits, dots, dashes and underscores, and start with a letter or digit", part)
 		}
 	}
 	return nil

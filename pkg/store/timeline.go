@@ -107,7 +107,7 @@ func (a *Archive) Timelines(ctx context.Context) (list []Timeline, err error) {
 		case err != nil:
 			failed = append(failed, err)
 		case t.ID != id:
-			failed = append(failed, fmt.Errorf("read timeline %s: %w", id, damaged("it is that of %s", t.ID)))
+			failed = append(failed, fmt.Errorf("read timeline %s: %w", id, damaged("it belongs to %s", t.ID)))
 		default:
 			list = append(list, t)
 		}

@@ -187,12 +187,12 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		return judgeJob(object, time.Now())
 	case "endpoints":
 		if made, err := w.hasSelector(ctx, o); err != nil || made {
-			return &Left{Reason: "its Service makes it", rebuilt: true}, err
+			return &Left{Reason: "its Service recreates it", rebuilt: true}, err
 		}
 	case "endpointslices":
 		switch object.GetLabels()[discoveryv1.LabelManagedBy] { // users set other manager names on their own slices
 		case "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io":
-			return &Left{Reason: "its Service makes it", rebuilt: true}, nil
+			return &Left{Reason: "its Service recreates it", rebuilt: true}, nil
 		}
 	case "persistentvolumeclaims":
 		return w.judgeClaim(ctx, o, object)
@@ -245,7 +245,7 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	case key == "":
 		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
 	}
-	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, and no other of the %s is: if the API servers no longer have that key, they could list none of them", key, o.Resource), newUID: o.meta != nil}, nil
+	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, which no other %s use: if the API servers no longer have that key, listing them would fail", key, o.Resource), newUID: o.meta != nil}, nil
 }
 
 // isAlone reports whether everything currently in a directory is encrypted with other keys. An empty key stands for
