@@ -69,8 +69,8 @@ func daysOld(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// forge implements "forge DIR AGE REVISION". It adds a base to the archive in DIR, as an attacker could
-// who can write files there but has no key. AGE is a duration, and may be negative.
+// forge implements "forge DIR AGE REVISION". It adds a base to the archive in DIR, like an attacker who
+// can write files there but has no key. AGE is a duration, and may be negative.
 func forge(ts *testscript.TestScript, _ bool, args []string) {
 	folders, err := filepath.Glob(filepath.Join(ts.MkAbs(args[0]), "test", "main", "*"))
 	ts.Check(err)

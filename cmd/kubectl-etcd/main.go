@@ -37,9 +37,9 @@ func surviveBrokenPipes() {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 }
 
-// untilHangUp returns a context that SIGHUP cancels, unless nohup had the process ignore it.
-// A second SIGHUP must not kill the process: when a session drops, the kernel and the shell
-// each send one.
+// untilHangUp returns a context that SIGHUP cancels, unless nohup made the process ignore
+// it. A second SIGHUP must not kill the process: when a session drops, the kernel and the
+// shell each send one.
 func untilHangUp(ctx context.Context) (context.Context, context.CancelFunc) {
 	if signal.Ignored(syscall.SIGHUP) {
 		return context.WithCancel(ctx)

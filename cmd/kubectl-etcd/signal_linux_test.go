@@ -32,7 +32,7 @@ func TestInterruptWhileNobodyReads(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = c.Wait() // the state says it
+		_ = c.Wait() // ProcessState has the result
 	}()
 	defer func() {
 		_ = c.Process.Kill() // it may have ended

@@ -50,7 +50,7 @@ func TestSignals(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_ = c.Wait() // the state says it
+			_ = c.Wait() // ProcessState has the result
 			if code := c.ProcessState.ExitCode(); code != test.code {
 				t.Errorf("%v, want exit code %d", c.ProcessState, test.code)
 			}
@@ -98,7 +98,7 @@ func TestBrokenPipe(t *testing.T) {
 		dir, gone := t.TempDir(), brokenPipe(t)
 		c := exec.Command("kubectl-etcd", "backup", "-f", filepath.Join(dir, "x.db"), "--endpoints", endpoint)
 		c.Stdout, c.Stderr = gone, gone
-		_ = c.Run() // the state says it
+		_ = c.Run() // ProcessState has the result
 		if code, left := c.ProcessState.ExitCode(), names(t, dir); code != 1 || left != "x.db" {
 			t.Errorf("%v, left %q; want exit code 1, and the file alone", c.ProcessState, left)
 		}
@@ -107,7 +107,7 @@ func TestBrokenPipe(t *testing.T) {
 		var stderr bytes.Buffer
 		c := exec.Command("kubectl-etcd", "backup", "-f", "-", "--endpoints", endpoint)
 		c.Stdout, c.Stderr = brokenPipe(t), &stderr
-		_ = c.Run() // the state says it
+		_ = c.Run() // ProcessState has the result
 		if code := c.ProcessState.ExitCode(); code != 1 || strings.Contains(stderr.String(), "error:") {
 			t.Errorf("%v, want exit code 1 and no error in:\n%s", c.ProcessState, stderr.String())
 		}
