@@ -35,7 +35,7 @@ type Options struct {
 	SignKey string
 }
 
-// Paths in the container. Scratch is for encrypted data that waits for its upload.
+// Paths in the container. Scratch is for encrypted data waiting to be uploaded.
 const (
 	CertDir = "/etcd-certs"
 	KeyDir  = "/writer-key"
@@ -80,7 +80,7 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 	no, root := false, int64(0)
 	return corev1.PodSpec{
 		AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
-		HostNetwork: true, DNSPolicy: corev1.DNSClusterFirstWithHostNet, // the members' addresses are the nodes'
+		HostNetwork: true, DNSPolicy: corev1.DNSClusterFirstWithHostNet, // the members use their nodes' addresses
 		Affinity:                      &corev1.Affinity{NodeAffinity: onControlPlane()},
 		Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		PriorityClassName:             "system-cluster-critical",
