@@ -130,8 +130,8 @@ func (o *agentOptions) run(ctx context.Context) error {
 	return o.printYAML(agent.Objects(options))
 }
 
-// cluster returns the one etcd that the flags name, and shows what could not be read: a member that was not found
-// would be missing in the manifest for good.
+// cluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
+// found would be permanently missing from the manifest.
 func (o *agentOptions) cluster(ctx context.Context) (discover.Cluster, *connect.Kubernetes, error) {
 	k, err := o.find(ctx)
 	if err != nil {
@@ -190,8 +190,8 @@ func endpointsOf(c discover.Cluster) []string {
 	return endpoints
 }
 
-// publicKeys returns the keys of a recipient: itself, or the lines of its file, which does not exist in the pod.
-// Both have been parsed before.
+// publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
+// exist in the pod. Both have already been parsed.
 func publicKeys(recipient string) (keys []string) {
 	content, err := os.ReadFile(recipient)
 	if err != nil {

@@ -106,8 +106,8 @@ func isDuration(text string) error {
 	return err
 }
 
-// maxPauseArgs returns the longest pause that the liveness probes of all members allow. The pod has no permission
-// to ask for it.
+// maxPauseArgs returns the longest pause that the liveness probes of all members allow. The pod has no
+// permission to look it up.
 func maxPauseArgs(c discover.Cluster) []string {
 	least := time.Duration(0)
 	for _, pod := range c.Pods {

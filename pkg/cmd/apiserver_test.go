@@ -17,8 +17,8 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// apiServer is an API server of one of the clusters that discover's tests know, and the flag that
-// leads there. It has pods and nodes, but for the lost ones, and lets nobody into a pod.
+// apiServer starts an API server for one of discover's test clusters, and returns the flag that
+// points to it. It serves pods and nodes, except the lost ones, and refuses all access into pods.
 func apiServer(t *testing.T, name string, lost ...string) []string {
 	t.Helper()
 	file, err := os.Open(filepath.Join("../discover/testdata", name, "cluster.yaml"))

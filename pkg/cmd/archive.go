@@ -21,7 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// The environment's twins of the archive's flags.
+// Environment variables that correspond to the archive flags.
 const (
 	archiveEnv   = "KUBECTL_ETCD_ARCHIVE"
 	recipientEnv = "KUBECTL_ETCD_RECIPIENT"
@@ -83,7 +83,7 @@ func (f *archiveFlags) scratch() (string, error) {
 	return dir, nil
 }
 
-// take fills in from the environment what no flag says.
+// take fills in unset flags from the environment.
 func (f *archiveFlags) take(getenv func(string) string) {
 	if f.location == "" {
 		f.location = getenv(archiveEnv)
@@ -102,7 +102,7 @@ func (f *archiveFlags) take(getenv func(string) string) {
 	}
 }
 
-// readAgain are the flags that lead another command to what this one reads.
+// readAgain lists the flags that make another command read the same source.
 func (f *archiveFlags) readAgain() (argv []string) {
 	for _, one := range []struct {
 		flag   string
@@ -132,7 +132,7 @@ func splitList(text string) (list []string) {
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
 
-// writerKeys are the public keys to encrypt to, and the secret one to sign with.
+// writerKeys are the public keys to encrypt to, and the private key to sign with.
 func (f *archiveFlags) writerKeys(s *session) (keys store.Keys, err error) {
 	if keys.Recipients, err = f.writerRecipients(s); err != nil || f.signKey == "" {
 		return keys, err
@@ -167,7 +167,7 @@ func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 	return recipients, nil
 }
 
-// trustedWriters are the public keys of those whose objects count.
+// trustedWriters are the public keys of the writers whose objects are accepted.
 func (f *archiveFlags) trustedWriters() ([]ed25519.PublicKey, error) {
 	trusted, err := store.ParseWriters(f.trusted)
 	if err != nil {
@@ -184,7 +184,7 @@ func (f *archiveFlags) readerKeys(s *session) (keys store.Keys, err error) {
 	return keys, err
 }
 
-// askPassphrase asks at a terminal, unseen.
+// askPassphrase prompts for a passphrase at a terminal, without echoing it.
 func (s *session) askPassphrase(file string) (string, error) {
 	in, ok := s.In.(*os.File)
 	if !ok || !render.Detect(s.ErrOut, s.getenv, s.colors).TTY {
@@ -196,7 +196,7 @@ func (s *session) askPassphrase(file string) (string, error) {
 	return string(word), err
 }
 
-// openBucket opens the place.
+// openBucket opens the archive's storage location.
 func (f *archiveFlags) openBucket(ctx context.Context, create bool) (*store.Bucket, error) {
 	if f.location == "" {
 		return nil, again(usagef("--archive is missing: say where the archive is, in a folder or in object storage"), "--archive", "s3://BUCKET/PREFIX")
@@ -240,7 +240,7 @@ func (f *archiveFlags) which(ctx context.Context, bucket *store.Bucket, etcdName
 	matching := slices.DeleteFunc(slices.Clone(all), func(id store.ArchiveID) bool {
 		return f.archiveName != "" && id.Name != f.archiveName || etcdName != "" && id.Etcd != etcdName
 	})
-	if f.archiveName == "" && etcdName == "" && len(matching) > 1 { // of one cluster, the main one
+	if f.archiveName == "" && etcdName == "" && len(matching) > 1 { // if the archives all belong to one cluster, use the main etcd's
 		name := matching[0].Name
 		same := !slices.ContainsFunc(matching, func(id store.ArchiveID) bool { return id.Name != name })
 		if main := (store.ArchiveID{Name: name, Etcd: "main"}); same && slices.Contains(matching, main) {
@@ -269,7 +269,7 @@ func archiveAgain(id store.ArchiveID) command.Command {
 	return command.Again("--archive-name", id.Name, "--etcd", id.Etcd)
 }
 
-// openTimeline opens the archive that is meant, to read one timeline of it.
+// openTimeline opens the selected archive to read one of its timelines.
 func (f *archiveFlags) openTimeline(ctx context.Context, s *session, etcdName string) (*store.Archive, *store.Contents, func() error, error) {
 	keys, err := f.readerKeys(s)
 	if err != nil {
@@ -300,14 +300,15 @@ func isSigned(c *store.Contents) bool {
 	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed })
 }
 
-// history returns the contents of the chosen timeline, and of all. If there are several, the user must choose.
+// history returns the contents of the chosen timeline, and of all timelines. If there are several, the user
+// must choose.
 func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Contents, []*store.Contents, error) {
 	timelines, err := a.Timelines(ctx)
 	switch {
 	case err == nil:
 	case !store.OnlyDamaged(err):
 		return nil, nil, err
-	case f.timeline == "" && len(timelines) > 0: // it may be the newest one that is damaged
+	case f.timeline == "" && len(timelines) > 0: // the damaged timeline may be the newest
 		return nil, nil, withHint(err, "choose another timeline from this list: %s; then run this: %s", seeBackups, command.Again("--timeline", "ID"))
 	case len(timelines) == 0:
 		return nil, nil, err

@@ -14,8 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
-// findArchive chooses an archive for what the running etcd has forgotten: the one in the environment, or else the
-// installed agent's. It reports whether there is one.
+// findArchive chooses an archive for history that the running etcd no longer has: the one in the environment,
+// or else the installed agent's. It reports whether there is one.
 func (f *archiveFlags) findArchive(ctx context.Context, t *target, c *connect.Cluster) (bool, error) {
 	if f.take(t.getenv); f.location == "" && ownEtcd(c) {
 		if err := f.takeFromAgent(ctx, t, c); err != nil {

@@ -46,7 +46,7 @@ func twoHistories(t *testing.T) (*store.Archive, []store.TimelineID) {
 	return a, ids
 }
 
-// Of several histories nobody chooses but the caller.
+// If there are several timelines, the caller must choose one.
 func TestHistory(t *testing.T) {
 	a, ids := twoHistories(t)
 	_, all, err := (&archiveFlags{}).history(t.Context(), a)
@@ -121,7 +121,7 @@ func TestKeepFlags(t *testing.T) {
 	}
 }
 
-// --follow prunes by the same rules, and not what is young.
+// --follow prunes by the same rules, and keeps recent backups.
 func TestKeepApply(t *testing.T) {
 	a, _ := twoHistories(t)
 	f := keepFlags{rules: store.Keep{Last: 1}}
@@ -131,7 +131,7 @@ func TestKeepApply(t *testing.T) {
 	}
 }
 
-// What is damaged in one history does not keep the others from being pruned.
+// Damage in one timeline does not keep the others from being pruned.
 func TestKeepApplyBesideDamage(t *testing.T) {
 	a, ids := twoHistories(t)
 	start := time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC)
@@ -159,8 +159,8 @@ func TestKeepApplyBesideDamage(t *testing.T) {
 	}
 }
 
-// A writer that signs prunes by its own bases alone. Those that somebody else wrote stay, and are
-// told of once.
+// A writer that signs counts only its own bases when pruning. Those that somebody else wrote
+// stay, and are reported once.
 func TestKeepApplyOfASigningWriter(t *testing.T) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -221,7 +221,8 @@ func TestKeepApplyOfASigningWriter(t *testing.T) {
 	}
 }
 
-// Names that anyone can add don't make an old archive look fresh to who knows its writer.
+// Names that anyone can add don't make an old archive look fresh to a user who knows its
+// writer.
 func TestNewestOfSignedArchive(t *testing.T) {
 	public, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

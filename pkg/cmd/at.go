@@ -42,7 +42,7 @@ Without a command it starts a shell.
 The time can be a time of day (14:03), an age (1h), a timestamp such as 2026-07-25T14:30:00Z, or an
 etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reaches further back.`
 
-// atOptions are those of "kubectl etcd at".
+// atOptions are the options of "kubectl etcd at".
 type atOptions struct {
 	target
 	archiveFlags
@@ -124,7 +124,7 @@ func timeAfterAt(args []string) []string {
 }
 
 func (o *atOptions) run(ctx context.Context) (err error) {
-	// Ctrl-C cancels the search for the revision. After that, it is for the command that runs.
+	// Ctrl-C cancels the search for the revision. After that, it goes to the running command.
 	searching, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	detach := context.AfterFunc(ctx, cancel)
@@ -171,7 +171,8 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	return err
 }
 
-// start serves the cluster at that time, from the running etcd, a snapshot file or an archive.
+// start serves the cluster as it was at the requested time, from the running etcd, a snapshot
+// file or an archive.
 func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, error) {
 	namespace, _, err := o.kube.ToRawKubeConfigLoader().Namespace()
 	if err != nil {

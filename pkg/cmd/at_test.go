@@ -32,7 +32,7 @@ func TestAtUsage(t *testing.T) {
 		"at 1h --from-file a --archive b": "--from-file and --archive can't be combined",
 		"at yesterday":                    `"yesterday" is neither a revision nor an earlier time`,
 		"at 2999-01-01T00:00:00Z":         `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
-		"at -1h --endpoints ftp://a -- x": "neither http nor https", // the time was taken
+		"at -1h --endpoints ftp://a -- x": "neither http nor https", // the time was accepted
 	} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
@@ -59,7 +59,7 @@ func TestParseWhen(t *testing.T) {
 	}
 }
 
-// What etcd has forgotten comes from the archive.
+// History that etcd no longer has comes from the archive.
 func TestAt(t *testing.T) {
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})

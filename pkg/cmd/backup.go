@@ -179,8 +179,8 @@ func (o *backupOptions) run(ctx context.Context) (err error) {
 	return o.print(report)
 }
 
-// explainBackup returns the missing permission if that is why no member gave a snapshot. A full disk stays the
-// cause, whatever was refused before.
+// explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
+// still reported as the cause, even if an earlier request was refused.
 func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 	if !errors.Is(err, backup.ErrNoMember) {
 		return err
@@ -195,8 +195,8 @@ func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 	return cmp.Or(c.Refused(ctx), damagedSource(err))
 }
 
-// damagedSource adds a hint to the error of a complete snapshot that is damaged. The hints for restore would be
-// about an existing file.
+// damagedSource adds a hint to the error for a snapshot that is complete but damaged. The hints for restore
+// would be about an existing file.
 func damagedSource(err error) error {
 	if !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, snapshot.ErrNotSnapshot) {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// A member is meant by every name that status shows for it.
+// A member can be selected by any name that status shows for it.
 func TestMatchFrom(t *testing.T) {
 	members := []etcd.MemberView{
 		{Name: "m1", Pod: "etcd-node1", Node: "node1", Source: "etcd-node1"},
@@ -36,7 +36,7 @@ func TestMatchFrom(t *testing.T) {
 	}
 }
 
-// A real member says itself what it is called.
+// A real member reports its own name.
 func TestResolveFrom(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	source := cluster.Sources()[0]

@@ -35,7 +35,7 @@ func openTerminal(t *testing.T) (inner, outer *os.File) {
 	return inner, outer
 }
 
-// A database on a terminal helps nobody, and its values could steer it.
+// A database printed to a terminal is useless, and its values could control the terminal.
 func TestBackupKeepsOffTheTerminal(t *testing.T) {
 	s, _, _ := testSession(nil)
 	s.Out, _ = openTerminal(t)
@@ -45,7 +45,7 @@ func TestBackupKeepsOffTheTerminal(t *testing.T) {
 	}
 }
 
-// What is meant for programs is for a person where it is read on a terminal.
+// On a terminal, machine-readable output is cleaned like output for people.
 func TestNoFormatSteersTheTerminal(t *testing.T) {
 	const name = "a\x1b[31mb\u202e"
 	for _, output := range []string{"name", "json", "jsonpath={.metadata.name}"} {

@@ -84,7 +84,7 @@ func TestBackupEvents(t *testing.T) {
 	}
 }
 
-// A refused tunnel is the reason only where no member was left.
+// A refused tunnel is the reason only if no member was left.
 func TestBackupErrorIsNotHiddenByARefusal(t *testing.T) {
 	s, _, _ := testSession(nil)
 	o := newTarget(s)
@@ -107,7 +107,7 @@ func TestBackupErrorIsNotHiddenByARefusal(t *testing.T) {
 	}
 }
 
-// The snapshot that was just taken is no file to choose another instead of.
+// For a snapshot that was just taken, the hint must not suggest choosing another file.
 func TestBackupHintsAtTheMember(t *testing.T) {
 	for reason, code := range map[error]int{snapshot.ErrDamaged: exitDamaged, snapshot.ErrNotSnapshot: exitError, snapshot.ErrNoChecksum: exitError} {
 		err := errors.Join(backup.ErrNoMember, fmt.Errorf("a: inspect snapshot: %w", reason))

@@ -167,7 +167,8 @@ func (o *backupsOptions) print(list []history) error {
 	return s.Flush()
 }
 
-// view shows up to when a timeline can be restored, its ranges, and what is damaged.
+// view shows the latest time to which a timeline can be restored, its ranges, and
+// what is damaged.
 func (o *backupsOptions) view(s *render.Screen, h history) {
 	state, text := s.State("ok", render.Good), ""
 	switch {

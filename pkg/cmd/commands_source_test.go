@@ -18,10 +18,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// helpText is where a command may stand as words: nobody knows there which cluster is meant.
+// helpText is where a command may appear as plain text, because no cluster is known there.
 var helpText = regexp.MustCompile(`(?:Example|Examples|Long|Short|Help|documentHead)$|^title$|VarP?$`)
 
-// A command within a string has no flags, and leads to another cluster: it is a command.Command.
+// A command within a string has no flags, and leads to another cluster, so it must be a
+// command.Command.
 func TestNoStringHoldsACommand(t *testing.T) {
 	s, _, _ := testSession(nil)
 	ours := regexp.MustCompile(commandName + " (?:" + strings.Join(namesOf(newRootCommand(s)), "|") + `)\b`)
@@ -44,7 +45,7 @@ func TestNoStringHoldsACommand(t *testing.T) {
 	}
 }
 
-// What comes behind a command is copied with it.
+// Any text after a command would be copied along with it.
 func TestNothingStandsBehindACommand(t *testing.T) {
 	packages := map[string][]*ast.File{}
 	for _, file := range goFiles(t, "..") {
@@ -113,8 +114,8 @@ func parseFile(t *testing.T, file string) *ast.File {
 	return parsed
 }
 
-// TestPrintedCommandsRun: each command of the source is one that the program takes as it is printed, and
-// leads to the cluster and the archive that the flags name.
+// TestPrintedCommandsRun: each command in the source is accepted by the program as printed, and leads to
+// the cluster and the archive that the flags name.
 func TestPrintedCommandsRun(t *testing.T) {
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})
 	dir := t.TempDir()
@@ -137,11 +138,11 @@ func TestPrintedCommandsRun(t *testing.T) {
 	}
 	member := cluster.Members[0]
 	values := map[string][]string{
-		// What stands for something that only the user knows.
+		// Placeholders for values that only the user knows.
 		"NAME": {"node9"}, "ID": {member.ID().String()}, "KEY": {recipient}, "WRITER": {writer}, "FILE": {dir + "/file"}, "DIR": {dir + "/data"},
 		"NAMESPACE": {"tenant"}, "TYPE/NAME": {"namespace/tenant"}, "URL": {"https://10.0.0.9:2380"}, "ids": {"H01,H30"}, "URL,URL": {member.ClientURL}, "https://HOST:2379": {member.ClientURL}, "LOCATION": {dir + "/archive"},
 		"archive-key.txt": {dir + "/new-key"}, "second-key.txt": {dir + "/second-key"}, "snapshot.db": {dir + "/new.db"}, "restored": {dir + "/restored"},
-		// What the program knows.
+		// Values that the program fills in.
 		"view.Argument()": {member.Name}, "m.View.Argument()": {member.Name}, "p.member.View.Argument()": {member.Name}, "down[0]": {member.Name}, "odd": {member.Name}, `limits.seconds("db-growth-sample").String()`: {"1m0s"}, "m.ID().String()": {member.ID().String()}, "m.View.Member.ID.String()": {member.ID().String()}, "p.member.View.Member.ID.String()": {member.ID().String()},
 		"added.ID.String()": {member.ID().String()}, "add.Member": {"node9"}, "name": {"node9"}, "peerURLs": {"https://10.0.0.9:2380"}, "path": {dir + "/snapshot.db"}, "use": {dir + "/snapshot.db"},
 		`strings.Join(add.PeerURLs, ",")`: {"https://10.0.0.9:2380"}, `strings.Join(view.Member.PeerURLs, ",")`: {"https://10.0.0.9:2380"},
@@ -207,7 +208,8 @@ func needsOf(e ast.Expr) (needs command.Needs) {
 	return needs
 }
 
-// runPrinted runs a line as it is typed, but changes no cluster, and ends what would go on.
+// runPrinted runs a line as it is typed, but changes no cluster, and stops commands that
+// would keep running.
 func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	line := printed.With(flags)
 	args := shellWords(line)[2:]
@@ -218,7 +220,8 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	// restore ends so, too, once it has listed a folder's snapshots; it says no error then.
+	// restore also exits with this code after listing a folder's snapshots, but prints no
+	// error.
 	if code := s.execute(ctx, root, args); code == exitUsage && strings.Contains(errOut.String(), "error: ") {
 		t.Errorf("%s\n%s", line, errOut)
 	}

@@ -192,7 +192,7 @@ func keyPrefixFlag(c *connect.Cluster) string {
 	return ""
 }
 
-// containsKubernetes reports whether API servers use this etcd: they write there what they have compacted
+// containsKubernetes reports whether API servers use this etcd: they record their compactions in it
 // (k8s.io/apiserver storage/etcd3/compact.go), or store their objects there.
 func containsKubernetes(ctx context.Context, client *etcd.Client, prefix string) (found bool, err error) {
 	value, _, err := client.ValueAt(ctx, "compact_rev_key", 0)

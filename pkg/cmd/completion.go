@@ -19,7 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// completionTime limits how long a shell waits for words.
+// completionTime limits how long a shell waits for completions.
 const completionTime = 3 * time.Second
 
 // completer returns the words that a shell can complete, each with its description after a tab.
@@ -47,7 +47,7 @@ func addCompletions(s *session, c *cobra.Command) {
 		switch complete, known := words[f.Name]; {
 		case f.Name == "check" || f.Name == "skip":
 			err = c.RegisterFlagCompletionFunc(f.Name, checkWords)
-		case known && (f.Name != "from" || c.Name() == "backup"): // elsewhere it is a time
+		case known && (f.Name != "from" || c.Name() == "backup"): // for other commands, --from is a time
 			err = c.RegisterFlagCompletionFunc(f.Name, s.completing(complete))
 		}
 		if err != nil {
@@ -86,7 +86,8 @@ func (s *session) completing(words completer) cobra.CompletionFunc {
 	}
 }
 
-// plainWords leaves out what is not one plain word, because a shell may insert the words unquoted.
+// plainWords leaves out anything that is not a single plain word, because a shell may insert the
+// words unquoted.
 func plainWords(words []string) (plain []string) {
 	for _, word := range words {
 		word, about, described := strings.Cut(word, "\t")

@@ -64,7 +64,7 @@ func newCompletionInstallCommand(s *session) *cobra.Command {
 	return c
 }
 
-// installCompletion writes the script, and never replaces a file of another program.
+// installCompletion writes the script, and never replaces another program's file.
 func installCompletion(dir string) (path string, err error) {
 	if dir == "" {
 		own, err := os.Executable()

@@ -38,7 +38,7 @@ func (s *session) confirm(ctx context.Context, question string) (bool, error) {
 	}
 }
 
-// agreed asks before something is done that can't be undone, unless yes is already given. Without a terminal it
+// agreed asks for confirmation of an action that can't be undone, unless yes is set. Without a terminal it
 // returns an error.
 func (s *session) agreed(ctx context.Context, question string, yes bool) error {
 	if yes {

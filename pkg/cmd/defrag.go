@@ -63,7 +63,7 @@ type defragmentation struct {
 	Namespace string              `json:"namespace,omitempty"`
 	Way       connect.Transport   `json:"way,omitempty"`
 	Plan      maintain.DefragPlan `json:"plan"`
-	// Takes is the estimated time in total; Waits is the part of it between members.
+	// Takes is the estimated total time; Waits is the part spent waiting between members.
 	Takes  time.Duration          `json:"takes"`
 	Waits  time.Duration          `json:"waits"`
 	Report *maintain.DefragReport `json:"report,omitempty"`
@@ -174,7 +174,7 @@ func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Du
 	return takes + waits, waits
 }
 
-// carryOut shows the plan, asks, and runs it.
+// carryOut shows the plan, asks for confirmation, and runs it.
 func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts maintain.DefragFacts, done defragmentation) error {
 	screen := o.planScreen()
 	viewDefragPlan(screen, done)
@@ -197,7 +197,7 @@ func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts 
 
 // resumeHints adds the next steps to the error of a run that ended early.
 func resumeHints(err error) error {
-	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while the question was open
+	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while waiting for confirmation
 		return err
 	}
 	if stopped, ok := errors.AsType[*maintain.StoppedError](err); ok {

@@ -122,8 +122,8 @@ func busyWith(metrics *etcd.Metrics) (busy []string) {
 	return busy
 }
 
-// earlierSpeed returns bytes per second, assuming that the database had its present size at earlier
-// defragmentations.
+// earlierSpeed returns bytes per second, assuming that the database had its present size during
+// earlier defragmentations.
 func earlierSpeed(metrics *etcd.Metrics, inUse int64) (speed float64, from string) {
 	seconds, times := metrics.Sum("etcd_disk_backend_defrag_duration_seconds")
 	if times == 0 || seconds <= 0 {

@@ -160,7 +160,7 @@ type defragmentationJSON struct {
 	}
 }
 
-// Where it stands is told before "interrupted" is.
+// The progress so far is reported before "interrupted".
 func TestDefragCommandInterrupted(t *testing.T) {
 	c, reach := upkeepCluster(t, etcdtest.Options{})
 	holes(t, c)
@@ -192,7 +192,8 @@ func TestDefragCommandRefuses(t *testing.T) {
 	}
 }
 
-// What somebody else looks after is left to them, for a plan too; with --override-owner not.
+// An etcd that another tool manages is refused, even for a plan, unless --override-owner is
+// given.
 func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 	for _, test := range []struct{ cluster, line, owner, advice string }{
 		{"druid", "defrag -n shoot--garden--prod", "etcd-druid", "defragmentationSchedule"},
@@ -294,11 +295,11 @@ grpc_server_started_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch",
 	}
 }
 
-// A real member's metrics tell that it streams a snapshot, for as long as it does, and how long
-// it took to be defragmented.
+// A real member's metrics show that it is streaming a snapshot, for as long as it does, and how
+// long it took to be defragmented.
 func TestMetricsOfARealMember(t *testing.T) {
 	c, _ := upkeepCluster(t, etcdtest.Options{})
-	c.Fill(640, 32<<10) // more than a connection holds unread
+	c.Fill(640, 32<<10) // more than a connection can buffer
 	i := c.Follower()
 	s, _, _ := testSession(nil)
 	o := defragOptions{target: newTarget(s), now: time.Now}
@@ -431,7 +432,8 @@ func TestCompactCommand(t *testing.T) {
 	if code != exitError || !strings.Contains(errOut, "no Kubernetes Lease that shows the time") || !strings.Contains(errOut, " --revision REVISION;") {
 		t.Errorf("no clock: %d\n%s%s", code, out, errOut)
 	}
-	// Renewed every ten seconds for ten minutes, as a node's. This machine's clock is an hour ahead of it.
+	// Renewed every ten seconds for ten minutes, like a node's Lease. This machine's clock is an hour
+	// ahead of it.
 	const key = "/registry/leases/kube-node-lease/node0"
 	now := time.Now().Add(-time.Hour)
 	revisions := map[int]int64{}
@@ -476,7 +478,7 @@ func TestCompactCommand(t *testing.T) {
 	}
 }
 
-// upkeepPlan is of three members with everything that a plan can say.
+// upkeepPlan is a plan for three members with everything that a plan can say.
 func upkeepPlan() defragmentation {
 	step := func(member string, free int64) maintain.DefragStep {
 		return maintain.DefragStep{
@@ -563,7 +565,7 @@ func TestRefusedNamesEveryReason(t *testing.T) {
 	}
 }
 
-// Only a yes is one.
+// Only a yes counts as consent.
 func TestConfirm(t *testing.T) {
 	for answer, want := range map[string]bool{"y\n": true, "YES\n": true, " yes \n": true, "n\n": false, "\n": false, "": false, "yeah\n": false} {
 		s, _, errOut := testSession(nil)
@@ -574,7 +576,7 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// Where another run was quicker there is nothing to go on with: it is waited for.
+// If another run started first, there is nothing to resume: the hint is to wait for it.
 func TestNextStepAfterADefragmentation(t *testing.T) {
 	s, _, _ := testSession(nil)
 	for _, test := range []struct {

@@ -76,7 +76,7 @@ func defragTable(plan maintain.DefragPlan) render.Table {
 	return table
 }
 
-// viewDefragReport shows the result and, if the run ended early, how far it came.
+// viewDefragReport shows the result and, if the run ended early, how far it got.
 func viewDefragReport(s *render.Screen, done defragmentation) {
 	r := done.Report
 	state := s.State("ok", render.Good)

@@ -22,14 +22,15 @@ import (
 
 const repository = "../.."
 
-// noCommands are what looks like a command line and is none, each with why.
+// noCommands lists texts that only look like command lines, each with the reason.
 var noCommands = map[string]string{
 	"kubectl-etcd change 1":                "what a hash begins with (docs/archive-format.md)",
 	"kubectl-etcd change without values 1": "what a hash begins with (docs/archive-format.md)",
 }
 
-// TestDocumentedCommands: each command line of the pages is a right one, and each that is
-// typed as it stands is run on a real cluster by e2e TestExamples, whose table says how.
+// TestDocumentedCommands: each command line in the documentation is valid, and each one
+// meant to be typed verbatim is run on a real cluster by e2e TestExamples, whose table
+// says how.
 func TestDocumentedCommands(t *testing.T) {
 	s, _, _ := testSession(nil)
 	lines, err := docs.Lines(repository, namesOf(newRootCommand(s))...)
@@ -61,7 +62,7 @@ func TestDocumentedCommands(t *testing.T) {
 // speaksOfFlag: "`tail --archive`" names a flag, and leaves out its value.
 func speaksOfFlag(err error) bool { return strings.Contains(err.Error(), "flag needs an argument") }
 
-// Wrong lines are found out.
+// Invalid command lines are detected.
 func TestWrongCommandsAreFound(t *testing.T) {
 	for text, want := range map[string]string{
 		"kubectl etcd stauts":                                   "unknown command",
@@ -87,7 +88,7 @@ func TestWrongCommandsAreFound(t *testing.T) {
 	}
 }
 
-// namesOf are the commands at the top.
+// namesOf returns the names of the top-level commands.
 func namesOf(root *cobra.Command) (names []string) {
 	for _, c := range root.Commands() {
 		names = append(names, c.Name())
@@ -95,7 +96,7 @@ func namesOf(root *cobra.Command) (names []string) {
 	return names
 }
 
-// checkLine tells what is wrong with a command line, without running it.
+// checkLine reports what is wrong with a command line, without running it.
 func checkLine(line docs.Line) error {
 	words := shellWords(line.Text)
 	switch {
@@ -125,7 +126,8 @@ func checkPlugin(args []string) error {
 	return c.ValidateArgs(c.Flags().Args())
 }
 
-// shellWords are those of the first command in text; an ellipsis stands for more of them.
+// shellWords returns the words of the first command in text; an ellipsis stands for more
+// of them.
 func shellWords(text string) (words []string) {
 	for _, word := range shellWord.FindAllString(text, -1) {
 		if strings.ContainsAny(word[:1], "|>&;") {
@@ -143,7 +145,7 @@ var (
 	unquote   = strings.NewReplacer("'", "", `"`, "")
 )
 
-// checkMake wants targets and variables that the Makefile has.
+// checkMake checks that the targets and variables exist in the Makefile.
 func checkMake(args []string) error {
 	makefile, err := os.ReadFile(filepath.Join(repository, "Makefile"))
 	if err != nil {
@@ -162,11 +164,12 @@ func checkMake(args []string) error {
 	return nil
 }
 
-// goFlags are the go command's own that take a value, and that take none.
+// goFlags are the go command's own flags, both those that take a value and
+// those that don't.
 var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-race": false}
 
-// checkGo wants the packages that "go test" and "go run" name, the tests that -run does, and
-// the flags that are the package's own.
+// checkGo checks that the packages named by "go test" and "go run", the tests named by -run,
+// and the package's own flags exist.
 func checkGo(args []string) error {
 	at := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "./") })
 	if at < 0 {
@@ -194,8 +197,8 @@ func checkGo(args []string) error {
 	return nil
 }
 
-// checkOwnFlag wants args[i], if it is a flag, to stand in source, and so its value where
-// that is a choice.
+// checkOwnFlag checks that args[i], if it is a flag, appears in source, and that its
+// value does too if it is one of a set of choices.
 func checkOwnFlag(source string, args []string, i int) error {
 	name, flag := strings.CutPrefix(args[i], "-")
 	switch {
@@ -209,7 +212,7 @@ func checkOwnFlag(source string, args []string, i int) error {
 	return nil
 }
 
-// sourceOf is all Go of a folder.
+// sourceOf returns all Go source in a folder.
 func sourceOf(dir string) (string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -54,7 +54,7 @@ var (
 		"status", "--endpoints", "https://HOST:2379", "--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key"))
 )
 
-// The command line that the user typed, changed as more than one hint says.
+// Variations of the user's command line that several hints share.
 var (
 	sameAgain    = command.Again()
 	useHelper    = command.Again("--helper").Without("--relay", "--relay-image")
@@ -222,9 +222,9 @@ func readerGone(err error) bool {
 	return errors.As(err, &path) && path.Path == os.Stdout.Name() && errors.Is(path, syscall.EPIPE)
 }
 
-// plainHints returns the hints for errors with exit code 1. If the errors of several members are joined, the first
-// match in this order counts: a wrong certificate or user concerns all members, and the user can fix it; a port
-// without an answer may be only one dead member's.
+// plainHints returns the hints for errors with exit code 1. If the errors of several members are joined, the
+// first match in this order wins: a wrong certificate or user concerns all members, and the user can fix it;
+// a port that doesn't answer may just belong to one dead member.
 func plainHints(err error) []command.Text {
 	for _, known := range []struct {
 		err  error

@@ -42,7 +42,7 @@ func connectHints(err error) []command.Text {
 	case errors.Is(err, connect.ErrHelperImage):
 		return texts("choose an image that contains cat: %s", command.Again("--helper-image", "busybox"))
 	case errors.Is(err, connect.ErrNodeCertificates):
-		if hints := plainHints(err); hints != nil { // mostly because one has expired
+		if hints := plainHints(err); hints != nil { // usually because a certificate has expired
 			return hints
 		}
 		return []command.Text{certFilesHint}
@@ -52,8 +52,8 @@ func connectHints(err error) []command.Text {
 	return nil
 }
 
-// canI returns the kubectl command that checks a right. A subresource needs its flag: in "can-i create pods/portforward"
-// kubectl takes "portforward" for a pod's name and answers another question (kubectl's
+// canI returns the kubectl command that checks a permission. A subresource needs its flag: in "can-i create
+// pods/portforward" kubectl takes "portforward" for a pod's name and answers a different question (kubectl's
 // pkg/cmd/auth/cani.go, v0.37.2).
 func canI(r connect.Right) string {
 	resource, sub, hasSub := strings.Cut(r.Resource, "/")

@@ -18,12 +18,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
-// Whatever is in the way to etcd, the next step is said.
+// Whatever prevents the connection to etcd, a hint gives the next step.
 func TestConnectHints(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		code int
-		want []string // the hints' ends, in order
+		want []string // suffixes of the hints, in order
 	}{
 		{&connect.SeveralError{Clusters: []string{"main", "events"}}, exitUsage, []string{"--etcd main"}},
 		{&connect.UnknownError{Name: "x", Clusters: []string{"main", "events"}}, exitUsage, []string{"--etcd main"}},
@@ -70,7 +70,8 @@ func TestUnreachableAPIServer(t *testing.T) {
 	}
 }
 
-// A node's certificate is used for who says yes, and knows to what.
+// A node's certificate is used only if the user agrees, after being told what
+// that involves.
 func TestOffer(t *testing.T) {
 	places := func(nodes ...string) (places []relay.Place) {
 		for _, node := range nodes {

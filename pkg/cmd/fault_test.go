@@ -30,7 +30,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// sentinels are all errors of ours that somebody may meet, by package and name.
+// sentinels are all errors of ours that a user may see, by package and name.
 var sentinels = map[string]error{
 	"backup.ErrQuota": backup.ErrQuota, "backup.ErrStalled": backup.ErrStalled, "backup.ErrNoMember": backup.ErrNoMember, "backup.ErrWrite": backup.ErrWrite,
 	"backup.ErrBaseNeeded": backup.ErrBaseNeeded, "backup.ErrSpoolFull": backup.ErrSpoolFull,
@@ -67,19 +67,19 @@ var sentinels = map[string]error{
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,
 }
 
-// within are those that another package of ours always turns into something else: into a note, a
-// row, or an error of its own.
+// within lists the sentinels that another package of ours always turns into something else: into
+// a note, a row, or an error of its own.
 var within = map[string]bool{
 	"capture.ErrFork": true, "capture.ErrCompacted": true, "capture.ErrFarBehind": true, // a base is taken
-	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // what can't be measured
-	"relay.ErrTarget": true, "relay.ErrClosed": true, // of the relay's own ends
+	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
+	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"snapshot.ErrOutside":   true, // looked for elsewhere
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun
 	"undelete.ErrCollector": true, // a note
 }
 
-// Whatever goes wrong, what to do next is said.
+// Whatever goes wrong, a hint gives the next step.
 func TestEverySentinelHasAHint(t *testing.T) {
 	declared := map[string]bool{}
 	for _, file := range goFiles(t, "..") {

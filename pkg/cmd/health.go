@@ -188,7 +188,8 @@ func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHe
 	}
 }
 
-// unlistedSilence returns why endpoints don't answer that are in no member list. No check and no row shows them.
+// unlistedSilence returns the errors of unresponsive endpoints that are in no member list. No check and no
+// row shows them.
 func unlistedSilence(f *health.Facts) (notes []string) {
 	for _, m := range f.Members {
 		if m.View.Member == nil && m.View.Status == nil {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestNothingAnswers: that nothing is found is not said where nothing was looked at, and why is.
+// TestNothingAnswers: if nothing could be checked, the output says why, and doesn't claim that
+// nothing was found.
 func TestNothingAnswers(t *testing.T) {
 	for _, test := range []struct {
 		args []string

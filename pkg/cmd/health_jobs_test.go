@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
-// TestBackupJobs: what is switched off, or has ended for good, backs nothing up and is none
-// that is late.
+// TestBackupJobs: a job that is suspended, or has ended for good, neither counts as a
+// backup nor is overdue.
 func TestBackupJobs(t *testing.T) {
 	on := time.Now().Add(-time.Hour)
 	cron := func(name string, suspended bool) *batchv1.CronJob {

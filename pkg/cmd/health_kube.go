@@ -52,7 +52,8 @@ func (k *kubeHealth) look(whole context.Context) *health.Kubernetes {
 	return found
 }
 
-// serves returns which part of the API servers' data is in this etcd, or "" if it is not theirs.
+// serves returns which part of the API servers' data is in this etcd, or "" if they don't use
+// it.
 func (k *kubeHealth) serves() string {
 	if !k.cluster.ControlPlane {
 		return ""
@@ -113,7 +114,7 @@ func countsOf(metrics health.Fact[*etcd.Metrics]) health.Fact[map[string]int64] 
 const allCounted = 3 * time.Minute
 
 func (k *kubeHealth) nodes(ctx context.Context) health.Fact[int] {
-	// One node from the cache is enough: the API server returns the number of the others.
+	// One node from the cache is enough: the API server returns the number of remaining nodes.
 	list, err := k.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{Limit: 1})
 	if err != nil {
 		return health.Unknown[int](whyNot("nodes", err))
@@ -125,7 +126,8 @@ func (k *kubeHealth) nodes(ctx context.Context) health.Fact[int] {
 	return health.Known(n)
 }
 
-// jobs returns what backs up etcd in the cluster, recognized by name, image or command.
+// jobs returns the workloads that back up etcd in the cluster, recognized by name,
+// image or command.
 func (k *kubeHealth) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 	crons, err := k.Client.BatchV1().CronJobs("").List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -146,7 +148,7 @@ func (k *kubeHealth) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 			continue // it was evicted, and another pod has replaced it
 		}
 		if _, static := agents.Items[i].Annotations[corev1.MirrorPodAnnotationKey]; static {
-			continue // an agent belongs to a Deployment; this pod is only a node's claim
+			continue // an agent belongs to a Deployment; this pod is only reported by a node
 		}
 		found = append(found, agentBackup(&agents.Items[i], time.Now()))
 	}
@@ -156,7 +158,8 @@ func (k *kubeHealth) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 // agentSelector selects the pods of "agent manifest".
 const agentSelector = "app.kubernetes.io/name=kubectl-etcd-agent"
 
-// agentBackup returns the backup of an agent. If its pod is ready, it captures changes now; --archive shows more.
+// agentBackup returns the backup of an agent. If its pod is ready, it is capturing changes; --archive shows
+// more.
 func agentBackup(pod *corev1.Pod, now time.Time) health.BackupJob {
 	job := health.BackupJob{Kind: "agent", Namespace: pod.Namespace, Name: pod.Name}
 	for _, status := range pod.Status.ContainerStatuses {
@@ -167,7 +170,8 @@ func agentBackup(pod *corev1.Pod, now time.Time) health.BackupJob {
 	return job
 }
 
-// isOff reports whether a job is suspended. Then it neither backs up nor is late.
+// isOff reports whether a job is suspended. A suspended job takes no backups and
+// is never overdue.
 func isOff(job *batchv1.CronJob) bool { return job.Spec.Suspend != nil && *job.Spec.Suspend }
 
 // backsUp reports whether a container looks like a backup of etcd.
@@ -198,7 +202,7 @@ func period(schedule string, now time.Time) (longest time.Duration) {
 		return 0
 	}
 	last := parsed.Next(now)
-	for range 10 { // more than a week of a schedule that leaves out days
+	for range 10 { // covers more than a week for a schedule that skips days
 		next := parsed.Next(last)
 		if last.IsZero() || next.IsZero() {
 			return 0
@@ -208,7 +212,7 @@ func period(schedule string, now time.Time) (longest time.Duration) {
 	return longest
 }
 
-// readKeys reads every key once, from a member that does not lead, if --deep is given.
+// readKeys reads every key once, from a member that is not the leader, if --deep is given.
 func (k *kubeHealth) readKeys(ctx context.Context, found *health.Kubernetes) {
 	if !k.deep {
 		return

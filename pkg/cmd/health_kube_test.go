@@ -29,14 +29,15 @@ func TestPeriod(t *testing.T) {
 	}
 }
 
-// An API server that has just started may not have counted everything; one that runs for long fails to.
+// An API server that has just started may not have counted everything; if it has been running for a
+// long time, its counting has failed.
 func TestCountsAfterTheStart(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
 		name  string
 		since time.Duration
 		crds  int
-		want  string // why they are not known; empty: they are
+		want  string // why the counts are unknown; empty if they are known
 	}{
 		{"all counted", 40 * time.Second, 3, ""},
 		{"not yet", 40 * time.Second, -1, "has just started"},

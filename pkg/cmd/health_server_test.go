@@ -15,8 +15,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// TestLookAtKubernetes: the API server's metrics count the objects, and what was not counted as a
-// member stays a member that may be.
+// TestLookAtKubernetes: the API server's metrics count the objects, and a pod that was not
+// counted is still treated as a possible member.
 func TestLookAtKubernetes(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/metrics" {
@@ -38,7 +38,8 @@ func TestLookAtKubernetes(t *testing.T) {
 	}
 }
 
-// What could not be looked at is missing in an agent's manifest for good: it is said.
+// Anything that could not be read would be permanently missing from an agent's
+// manifest, so it is reported.
 func TestAgentTellsWhatItDidNotSee(t *testing.T) {
 	_, _, stderr := upkeep(t.Context(), "agent manifest --defrag --image x", apiServer(t, "kubeadm", "node2"))
 	if !strings.Contains(stderr, "note: pod kube-system/etcd-node2 is not counted as etcd") {

@@ -46,7 +46,7 @@ func memberSources(c *connect.Cluster) []health.Source {
 			continue
 		}
 		list[i].Spec, list[i].Written = specOf(m.Pod.Settings), writtenIn(m.Pod.Settings)
-		if c.Kubernetes != nil { // a manifest does not say how the pod runs
+		if c.Kubernetes != nil { // a manifest has no pod status
 			list[i].Pod = m.Pod
 		}
 	}
@@ -76,7 +76,7 @@ func writtenIn(settings discover.Settings) map[string]string {
 	return flags
 }
 
-// archived returns what the archive contains of a cluster.
+// archived returns the archive's contents for a cluster.
 func (f *archiveFlags) archived(ctx context.Context, s *session, c *connect.Cluster) health.Fact[health.Archive] {
 	unknown := health.Unknown[health.Archive]
 	if f.location == "" {

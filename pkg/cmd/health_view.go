@@ -86,7 +86,7 @@ func viewResult(s *render.Screen, r health.Result) {
 	for _, line := range r.Evidence {
 		s.Item(line, render.Plain)
 	}
-	if r.Level != health.Unmeasured { // then the summary says it
+	if r.Level != health.Unmeasured { // for Unmeasured, the summary already says so
 		for _, line := range r.Unmeasured {
 			s.Item("not measured: "+line, render.Dim)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-// judged is a cluster in which two things are wrong, one is worth a word, and one could not
+// judged is a cluster in which two things are wrong, one is worth a note, and one could not
 // be measured.
 func judged() clusterHealth {
 	results := []health.Result{
@@ -164,7 +164,7 @@ func TestShortIsForFindings(t *testing.T) {
 	}
 }
 
-// TestSpecOf: what a pod tells of its settings; what stands in a file it does not.
+// TestSpecOf: a pod shows its settings, except those in a config file.
 func TestSpecOf(t *testing.T) {
 	settings := discover.Settings{"name": {Value: "a", From: discover.FromFlag}, "pre-vote": {Value: "false", From: discover.FromEnv}}
 	spec := specOf(settings)

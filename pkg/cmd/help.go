@@ -103,7 +103,7 @@ func usageLine(c *cobra.Command) string {
 	return c.CommandPath() + " COMMAND [flags]"
 }
 
-// takesArguments reports whether a command does something itself, even if it has others below it.
+// takesArguments reports whether a command does something itself, even if it has subcommands.
 func takesArguments(c *cobra.Command) bool { return c.Use != c.Name() }
 
 func writeCommands(s *render.Screen, c *cobra.Command) {

@@ -35,7 +35,7 @@ func again(err error, flags ...string) error {
 	return withHint(err, "run this: %s", command.Again(flags...))
 }
 
-// againWithout is again for flags that must be left out.
+// againWithout is like again, for flags that must be left out.
 func againWithout(err error, flags ...string) error {
 	return withHint(err, "run this: %s", command.Again().Without(flags...))
 }
@@ -84,7 +84,7 @@ func (t *target) hintFlagsFor(c discover.Cluster) command.Flags {
 }
 
 // hintFlagsOf returns the given flags that lead to the cluster and to the archive. If no archive is given,
-// LOCATION stands for it.
+// LOCATION is used as a placeholder.
 func (s *session) hintFlagsOf(flags *pflag.FlagSet) command.Flags {
 	found := command.Flags{Cluster: reaching(flags), Archive: archived(flags)}
 	if !slices.Contains(found.Archive, "--archive") && s.getenv(archiveEnv) == "" {

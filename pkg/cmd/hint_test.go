@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// A command that is printed reaches the same etcd, and gives nothing away.
+// A command that is printed reaches the same etcd, and reveals no secrets.
 func TestReaching(t *testing.T) {
 	s, _, _ := testSession(nil)
 	target, flags := newTarget(s), pflag.NewFlagSet("x", pflag.ContinueOnError)
@@ -30,7 +30,7 @@ func TestReaching(t *testing.T) {
 	}
 }
 
-// Without an archive there is no command that reads one: it has to be named, or stand in the environment.
+// A command can't read an archive unless the archive is named, or set in the environment.
 func TestHintsNameTheArchive(t *testing.T) {
 	for _, test := range []struct {
 		args, env, want string
@@ -56,7 +56,7 @@ func TestHintsNameTheArchive(t *testing.T) {
 	}
 }
 
-// Of several clusters' remedies each names its own.
+// With several clusters, each remedy names its own cluster.
 func TestHintFlagsForOneOfAll(t *testing.T) {
 	s, _, _ := testSession(nil)
 	target := newTarget(s)
@@ -97,7 +97,7 @@ func TestHintsLeadToTheSameEtcd(t *testing.T) {
 	}
 }
 
-// A wrong command line is printed again, corrected: what was wrong is no longer.
+// A wrong command line is printed again with the mistake corrected.
 func TestCorrectedLines(t *testing.T) {
 	t.Setenv("KUBECONFIG", "/nonexistent")
 	t.Chdir(t.TempDir())

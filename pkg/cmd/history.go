@@ -33,7 +33,7 @@ minutes; an archive reaches further back.
 The client is the name that it reports, such as kubectl-edit. Users are only in the API server's audit
 log. Values of Secrets are not shown.`
 
-// historyOptions are those of "kubectl etcd history".
+// historyOptions are the options of "kubectl etcd history".
 type historyOptions struct {
 	objectOptions
 	status bool

@@ -95,7 +95,8 @@ func parseDays(text string) (time.Duration, error) {
 	return time.ParseDuration(text)
 }
 
-// errSigned prevents that anybody's full backups count when old ones are deleted.
+// errSigned keeps full backups from unverified writers from counting when old
+// ones are deleted.
 var errSigned = errors.New("this archive is signed: use --trusted-writer with prune, and --sign-key with backup --follow")
 
 // plan returns what would be deleted from each timeline, and what is left alone. If the only errors are damaged

@@ -86,7 +86,7 @@ func labelled(s *render.Screen, label, text string, tone render.Tone) {
 	}
 }
 
-// exitWith ends a command that has already shown its result with an exit code.
+// exitWith sets the exit code of a command that has already shown its result.
 type exitWith int
 
 func (e exitWith) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

@@ -59,7 +59,7 @@ func testSession(environment map[string]string) (s *session, out, errOut *bytes.
 	return newSession(streams, func(name string) string { return environment[name] }), out, errOut
 }
 
-// checkUsage wants a usage error that says want; empty: no error.
+// checkUsage expects a usage error that contains want, or no error if want is empty.
 func checkUsage(t *testing.T, name string, err error, want string) {
 	t.Helper()
 	var usage *usageError
@@ -159,8 +159,8 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// What a server says must not steer the terminal: no escape sequences, no lone \r, and no line that
-// looks like one of ours.
+// What a server says must not control the terminal: no escape sequences, no lone \r, and no line
+// that looks like one of ours.
 func TestErrorsAreCleaned(t *testing.T) {
 	_, stderr := runError(t.Context(), withHint(errors.New("a: \x1b]0;owned\a\x1b[2Jboom\r\nhint: \u009b31mrun this"), "try\x1b[8m this"))
 	if want := "error: a: boom\n  hint: 31mrun this\nhint: try this\n"; stderr != want {
@@ -177,7 +177,8 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// Every command's --help fits on a screen, and "help COMMAND" has all: details, flags and exit codes.
+// Every command's --help fits on a screen, and "help COMMAND" has everything: details, flags and exit
+// codes.
 func TestHelp(t *testing.T) {
 	show := func(args ...string) string {
 		s, out, _ := testSession(nil)
@@ -230,7 +231,8 @@ func TestKubeFlagsAreListedByOptions(t *testing.T) {
 	}
 }
 
-// A command line that is wrong has not been looked at any further; its --color goes for the error.
+// An invalid command line is not processed any further, but its --color still applies to the
+// error.
 func TestErrorInTheColourThatIsWanted(t *testing.T) {
 	for _, test := range []struct {
 		args        []string

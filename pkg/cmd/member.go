@@ -94,7 +94,8 @@ func planned(text string, plan func(etcd.Overview, etcd.MemberView) maintain.Mem
 	}
 }
 
-// change plans, shows the plan, asks, and runs it. next adds the steps that follow.
+// change plans, shows the plan, asks for confirmation, and runs it. next adds the
+// steps that follow.
 func (o *memberChange) change(ctx context.Context, refusal string, plan planMembers, next func(*connect.Cluster, *membership)) (err error) {
 	c, err := o.connectToChange(ctx, o.upkeepFlags, "change the members of", func(owner discover.Owner) string { return owner.Advice })
 	if err != nil {
@@ -253,7 +254,7 @@ func (o *memberChange) print(done membership) error {
 }
 
 // join adds the steps that start a new member: the settings that its etcd needs, the commands for a node with
-// static pods, and kubeadm's way for a new machine.
+// static pods, and kubeadm's procedure for a new machine.
 func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 	added := done.Plan.Existing
 	var list []etcd.Member
@@ -263,7 +264,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 	if added == nil {
 		return
 	}
-	if len(list) == 0 { // it had been added before
+	if len(list) == 0 { // the member was already added
 		list = done.list
 	}
 	j := maintain.Joining{Member: *added, Node: node, InitialCluster: maintain.InitialCluster(list, added.ID, added.Name)}

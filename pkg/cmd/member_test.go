@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-// A member is added, said once more, and removed; what it is started with is printed.
+// A member is added, added a second time, and removed; its startup settings are printed.
 func TestMemberAddCommand(t *testing.T) {
 	c, reach := upkeepCluster(t, etcdtest.Options{})
 	fresh := c.Prepare()
@@ -55,7 +55,8 @@ func TestMemberAddCommand(t *testing.T) {
 	}
 }
 
-// Interrupted between removal and addition it says where it stands, and what goes on.
+// If interrupted between removal and addition, the command says how far it got and
+// how to continue.
 func TestMemberReplaceInterrupted(t *testing.T) {
 	c, reach := upkeepCluster(t, etcdtest.Options{})
 	lost := c.Members[c.Follower()]
@@ -143,7 +144,7 @@ func TestAgentDefragUsage(t *testing.T) {
 	}
 }
 
-// Another etcd on the node, or a pod of one that is going, does not hide how the lost one is kept.
+// Another etcd on the node, or a pod that is going away, does not hide the lost member's layout.
 func TestLayoutFor(t *testing.T) {
 	pod := func(name, dir, peer string) discover.Pod {
 		return discover.Pod{Name: name, Manifest: name, DataDir: dir, MetricsPort: 2381, PeerURLs: []string{peer}}

@@ -108,7 +108,7 @@ func viewMemberPlan(s *render.Screen, done membership) {
 	}
 }
 
-// viewMemberReport shows what was done and, if the run ended early, how far it came.
+// viewMemberReport shows what was done and, if the run ended early, how far it got.
 func viewMemberReport(s *render.Screen, done membership) {
 	r := done.Report
 	if r.Finished {

@@ -2,7 +2,7 @@ package cmd
 
 import "errors"
 
-// keep stands for a value that the source says.
+// keep stands for a value taken from the source code.
 var keep any
 
 // examples are the values of messages whose values must fit each other, by format.

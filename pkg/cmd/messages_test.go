@@ -66,7 +66,7 @@ func TestDrawMessages(t *testing.T) {
 		}
 		others = append(others, finding)
 	}
-	views, err := filepath.Glob("testdata/[a-s]*-80.txt") // those of tune are long
+	views, err := filepath.Glob("testdata/[a-s]*-80.txt") // tune's views are long
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,13 +130,14 @@ var afterViews = map[string]string{
 	"defrag-plan":  "error: not defragmented: etcd-node0 is sending a snapshot\nhint: wait a minute, then run this again: kubectl etcd defrag",
 }
 
-// hintLater are functions that add a next step to the error of another one, or leave that to their callers.
+// hintLater are functions that add a next step to the error of another function, or leave that to their
+// callers.
 var hintLater = map[string]bool{
 	"again": true, "asError": true, "refused": true, "errManagedBy": true, "againWithout": true, "withFiles": true, "intoArchive": true, "withHint": true, "markArgsErrors": true,
 	"parseWhen": true, "parseMoment": true, "bound": true, "nameOfMember": true,
 }
 
-// messagesOf finds what a file of the source says to users.
+// messagesOf finds the user-facing messages in a source file.
 type messagesOf struct {
 	file           string
 	source         *ast.File
@@ -181,7 +182,7 @@ func (m *messagesOf) field(e ast.Expr) any {
 	return m.value(e)
 }
 
-// call adds what a call says, and reports whether it says something.
+// call adds a call's message, and reports whether it has one.
 func (m *messagesOf) call(call *ast.CallExpr) bool {
 	name := types.ExprString(call.Fun)
 	name = name[strings.LastIndex(name, ".")+1:]
@@ -205,7 +206,7 @@ func (m *messagesOf) call(call *ast.CallExpr) bool {
 		if _, ok := literal(call.Args[0]); !ok || m.source.Name.Name == "health" { // its findings are read from testdata
 			return false
 		}
-		question := "" // which comes after the warnings of a plan
+		question := "" // the question comes after the warnings of a plan
 		switch {
 		case strings.Contains(m.file, "defrag"):
 			question = "\ndefragment etcd-node1 of etcd \"main\" of context \"prod\"? [y/N]"
@@ -232,7 +233,8 @@ func (m *messagesOf) progress(text string) {
 	m.others = append(m.others, fmt.Sprintf("$ %s\n%s", command.Again().With(m.flags(text)), text))
 }
 
-// flags are the command line that a message answers, and what of it leads to the cluster and the archive.
+// flags are the command line that a message answers, and the flags in it that select the cluster and the
+// archive.
 func (m *messagesOf) flags(message string) command.Flags {
 	s, _, _ := testSession(nil)
 	line := typedBefore(m.command(newRootCommand(s)), message)
@@ -287,7 +289,7 @@ func (m *messagesOf) fail(err error) {
 	m.errors = append(m.errors, text)
 }
 
-// command is one that prints the messages of a file.
+// command returns a command that prints the messages of a file.
 func (m *messagesOf) command(root *cobra.Command) *cobra.Command {
 	name := strings.TrimSuffix(filepath.Base(m.file), ".go")
 	words := strings.Fields(commandsOfFiles[name])
@@ -304,7 +306,8 @@ func (m *messagesOf) command(root *cobra.Command) *cobra.Command {
 	return found
 }
 
-// Commands that print the messages of files and packages that are not called like them.
+// Commands that print the messages of files and packages that are named differently
+// from the command.
 var (
 	commandsOfFiles = map[string]string{
 		"alarm": "alarm disarm", "agent": "agent manifest", "agent_defrag": "agent manifest", "archive": "restore", "consent": "defrag", "keep": "prune", "object": "undelete",
@@ -352,7 +355,7 @@ var typedValues = map[string]string{
 	"LOCATION": "s3://backups/etcd", "DIR": "/restored", "LABELS": "app=web", "CHECKS": "H01", "FILE": "file",
 }
 
-// sentinelOf reports whether err is one that users meet.
+// sentinelOf reports whether err is one that users see.
 func sentinelOf(err error) bool {
 	found := false
 	for name, sentinel := range sentinels {
@@ -403,7 +406,8 @@ func (m *messagesOf) list(args []ast.Expr) (list []string) {
 	return list
 }
 
-// values are what a format's verbs print: where only the program knows, something of the right kind.
+// values are what a format's verbs print: for values known only at run time, something of the right
+// kind.
 func (m *messagesOf) values(format string, args []ast.Expr) (values []any) {
 	verbs := verb.FindAllStringSubmatch(strings.ReplaceAll(format, "%%", ""), -1)
 	given, ok := examples[format]
@@ -438,7 +442,7 @@ func (m *messagesOf) values(format string, args []ast.Expr) (values []any) {
 // unknownValue stands for an expression that has no sample.
 type unknownValue string
 
-// value is what an expression of a message is.
+// value evaluates an expression in a message.
 func (m *messagesOf) value(e ast.Expr) any {
 	if text, ok := literal(e); ok {
 		return text
@@ -492,7 +496,8 @@ func (m *messagesOf) value(e ast.Expr) any {
 	return m.sample(e, source)
 }
 
-// sample is a value that only the program knows: one for its function, its package, or its name.
+// sample returns a stand-in for a value known only at run time, chosen by its function, its
+// package, or its name.
 func (m *messagesOf) sample(e ast.Expr, source string) any {
 	name, function := source[strings.LastIndex(source, ".")+1:], ""
 	for _, declaration := range m.source.Decls {
@@ -509,7 +514,8 @@ func (m *messagesOf) sample(e ast.Expr, source string) any {
 	return unknownValue(source)
 }
 
-// caught is the error that err is, if the message is for one: after "if errors.Is(err, ErrX)", or in such a case.
+// caught returns the specific error that a message handles, if any: after "if errors.Is(err, ErrX)", or in
+// such a case.
 func (m *messagesOf) caught(use ast.Expr) (caught error) {
 	look := func(conditions ...ast.Expr) {
 		for _, condition := range conditions {
@@ -607,7 +613,7 @@ func (m *messagesOf) called(call *ast.CallExpr, source string) any {
 			return unknownValue(source)
 		}
 		values := m.values(format, call.Args[1:])
-		if !strings.Contains(format, "%") { // a sample, of what the values are already in
+		if !strings.Contains(format, "%") { // a sample that already contains its values
 			values = nil
 		}
 		switch function {
@@ -665,7 +671,8 @@ func (m *messagesOf) called(call *ast.CallExpr, source string) any {
 
 func wrong(text string) error { return &usageError{errors.New(text)} }
 
-// samples are values that only the program knows, by the last word of their expression.
+// samples are stand-ins for values known only at run time, by the last word of their
+// expression.
 var samples = map[string]any{
 	"Name": "etcd-node1", "name": "etcd-node1", "Member": "etcd-node1", "member": "etcd-node1", "peer": "https://10.0.0.2:2380", "To": "etcd-node2", "step": "etcd-node1",
 	"Node": "node1", "node": "node1", "MemberID": "8e9e05c52164694d", "id": "8e9e05c52164694d", "ID": "8e9e05c52164694d", "Cluster": "main", "cluster": "main",

@@ -11,8 +11,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// Who restores "-n shop" wants that namespace back, and would get everything. What a kubeconfig's
-// context sets is no -n.
+// A user who restores "-n shop" wants that namespace back, and would get everything. A namespace
+// set by the kubeconfig's context doesn't count as -n.
 func TestWholeClusterOnly(t *testing.T) {
 	config := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(config, []byte("{apiVersion: v1, kind: Config, current-context: a, contexts: [{name: a, context: {cluster: a, namespace: shop}}], clusters: [{name: a, cluster: {server: 'https://127.0.0.1:1'}}]}"), 0o600); err != nil {
@@ -34,7 +34,7 @@ func TestWholeClusterOnly(t *testing.T) {
 	}
 }
 
-// Nobody recovers only a namespace either.
+// A single namespace can't be recovered either.
 func TestRecoverRefusesNamespace(t *testing.T) {
 	for _, line := range []string{"recover snapshot.db --on-node --dry-run -n shop", "recover undo --on-node --dry-run -n shop"} {
 		if code, _, stderr := upkeep(t.Context(), line, nil); code != exitUsage || !strings.Contains(stderr, "recover acts on the whole cluster, not on namespace shop") {
@@ -43,8 +43,8 @@ func TestRecoverRefusesNamespace(t *testing.T) {
 	}
 }
 
-// Tail shows the objects of the namespace that is asked for, live and out of an archive, and looks
-// for no etcd there.
+// Tail shows the objects of the namespace that is asked for, live and out of an archive, and
+// doesn't search that namespace for etcd.
 func TestTailOfANamespace(t *testing.T) {
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})
 	client, archive := cluster.Open(0).Raw(), t.TempDir()

@@ -101,7 +101,7 @@ func (o *objectOptions) completeType(kind string) error {
 	if o.file != "" && o.location != "" {
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	}
-	if o.location != "" { // an archive from the environment is used only for what etcd has forgotten
+	if o.location != "" { // an archive from the environment is used only for history that etcd no longer has
 		o.take(o.getenv)
 	}
 	if o.at != "" {
@@ -117,7 +117,7 @@ func (o *objectOptions) completeType(kind string) error {
 	return o.readKeys()
 }
 
-// always has types that need no question to the API server.
+// always lists the types that can be resolved without asking the API server.
 var always = map[string]schema.GroupResource{
 	"ns": {Resource: "namespaces"}, "namespace": {Resource: "namespaces"}, "namespaces": {Resource: "namespaces"},
 	"crd":                       {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
@@ -218,8 +218,8 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	return clock.RevisionAt(ctx, when.Time)
 }
 
-// revisionIn returns the revision of a snapshot at which to read the object: the one of --at, or else the last one
-// before its deletion.
+// revisionIn returns the revision of a snapshot at which to read the object: the one given by --at, or else
+// the last one before its deletion.
 func (o *objectOptions) revisionIn(ctx context.Context, records past.Source, target undelete.Target) (int64, error) {
 	if o.when.Revision != 0 {
 		return int64(o.when.Revision), nil
@@ -292,7 +292,7 @@ func (o *objectOptions) archived(ctx context.Context, live undelete.Etcd, target
 	}
 	revision := int64(source.plan.Revision)
 	if o.at == "" && o.named == "" {
-		revision = 0 // each object has its own
+		revision = 0 // each object has its own revision
 	}
 	return past.Decrypt(records, o.keys), revision, records.Close, nil
 }
@@ -326,7 +326,8 @@ func (t *target) openToRead(ctx context.Context, name string) (*connect.Cluster,
 	return cluster, err
 }
 
-// inOtherEtcds returns the types of objects that the API servers store in another etcd than the main one.
+// inOtherEtcds returns the types of objects that the API servers store in an etcd other than the main
+// one.
 func inOtherEtcds(c *connect.Cluster) (types []string) {
 	if c.Kubernetes == nil || c.Name != "main" {
 		return nil

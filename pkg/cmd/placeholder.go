@@ -11,7 +11,7 @@ import (
 var placeholders = []struct {
 	words   string // as in the command
 	meaning command.Text
-	unless  string // a hint that contains this has explained it
+	unless  string // a hint that contains this already explains the placeholder
 }{
 	{words: "--archive LOCATION", meaning: command.Textf("LOCATION is the folder or bucket of your backups, such as /mnt/backups or s3://my-bucket/etcd"), unless: "s3://BUCKET"},
 	{words: "--recipient KEY", meaning: command.Textf("KEY is the archive's public key (age1…); if you have none yet, this creates one: %s", createKey), unless: " keygen "},
@@ -33,7 +33,8 @@ var placeholders = []struct {
 	{words: "--from-data-dir DIR", meaning: command.Textf("with kubeadm, DIR is /var/lib/etcd on a control plane node, or a copy of it")},
 }
 
-// explainPlaceholders returns one more hint for each placeholder that hints leave open.
+// explainPlaceholders returns one more hint for each placeholder that hints leave
+// unexplained.
 func explainPlaceholders(hints []string, flags command.Flags) (more []string) {
 	says := func(words string) bool {
 		return words != "" && slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(hint, words) })

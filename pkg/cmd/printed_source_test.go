@@ -11,16 +11,18 @@ import (
 	"testing"
 )
 
-// inCommand is the end of a text that is in the middle of a command, or of flags to be added to one.
+// inCommand matches the end of a text that stops in the middle of a command, or of flags to be added
+// to one.
 var inCommand = regexp.MustCompile(`(?:\b(?:kubectl|kubectl-etcd|etcdctl|etcdutl|kubeadm|crictl|systemctl|scp|cp|mv|rm|chmod|ls) |: --[a-z-]+ )[^;:()\n]*$`)
 
-// verb is one of fmt's.
+// verb matches a fmt verb.
 var verb = regexp.MustCompile(`%[-+#0 .\d]*(?:\[(\d+)\])?([a-zA-Z%])`)
 
-// words are what gives whole words of a shell, or nothing but numbers, letters and dashes.
+// words identifies expressions that yield whole shell words, or nothing but numbers,
+// letters and dashes.
 var words = regexp.MustCompile(`^command\.(?:Quote|Join)\(|\.Argument\(\)$|\.ID(?:\.String\(\))?$`)
 
-// harmless are values, by package, that stand in a command as they are, or behind one that has ended.
+// harmless are values, by package, that may appear unquoted in a command, or that come after its end.
 var harmless = map[string]string{
 	"cmd: commandName":                "a constant",
 	"cmd: path":                       "it is behind the command",
@@ -62,14 +64,14 @@ func TestNoCommandIsPutTogetherUnquoted(t *testing.T) {
 	}
 }
 
-// unquoted are the values that a file's commands have in them as they are.
+// unquoted returns the values that appear unquoted in a file's commands.
 func unquoted(file *ast.File) (values []string) {
 	check := func(before string, value ast.Expr) {
 		if text := types.ExprString(value); inCommand.MatchString(before) && !words.MatchString(text) {
 			values = append(values, text)
 		}
 	}
-	inside := map[ast.Node]bool{} // of a chain that was looked at as a whole
+	inside := map[ast.Node]bool{} // parts of a chain that was already checked as a whole
 	ast.Inspect(file, func(node ast.Node) bool {
 		switch node := node.(type) {
 		case *ast.BinaryExpr:

@@ -81,8 +81,8 @@ var printed = map[string]func(t *testing.T, value string) []string{
 	},
 }
 
-// What somebody pastes does what it was printed for, and nothing that a member, a pod, a context or an
-// archive is called.
+// A pasted command does what it was printed for, and never executes the name of a member, a pod, a
+// context or an archive.
 func TestPrintedCommandsHoldValuesAsWords(t *testing.T) {
 	for name, commands := range printed {
 		t.Run(name, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestPrintedCommandsHoldValuesAsWords(t *testing.T) {
 	}
 }
 
-// A command means a member by its ID where its name is no plain word.
+// A command refers to a member by its ID if its name is not a plain word.
 func TestRefusalsNameMembersByID(t *testing.T) {
 	for _, name := range []string{"x;intruder", "--intruder"} {
 		refusesByID(t, name)
@@ -122,7 +122,8 @@ func refusesByID(t *testing.T, name string) {
 	}
 }
 
-// A 403 may be anybody's text: nothing becomes a command that can't be a right's name.
+// The text of a 403 may come from anyone, so only valid permission names are put into
+// a command.
 func TestForbiddenMessage(t *testing.T) {
 	for message, want := range map[string]string{
 		`pods is forbidden: User "x" cannot get resource "pods" in API group "" in the namespace "a"`:                   "kubectl auth can-i get pods -n a",
@@ -162,7 +163,7 @@ func commandsOf(steps []runbook.Step) (commands []string) {
 	return commands
 }
 
-// commandsIn are those that texts name.
+// commandsIn returns the commands mentioned in texts.
 func commandsIn(texts ...command.Text) (commands []string) {
 	for _, text := range texts {
 		text.Mark(func(line string) string { commands = append(commands, line); return line })

@@ -40,7 +40,7 @@ The old data is kept, and comes back by itself if Kubernetes doesn't start.
 
 If the command is interrupted, run it again. kubectl etcd help recovery explains each situation.`
 
-// recoverOptions are those of "kubectl etcd recover".
+// recoverOptions are the options of "kubectl etcd recover".
 type recoverOptions struct {
 	*session
 	recover.Options
@@ -168,7 +168,8 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	return o.printProof(proof)
 }
 
-// work does this node's part. The node that had the data then tests the control plane: one is enough.
+// work does this node's part. The node that had the data then tests the control plane: a test from
+// one node is enough.
 func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *recover.Proof, err error) {
 	options.Etcd = o.connectOwn
 	if err := recover.Run(ctx, options); err != nil {
@@ -187,7 +188,8 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 	return journal.Prove(ctx, c.Sources())
 }
 
-// ownersWay adds to an error how the tool that manages this control plane restores it.
+// ownersWay adds to an error the restore procedure of the tool that manages this
+// control plane.
 func ownersWay(err error, more ...command.Text) error {
 	managed, absent := new(recover.ManagedError), new(discover.NotFoundError)
 	switch {
@@ -243,7 +245,8 @@ func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
 	return ownersWay(&recover.ManagedError{Owner: *owner}, overrideHint)
 }
 
-// fetch writes what is restored into a snapshot file, and shows what that undoes.
+// fetch writes the state to restore into a snapshot file, and shows which changes
+// the restore undoes.
 func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -277,7 +280,7 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	return screen.Flush()
 }
 
-// printProof shows what works now.
+// printProof shows what works after the recovery.
 func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 	if o.format.Structured() {
 		err = o.format.Print(o.Out, render.Object{Kind: "RecoveryProof", Name: "main", Value: proof})
@@ -292,7 +295,8 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 	return err
 }
 
-// question is what has to be confirmed: a node that only takes part, or goes on, was asked for that.
+// question returns the text that the user must confirm. It is empty if the node only takes part in a
+// recovery or resumes one, which the user has already asked for.
 func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	switch {
@@ -329,7 +333,7 @@ func (o *recoverOptions) connectOwn(ctx context.Context) (*clientv3.Client, func
 	return c.Members[0].Client.Raw(), c.Close, nil
 }
 
-// newRecoverUndoCommand goes back to the old data.
+// newRecoverUndoCommand builds the command that goes back to the old data.
 func newRecoverUndoCommand(s *session) *cobra.Command {
 	o := &recoverOptions{session: s}
 	o.Back = true
@@ -343,7 +347,7 @@ func newRecoverUndoCommand(s *session) *cobra.Command {
 	return c
 }
 
-// newRecoverStatusCommand shows a node's journal.
+// newRecoverStatusCommand builds the command that shows a node's journal.
 func newRecoverStatusCommand(s *session) *cobra.Command {
 	o := &recoverOptions{session: s}
 	c := &cobra.Command{

@@ -26,7 +26,8 @@ type recoverPlan struct {
 	jobs    []remote.Job
 }
 
-// recoverAll goes on with the nodes' recovery, or plans a new one, asks, and runs it.
+// recoverAll resumes the nodes' recovery, or plans a new one, asks for confirmation,
+// and runs it.
 func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (err error) {
 	screen := o.planScreen()
 	viewNodes(screen, nodes)
@@ -94,7 +95,7 @@ func (o *recoverOptions) request() string {
 	return "newest data"
 }
 
-// resume goes on with the recovery that the node busy has not finished, or gives it up.
+// resume continues or abandons the unfinished recovery on the node given by busy.
 func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy *remote.Node, job remote.Job) error {
 	if o.source.hasSource() && busy.Request != job.Request {
 		return withHints(fmt.Errorf("%w, to revision %d", recover.ErrOther, busy.State.Plan.Revision),
@@ -104,7 +105,7 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 	if o.dryRun {
 		return nil
 	}
-	if !o.Back && busy.Request != job.Request { // it may be somebody else's
+	if !o.Back && busy.Request != job.Request { // somebody else may have started this recovery
 		if err := o.agreed(ctx, "Finish the recovery that is under way? It stops Kubernetes, and replaces its data.", o.yes); err != nil {
 			return err
 		}
@@ -114,7 +115,8 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan)))
 }
 
-// choose completes a plan: with the source that the user has named, or else with the one that loses least.
+// choose completes a plan with the source that the user has named, or else with the one that loses the
+// least data.
 func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remote.Job) (err error) {
 	nodes, first := plan.Nodes, plan.Nodes[0]
 	for _, n := range nodes {
@@ -211,7 +213,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	screen.Line()
 	if plan.Backup != nil {
 		if a := plan.archive; a != nil {
-			loss, _ := a.loss(ctx) // damage after that state does not prevent the restore, and the view says "unknown"
+			loss, _ := a.loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
 			viewMoment(screen, a, o.source.now())
 			viewLoss(screen, loss, a.plan.Revision, a.plan.Newest)
 		}
@@ -246,7 +248,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	return o.printProof(proof)
 }
 
-// sameWay returns a command of recover that reaches the nodes as this one does.
+// sameWay returns a recover command that reaches the nodes the same way as this one.
 func (o *recoverOptions) sameWay(args ...string) command.Command {
 	sameWay := slices.Concat([]string{"recover"}, args, o.kubeFlags())
 	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--image", o.image}, {"--program", o.program}} {

@@ -88,7 +88,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	return do(ctx, nodes)
 }
 
-// tell is notice for several goroutines.
+// tell is like notice, but safe for concurrent use.
 func (o *recoverOptions) tell(text string) {
 	o.telling.Lock()
 	defer o.telling.Unlock()
@@ -116,7 +116,7 @@ func (o *recoverOptions) sshTargets(ctx context.Context) (targets []remote.Targe
 		for _, pod := range main.Pods {
 			nodes = append(nodes, restore.Target{Name: pod.Node, PeerURLs: pod.PeerURLs})
 		}
-		if o.file != nil && len(nodes) < len(o.file.Members) { // an API server on an empty etcd doesn't know all
+		if o.file != nil && len(nodes) < len(o.file.Members) { // an API server on an empty etcd doesn't know all the nodes
 			for _, m := range o.file.Members {
 				if !slices.ContainsFunc(nodes, func(n restore.Target) bool { return n.Name == m.Name }) {
 					nodes = append(nodes, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})

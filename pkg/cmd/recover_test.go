@@ -53,7 +53,7 @@ func TestRecoverFetches(t *testing.T) {
 	}
 }
 
-// An etcd that another tool manages is left to it, and the way of that tool is named.
+// An etcd that another tool manages is left to it, and that tool's procedure is named.
 func TestOwnersWay(t *testing.T) {
 	for _, test := range []struct {
 		err  error

@@ -8,7 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 )
 
-// TestUndoAfterGivingUp: --yes must not undo an earlier recovery, which may be months ago.
+// TestUndoAfterGivingUp: --yes must not undo an earlier recovery, which may be months old.
 func TestUndoAfterGivingUp(t *testing.T) {
 	s, _, errOut := testSession(nil)
 	node := &remote.Node{}

@@ -12,7 +12,7 @@ import (
 
 const referenceFile = "../../docs/commands.md"
 
-// TestReference: docs/commands.md is what the commands say of themselves.
+// TestReference: docs/commands.md matches the commands' help.
 func TestReference(t *testing.T) {
 	s, _, _ := testSession(nil)
 	want := reference(newRootCommand(s))
@@ -30,7 +30,7 @@ func TestReference(t *testing.T) {
 	}
 }
 
-// reference is every command's help, what they have in common told once.
+// reference is every command's help, with the common parts shown once.
 func reference(root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})

@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
-// After how long without a byte the relay ends: while its caller is there, and once the
-// caller's connections have all gone.
+// Idle timeouts of the relay: one while its caller is connected, and one after all the
+// caller's connections have closed.
 const (
 	relayIdle  = 60 * time.Second
 	relayAlone = 20 * time.Second

@@ -16,7 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
-// TestRelayCommand runs what runs in the pod, beside a real etcd.
+// TestRelayCommand runs the relay pod's command against a real etcd.
 func TestRelayCommand(t *testing.T) {
 	c := etcdtest.Start(t, 1, etcdtest.Options{})
 	pair := c.Authority.Issue(etcdtest.Leaf{CommonName: "node"})
@@ -90,7 +90,7 @@ func TestRelayCommandRefuses(t *testing.T) {
 	}
 }
 
-// A question does not outlast Ctrl-C.
+// Ctrl-C cancels a prompt.
 func TestConfirmInterrupted(t *testing.T) {
 	s, _, _ := testSession(nil)
 	in, _ := io.Pipe()

@@ -298,7 +298,8 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 	return restore.NextSteps(plan, *layout)
 }
 
-// inPlace returns the command that restores the same on the control plane nodes, without data directories and steps.
+// inPlace returns the command that restores the same state on the control plane nodes, without data
+// directories and steps.
 func (o *restoreOptions) inPlace(source *restoreSource) command.Command {
 	inPlace, revision := append([]string{"recover"}, o.kubeFlags()...), o.toRevision
 	switch {
@@ -324,7 +325,7 @@ type restored struct {
 	Made     *made               `json:"made,omitempty"`           // if it was built from an archive or an earlier revision
 	Newest   int64               `json:"newestRevision,omitempty"` // of the archive's timeline
 	Salvaged *restore.Salvaged   `json:"salvaged,omitempty"`       // of a data directory
-	Undone   *restore.LossReport `json:"undone,omitempty"`         // the changes after that state
+	Undone   *restore.LossReport `json:"undone,omitempty"`         // the changes after the restore point
 	Others   []other             `json:"otherMembers,omitempty"`   // to be built by other commands
 	Next     []runbook.Step      `json:"nextSteps,omitempty"`      // empty until all members are built
 

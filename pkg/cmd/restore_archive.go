@@ -138,11 +138,12 @@ func (f *archiveFlags) openSource(ctx context.Context, s *session, etcdName stri
 	return source, nil
 }
 
-// lossLimit is the maximum number of objects that are named because they own things outside the cluster.
+// lossLimit is the maximum number of objects that are listed by name because they own things outside the
+// cluster.
 const lossLimit = 50
 
-// loss returns what a restore undoes: all changes after that state. If a full backup is rewound to it, the backup
-// contains the rest.
+// loss returns what a restore undoes: all changes after the restore point. If a full backup is rewound to it,
+// the backup contains the rest.
 func (a *archiveSource) loss(ctx context.Context) (_ *restore.LossReport, err error) {
 	var loss restore.Loss
 	last := a.plan.Revision
@@ -206,7 +207,7 @@ type made struct {
 	Origin *store.Origin   `json:"origin,omitempty"` // of an archive
 }
 
-// write writes the snapshot of that state into an empty file, and verifies it.
+// write writes the snapshot of the selected state into an empty file, and verifies it.
 func (a *archiveSource) write(ctx context.Context, file *os.File, say func(string)) (*made, error) {
 	p := a.plan
 	say(fmt.Sprintf("reading the base of revision %d, %s", p.Chain.Base.Info.Last, render.Bytes(p.Chain.Base.Info.StoredSize)))

@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// found is a file with the name of a snapshot.
+// found is a file that is named like a snapshot.
 type found struct {
 	Path     string         `json:"path"`
 	Snapshot *snapshot.File `json:"snapshot,omitempty"`

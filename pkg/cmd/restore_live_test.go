@@ -53,7 +53,7 @@ func TestLiveRefusesHalfAnAnswer(t *testing.T) {
 	}
 }
 
-// What is of one etcd of a control plane is not put in another's place.
+// A snapshot of one etcd of a control plane is not restored over another.
 func TestRunningFitsTheSnapshot(t *testing.T) {
 	whole, events, foreign := etcd.Contents{Kubernetes: true}, etcd.Contents{Kubernetes: true, Partial: true}, etcd.Contents{}
 	controlPlane := func(name string) discover.Cluster { return discover.Cluster{Name: name, ControlPlane: true} }
@@ -108,7 +108,8 @@ func TestLayoutOfTheRunningCluster(t *testing.T) {
 	}
 }
 
-// kubeadm's own places are main's: of the events they are never named.
+// kubeadm's default paths belong to the main etcd, and are never printed for
+// the events etcd.
 func TestStepsOfEventsNeedTheRunningCluster(t *testing.T) {
 	plan := kubeadmPlan()
 	s, _, _ := testSession(nil)

@@ -11,11 +11,11 @@ import (
 // other is a member of the new cluster that this plan does not build.
 type other struct {
 	Name    string   `json:"name"`
-	Command []string `json:"command"` // makes it, to one cluster with what this plan makes
+	Command []string `json:"command"` // builds it as part of the same cluster as this plan's members
 }
 
 // others returns the commands that build the other members. There are none if the plan was given its token,
-// because then it is itself one of them.
+// because then it is itself run by one of those commands.
 func (o *restoreOptions) others(plan *restore.Plan) []other {
 	if plan.Complete() || o.token != "" {
 		return nil
@@ -33,8 +33,8 @@ func (o *restoreOptions) others(plan *restore.Plan) []other {
 	return others
 }
 
-// commandFor fixes everything that another run could find out differently: the running cluster changes meanwhile,
-// so --live becomes the values that it returned.
+// commandFor pins every value that another run could determine differently: the running cluster changes
+// meanwhile, so --live becomes the values that it returned.
 func (o *restoreOptions) commandFor(plan *restore.Plan, name string) []string {
 	argv := []string{"kubectl", "etcd", "restore", "--from-file", absolute(plan.Snapshot.Path)}
 	if o.outDir != "" {

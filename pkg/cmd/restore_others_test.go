@@ -54,7 +54,8 @@ func TestCommandForAnotherMember(t *testing.T) {
 	}
 }
 
-// Members made by the printed commands, while the live cluster goes on, are one cluster.
+// Members made by the printed commands, while the live cluster keeps changing, form one
+// cluster.
 func TestOthersMakeOneCluster(t *testing.T) {
 	d := newNodeDisk(t, 3)
 	etcdtest.Put(t, d.cluster.Open(0).Raw(), "/registry/namespaces/default", "1")
@@ -68,7 +69,7 @@ func TestOthersMakeOneCluster(t *testing.T) {
 	if code != exitOK {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
-	d.cluster.Fill(30, 10) // the revision that the first one heard of is not the highest any more
+	d.cluster.Fill(30, 10) // the revision that the first command saw is not the highest any more
 	var first struct {
 		Others []other        `json:"otherMembers"`
 		Next   []runbook.Step `json:"nextSteps"`
@@ -93,7 +94,7 @@ func TestOthersMakeOneCluster(t *testing.T) {
 	wantOneCluster(t, dirs)
 }
 
-// wantOneCluster: the members' IDs come out of peer URLs and token.
+// wantOneCluster: the members' IDs are derived from peer URLs and token.
 func wantOneCluster(t *testing.T, dirs []string) {
 	t.Helper()
 	var first *snapshot.DataDir
@@ -130,8 +131,8 @@ func TestOneMemberIsNotTheWholeWay(t *testing.T) {
 	}
 }
 
-// What the step before deleting asks for is what status prints of a real cluster: of one
-// member too, which has no redundancy, and of two, which is always a warning.
+// The step before the deletion expects what status really prints, even with one member,
+// which has no redundancy, and with two, which always causes a warning.
 func TestHealthyStepReadsStatus(t *testing.T) {
 	plan := kubeadmPlan()
 	steps := restore.NextSteps(&plan, restore.StepOptions{})

@@ -45,7 +45,7 @@ func (o *restoreOptions) hasSource() bool {
 // completeSource checks the flags and the argument that choose the source.
 func (o *restoreOptions) completeSource(args []string) error {
 	if len(args) > 0 && !isLocation(args[0]) && !isFile(args[0]) {
-		args[0] = "./" + args[0] // it can be nothing else
+		args[0] = "./" + args[0] // the argument can only be a file
 	}
 	if _, err := takePlace(args, &o.fromFile, &o.location); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (o *restoreOptions) open(ctx context.Context) (_ *restoreSource, err error)
 		if ctx.Err() != nil {
 			return s, err
 		}
-		// Damage after that state does not prevent the restore.
+		// Damage after the restore point does not prevent the restore.
 		o.notice("warning: can't list the changes that the restore undoes: %v; the restore itself goes on", err)
 		err = nil
 	}
@@ -231,5 +231,5 @@ func (o *restoreOptions) printArchivePlan(s *restoreSource) error {
 	return screen.Flush()
 }
 
-// nothingMore returns no changes: a snapshot file has none after it.
+// nothingMore returns no changes: a snapshot file has nothing after its own revision.
 func nothingMore() (segment.Record, error) { return nil, io.EOF }

@@ -53,7 +53,7 @@ func TestRestoreComplete(t *testing.T) {
 	}
 }
 
-// A bump of 0 that was asked for is not the default.
+// An explicit bump of 0 is not replaced by the default.
 func TestBump(t *testing.T) {
 	for _, test := range []struct {
 		given bool
@@ -82,7 +82,8 @@ func kubeadmPlan() restore.Plan {
 	}
 }
 
-// What is raised need not be the snapshot's own: the archive may know a later one.
+// The revision that is raised need not be the snapshot's own: the archive may know
+// a later one.
 func TestRaisedFromWhere(t *testing.T) {
 	plan := kubeadmPlan()
 	if text := drawRestore(t, func(s *render.Screen) { viewSource(s, &plan) }); strings.Contains(text, "newest that is known") {
@@ -119,7 +120,7 @@ func TestRestoreViews(t *testing.T) {
 	golden(t, "restore-done.txt", drawRestore(t, func(s *render.Screen) { viewRestore(s, done) }))
 }
 
-// Every command of the real steps stands on a line of its own, to be copied as it is.
+// Every command of the real steps is on a line of its own, to be copied as it is.
 func TestStepsCanBeCopied(t *testing.T) {
 	plan := kubeadmPlan()
 	steps := restore.NextSteps(&plan, restore.StepOptions{})
@@ -150,7 +151,7 @@ func TestKubectlForTheSteps(t *testing.T) {
 	}
 }
 
-// Who says which cluster is meant believes that it is asked.
+// A user who names a cluster expects it to be contacted.
 func TestTargetWithoutLive(t *testing.T) {
 	for _, args := range [][]string{{"--on-node"}, {"--endpoints", "https://h:2379"}, {"--etcd", "events"}} {
 		s, _, errOut := testSession(nil)

@@ -121,7 +121,7 @@ func viewRestore(s *render.Screen, r restored) {
 	if r.Salvaged != nil {
 		viewSalvaged(s, r.Salvaged)
 	}
-	if r.Newest > 0 { // out of an archive
+	if r.Newest > 0 { // restored from an archive
 		viewLoss(s, r.Undone, segment.Revision(r.Made.Moment.Revision), segment.Revision(r.Newest))
 	}
 	if r.Proven {
@@ -178,7 +178,8 @@ func viewOthers(s *render.Screen, r restored) {
 	}
 }
 
-// viewSteps shows the next steps. Each command has its own line, uncut, to be copied.
+// viewSteps shows the next steps. Each command has its own line, untruncated, so that
+// it can be copied.
 func viewSteps(s *render.Screen, title string, steps []runbook.Step) {
 	if len(steps) == 0 {
 		return
@@ -202,7 +203,7 @@ func viewSteps(s *render.Screen, title string, steps []runbook.Step) {
 	}
 }
 
-// viewSalvaged shows how far the write-ahead log continued after the database, and which part is uncertain.
+// viewSalvaged shows how far the write-ahead log extended beyond the database, and which part is uncertain.
 func viewSalvaged(s *render.Screen, r *restore.Salvaged) {
 	fact(s, "salvaged", "the database went to revision %d, its log to %d: %d entries applied", r.Database, r.Revision, r.Entries)
 	if r.Beyond > 0 {

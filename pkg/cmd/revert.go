@@ -28,10 +28,10 @@ const diffExample = `  # What changed in the last two minutes?
 const revertExample = `  # Undo the changes of the last two minutes
   kubectl etcd revert configmap/settings -n shop --at 2m`
 
-// revertOptions are those of "kubectl etcd diff" and "kubectl etcd revert".
+// revertOptions are the options of "kubectl etcd diff" and "kubectl etcd revert".
 type revertOptions struct {
 	objectOptions
-	change bool // revert
+	change bool // true for revert
 	dryRun bool
 	yes    bool
 }
@@ -96,7 +96,8 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 	return o.compare(ctx, live, target)
 }
 
-// compare shows the difference to the earlier state. For revert, it then changes the object back.
+// compare shows the difference from the earlier state. For revert, it then changes the object
+// back.
 func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target undelete.Target) (err error) {
 	source, revision, closeSource, err := o.source(ctx, live, target)
 	if err != nil {
@@ -170,8 +171,8 @@ func (o *revertOptions) sourceFlags() []string {
 // diffSide is one of two texts to compare.
 type diffSide struct{ name, text string }
 
-// diffSides returns two objects as YAML, first then and then now. With revert, it is the other way round. They don't
-// show the data of Secrets, only which keys differ.
+// diffSides returns two objects as YAML, the earlier version first and the current one second. With revert,
+// it is the other way round. They don't show the data of Secrets, only which keys differ.
 func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, error) {
 	sides := [2]diffSide{{name: "then"}, {name: "now"}}
 	for i, object := range []*unstructured.Unstructured{then, now} {
@@ -236,7 +237,8 @@ func (s *session) externalDiff(ctx context.Context, program []string, sides [2]d
 	return nil
 }
 
-// hideData replaces the values of a Secret. Equal values get the same text, and different ones different texts.
+// hideData replaces the values of a Secret. Equal values get the same text, and different values get
+// different texts.
 func hideData(shown, now, then *unstructured.Unstructured, side int) {
 	values, _, _ := unstructured.NestedMap(shown.Object, "data")
 	for key := range values {

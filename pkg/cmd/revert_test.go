@@ -42,7 +42,7 @@ func TestHistoryOfANamespace(t *testing.T) {
 	}
 }
 
-// The changes that an archive has are shown as those that etcd remembers.
+// Changes from an archive are shown in the same way as those from etcd's history.
 func TestHistoryFromArchive(t *testing.T) {
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})

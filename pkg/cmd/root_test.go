@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What an unset shell variable leaves must not change which etcd or file is meant.
+// The empty value of an unset shell variable must not change which etcd or file is meant.
 func TestEmptyFlagsAreRefused(t *testing.T) {
 	for _, args := range [][]string{
 		{"status", "--endpoints", ""},
@@ -22,7 +22,7 @@ func TestEmptyFlagsAreRefused(t *testing.T) {
 		s, _, errOut := testSession(nil)
 		code := s.execute(t.Context(), newRootCommand(s), args)
 		flag := ""
-		for i, arg := range args { // the one before the empty word, or with nothing behind its =
+		for i, arg := range args { // the flag before the empty word, or with nothing after its =
 			if arg == "" {
 				flag = args[i-1]
 			} else if name, empty := strings.CutSuffix(arg, "="); empty {

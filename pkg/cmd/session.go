@@ -41,7 +41,8 @@ type session struct {
 	// hintFlags are added to printed commands, so that they use the same cluster and archive.
 	hintFlags command.Flags
 
-	// endless is set by commands that run until they are interrupted, so that this is no error.
+	// endless is set by commands that run until they are interrupted, so that an interrupt is
+	// not an error.
 	endless bool
 
 	format render.Format
@@ -132,8 +133,8 @@ func (s *session) linesOnly(what string) error {
 	return nil
 }
 
-// refuseNamespace refuses -n for commands that restore the whole cluster, because users take it for a filter. way
-// are the flags that lead to the archive.
+// refuseNamespace refuses -n for commands that restore the whole cluster, because users take it for a filter.
+// way has the flags that lead to the archive.
 func (s *session) refuseNamespace(what string, way []string) error {
 	if *s.kube.Namespace == "" {
 		return nil

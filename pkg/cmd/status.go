@@ -60,7 +60,7 @@ type clusterStatus struct {
 	Owner     string            `json:"owner,omitempty"`
 	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper"
 	etcd.Overview
-	Spread time.Duration `json:"spread"` // between the first member's answer and the last's
+	Spread time.Duration `json:"spread"` // between the first and the last member's answer
 	Notes  []string      `json:"notes,omitempty"`
 }
 
@@ -130,7 +130,7 @@ func (o *statusOptions) run(ctx context.Context) (err error) {
 	return o.verdict(clusters)
 }
 
-// noteDeletion leads a user at a terminal to undelete while a namespace is being deleted.
+// noteDeletion points a user at a terminal to undelete while a namespace is being deleted.
 func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Cluster) {
 	i := slices.IndexFunc(reached, ownEtcd)
 	if i < 0 || o.format.Structured() || !render.Detect(o.ErrOut, o.getenv, o.colors).TTY {
@@ -237,8 +237,8 @@ func (o *statusOptions) print(clusters []clusterStatus, watching bool) error {
 	return screen.Flush()
 }
 
-// hint prints the next step if no member of a cluster could be asked. The rows show the errors, which mostly have
-// one cause.
+// hint prints the next step if no member of a cluster could be asked. The rows show the errors, which usually
+// share one cause.
 func (o *statusOptions) hint(clusters []clusterStatus) {
 	for _, c := range clusters {
 		if c.answers() > 0 {

@@ -111,7 +111,7 @@ func TestStatusViews(t *testing.T) {
 	}
 }
 
-// checkReadable holds for every view, whatever its golden says.
+// checkReadable checks what must be true of every view, whatever its golden file says.
 func checkReadable(t *testing.T, terminal render.Terminal, wide bool, got string) {
 	t.Helper()
 	if !terminal.Color && strings.Contains(got, "\x1b") {
@@ -122,7 +122,7 @@ func checkReadable(t *testing.T, terminal render.Terminal, wide bool, got string
 	}
 	for line := range strings.Lines(got) {
 		line = strings.TrimSuffix(line, "\n")
-		command := strings.HasPrefix(strings.TrimSpace(line), commandName+" ") // is copied, and has a line of its own
+		command := strings.HasPrefix(strings.TrimSpace(line), commandName+" ") // a command is meant to be copied, and has a line of its own
 		if n := ansi.StringWidth(line); terminal.TTY && !wide && n > terminal.Width && !command {
 			t.Errorf("%d cells: %s", n, line)
 		}
@@ -195,7 +195,7 @@ func (w *twice) Write(p []byte) (int, error) {
 	return w.Buffer.Write(p)
 }
 
-// On a pipe a watch appends, and its end by interrupt is exit code 130 without words.
+// On a pipe a watch appends, and an interrupt ends it with exit code 130 and no message.
 func TestWatchAppends(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -229,7 +229,7 @@ type bounds struct {
 	from, to           time.Time
 	fromRevision, last segment.Revision
 
-	begins, ends segment.Revision // only changes up to begins are compared with from, and those since ends with to
+	begins, ends segment.Revision // from applies only to changes up to begins, and to only to changes from ends on
 }
 
 func (o *tailOptions) within() (b bounds, err error) {
@@ -258,8 +258,9 @@ func (o *tailOptions) bound(text string) (time.Time, segment.Revision, error) {
 	return at, 0, nil
 }
 
-// choose returns the segments that may have changes within the bounds. Their times are only labels, and a clock may
-// have been wrong for a while: times that contradict those before or after them leave out nothing.
+// choose returns the segments that may have changes within the bounds. Their times are only labels, and a
+// clock may have been wrong for a while: no segment is skipped because of a time that contradicts the times
+// before or after it.
 func (b *bounds) choose(segments []store.Segment, now time.Time) []store.Segment {
 	first, last := 0, len(segments)
 	newest := time.Time{}
@@ -273,7 +274,7 @@ func (b *bounds) choose(segments []store.Segment, now time.Time) []store.Segment
 	oldest := now.AddDate(1000, 0, 0)
 	for i, s := range slices.Backward(segments) {
 		if s.Time.Before(oldest) {
-			if oldest = s.Time; !b.to.IsZero() && s.Time.After(b.to) { // it may have begun before
+			if oldest = s.Time; !b.to.IsZero() && s.Time.After(b.to) { // the segment may have begun earlier
 				last = i + 1
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// What goes on until it is interrupted has not failed then.
+// For a command that runs until interrupted, an interrupt is not a failure.
 func TestEndlessEndsWithoutWords(t *testing.T) {
 	_, reach := upkeepCluster(t, etcdtest.Options{})
 	for until, line := range map[string]string{

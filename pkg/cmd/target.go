@@ -17,12 +17,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// relayImage is the image of this very version, NAME@sha256:DIGEST. A release sets it:
-// -ldflags '-X …/pkg/cmd.relayImage=…'. Other builds have none.
+// relayImage is the image of this exact version, NAME@sha256:DIGEST. A release sets
+// it: -ldflags '-X …/pkg/cmd.relayImage=…'. Other builds have none.
 var relayImage string
 
-// target holds the flags that say which etcd is meant and how to reach it. Every command's
-// options embed it. Its connect methods turn the flags into connect.Options and open the members.
+// target holds the flags that say which etcd to use and how to reach it. Every command's options
+// embed it. Its connect methods turn the flags into connect.Options and open the members.
 type target struct {
 	*session
 
@@ -45,7 +45,7 @@ type target struct {
 
 func newTarget(s *session) target { return target{session: s} }
 
-// addFlags adds the flags and marks them as the target's for the help.
+// addFlags adds the flags and marks them as target flags for the help.
 func (t *target) addFlags(flags *pflag.FlagSet) {
 	own := pflag.NewFlagSet("target", pflag.ContinueOnError)
 	own.StringVar(&t.name, "etcd", "", "`NAME` of the etcd, if there are several: main, events, NAME or NAMESPACE/NAME")
@@ -304,8 +304,8 @@ func (t *target) connectOne(ctx context.Context) (*connect.Cluster, error) {
 }
 
 // connectToChange opens the one cluster that a command changes; a dry run only reads. It refuses a
-// cluster that something else manages: what names the refused change, and advice returns how the
-// owner makes it.
+// cluster that something else manages: the parameter what names the refused change, and advice
+// returns how the owner makes that change.
 func (t *target) connectToChange(ctx context.Context, f upkeepFlags, what string, advice func(discover.Owner) string) (*connect.Cluster, error) {
 	options, err := t.connectOptions()
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// The disk is a's, which is dead, and it is mounted on the node of b: b answers where a
-// would.
+// The disk of dead member a is mounted on b's node: b answers where a would.
 func TestNodeRootOfAnotherMember(t *testing.T) {
 	d := newNodeDisk(t, 3)
 	a, b := d.cluster.Members[0], d.cluster.Members[1]
@@ -39,7 +38,7 @@ func TestNodeRootOfAnotherMember(t *testing.T) {
 		b.Addr()+" is asked on the machine that this runs on")
 }
 
-// What is wrong with the database may be why etcd does not run.
+// A damaged database may be why etcd does not run.
 func TestDamagedDatabaseOnNode(t *testing.T) {
 	d := newNodeDisk(t, 1)
 	d.cluster.Members[0].Stop()

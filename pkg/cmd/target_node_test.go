@@ -127,7 +127,8 @@ func (d nodeDisk) wantRows(name string, want map[string]bool, notes ...string) {
 	}
 }
 
-// From a whole cluster down to nothing: the disk and whoever is left tell the members.
+// From a healthy cluster down to nothing: the member list comes from the disk and from
+// the surviving members.
 func TestOnNodeAsMembersFail(t *testing.T) {
 	d := newNodeDisk(t, 3)
 	members := d.cluster.Members
@@ -147,7 +148,7 @@ func TestOnNodeAsMembersFail(t *testing.T) {
 	d.wantRows("without a database", map[string]bool{"a": false, "b": false, "c": false}, "does not run", "--initial-cluster in "+d.root)
 }
 
-// Members that joined later stand in no manifest: the own member tells of them.
+// Members that joined later are not in any manifest: the node's own member reports them.
 func TestOnNodeAsksForTheMembers(t *testing.T) {
 	d := newNodeDisk(t, 2)
 	manifest := filepath.Join(d.root, "etc/kubernetes/manifests/etcd.yaml")
@@ -213,7 +214,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 	}
 }
 
-// The first certificate that is good is used; what is wrong with the others is told.
+// The first certificate that is good is used; what is wrong with the others is reported.
 func TestOnNodeCertificates(t *testing.T) {
 	d := newNodeDisk(t, 1)
 	year := time.Now().Add(365 * 24 * time.Hour)
@@ -271,8 +272,8 @@ func TestOnNodeCertificates(t *testing.T) {
 	}
 }
 
-// The own member is verified by the name that its certificate carries on the node, and
-// others by their address.
+// The node's own member is verified by the name that its certificate carries on the
+// node, and others by their address.
 func TestOnNodeVerifiesNames(t *testing.T) {
 	root := t.TempDir()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: etcdtest.Leaf{Names: []string{"elsewhere.example"}}})

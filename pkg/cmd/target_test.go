@@ -136,8 +136,8 @@ func TestRelayFlags(t *testing.T) {
 	})
 }
 
-// wantProblems completes targets with these flags; the error holds the text beside them,
-// and there is none where that is empty.
+// wantProblems completes targets with these flags; the error must contain the
+// corresponding text, or be nil if that text is empty.
 func wantProblems(t *testing.T, problems map[string]string) {
 	t.Helper()
 	for args, problem := range problems {

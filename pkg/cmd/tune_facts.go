@@ -94,15 +94,16 @@ func tuneSettings(settings discover.Settings) tune.Settings {
 	return list
 }
 
-// enoughSyncs is of how many observations a p99 is told, someSyncs of how many a median.
+// enoughSyncs is the number of observations needed to report a p99, and someSyncs the
+// number needed for a median.
 const (
 	enoughSyncs = 100
 	someSyncs   = 10
 )
 
-// diskTime returns the p99 of the sample or, if too little was written in it, of all time since the process
-// started. It returns the median of the few writes if that is worse, because a slow disk has few writes. Below the
-// histogram's first bucket it returns that bucket's limit.
+// diskTime returns the p99 of the sample or, if too little was written in it, of the whole period since the
+// process started. It returns the median of the few writes if that is worse, because a slow disk has few
+// writes. Below the histogram's first bucket it returns that bucket's limit.
 func diskTime(m health.Member, name string) tune.Fact[time.Duration] {
 	if !m.Now.Known() {
 		return tune.Unknown[time.Duration](m.Now.Reason)

@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
 
-// syncs are a member's fsyncs: so many of 1 ms, and so many of half a second.
+// syncs are a member's fsyncs: the given numbers of 1 ms ones and half-second ones.
 func syncs(t *testing.T, quick, slow int) health.Fact[*etcd.Metrics] {
 	t.Helper()
 	const name = "etcd_disk_wal_fsync_duration_seconds"
@@ -23,8 +23,8 @@ func syncs(t *testing.T, quick, slow int) health.Fact[*etcd.Metrics] {
 	return health.Known(metrics)
 }
 
-// TestDiskTime: the sample counts where it has enough; where it has few since each was slow,
-// they do all the same.
+// TestDiskTime: the sample is used if it has enough observations, and also if it has few
+// because each was slow.
 func TestDiskTime(t *testing.T) {
 	for _, test := range []struct {
 		name                     string

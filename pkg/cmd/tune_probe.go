@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// fewConnects are enough for a p50, and all that a far pair gets; manyConnects tell a
-	// p99 too.
+	// fewConnects is enough for a p50, and is all that a distant pair gets; manyConnects
+	// is enough for a p99 too.
 	fewConnects, manyConnects = 40, 100
-	// connectsLimit bounds a pair: at 100 ms, 40 take 4 s; one that is lost takes 1 s more.
+	// connectsLimit is the time limit per pair: at 100 ms, 40 connections take 4 s, and a
+	// lost attempt adds 1 s.
 	connectsLimit = 30 * time.Second
-	// soon is how long the few may take for the many to follow.
+	// soon is the time within which fewConnects must finish for manyConnects to be run.
 	soon = time.Second
 )
 
-// connects measures the connection time between all pairs of members that start at one we can run a command in.
+// connects measures the connection time from each member in which we can run a command to every other member.
 // Pairs from one member are measured one after the other, because load on its node would change the result.
 func (o *tuneOptions) connects(ctx context.Context, c *connect.Cluster, f *health.Facts) []tune.RTT {
 	rows := make([][]tune.RTT, len(c.Members))

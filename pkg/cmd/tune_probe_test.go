@@ -17,10 +17,10 @@ import (
 )
 
 // TestConnects: every ordered pair from each member with a relay, under the members' own
-// names; one without a relay, and one that can't be reached, hide nothing.
+// names; one without a relay, and one that can't be reached, don't hide the others.
 func TestConnects(t *testing.T) {
 	facts := &health.Facts{}
-	// As many milliseconds as the peer's address ends in, and 1 at first.
+	// As many milliseconds as the last digit of the peer's address, and 1 at first.
 	connects := func(_ context.Context, peer string, count int) ([]time.Duration, error) {
 		host, _, err := net.SplitHostPort(peer)
 		if err != nil || strings.HasSuffix(host, "9") {

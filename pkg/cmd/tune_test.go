@@ -70,8 +70,8 @@ func reportOf(t *testing.T, figures string) tuneReport {
 	return newSimulatedReport(sim)
 }
 
-// strayReport is of a running cluster whose members differ, one waits for a restart, and
-// one's settings and disk are not known.
+// strayReport is the report for a running cluster whose members differ: one waits for a
+// restart, and one's settings and disk are not known.
 func strayReport() tuneReport {
 	sim := simulation{RTT: 2 * time.Millisecond, Fsync: tune.Known(6 * time.Millisecond), Members: 3, Version: "3.6.16"}
 	f := sim.facts()
@@ -83,7 +83,7 @@ func strayReport() tuneReport {
 	return tuneReport{Advice: tune.Advise(f, tune.Options{})}
 }
 
-// measuredReport is of three members, one of which does not answer.
+// measuredReport is the report for three members, one of which does not answer.
 func measuredReport() tuneReport {
 	sim := simulation{RTT: 2 * time.Millisecond, Fsync: tune.Known(6 * time.Millisecond), Members: 3, Version: "3.7.3"}
 	f := sim.facts()
@@ -141,8 +141,8 @@ func TestTunePrintsTheStructOfTheView(t *testing.T) {
 	}
 }
 
-// TestTunePatchTellsTheOrder: the values of a patch are the last pass', and set at once they
-// would let a member lead whose heartbeats the others do not wait for.
+// TestTunePatchTellsTheOrder: the values of a patch are those of the last pass, and setting
+// them all at once would let a member lead whose heartbeats the others do not wait for.
 func TestTunePatchTellsTheOrder(t *testing.T) {
 	s, out, errOut := testSession(nil)
 	if code := s.execute(t.Context(), newRootCommand(s), []string{"tune", "--simulate", "rtt=340ms,fsync=8ms", "-o", "patch"}); code != exitOK {
@@ -163,7 +163,7 @@ func TestTunePatchTellsTheOrder(t *testing.T) {
 	}
 }
 
-// TestRemovedFlags: what is not known of a member is not called well.
+// TestRemovedFlags: a member whose flags are unknown is not reported as fine.
 func TestRemovedFlags(t *testing.T) {
 	flag := func(name string, from tune.Origin) tune.Settings {
 		return tune.Settings{name: {Value: "5", From: from}}

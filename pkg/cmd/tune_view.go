@@ -32,8 +32,8 @@ var rttColumns = []render.Column{
 
 var diskColumns = []render.Column{{Title: "MEMBER"}, {Title: "NODE"}, {Title: "ROLE"}, {Title: "FSYNC P99", Right: true}, {Title: "COMMIT P99", Right: true}, {Title: "WHY NOT", Below: true}}
 
-// viewTune shows the summary and the measurements; with suggest also the settings, the time of a write, and how to
-// apply them; last the notes.
+// viewTune shows the summary and the measurements; with suggest also the settings, the time of a write, and
+// how to apply them; and finally the notes.
 func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags) {
 	level := s.State(string(r.Level), adviceTone(r.Level))
 	s.Say(2, level, render.Cell{Text: ": " + r.Summary, Tone: render.Strong})

@@ -16,7 +16,7 @@ func TestTypedFirst(t *testing.T) {
 		line string
 		code int
 		made string // file
-		want string // in what was said
+		want string // expected in the output
 	}{
 		{"backup snapshot.db", exitOK, "snapshot.db", "snapshot.db"},
 		{"snapshot save saved.db", exitOK, "saved.db", "saved.db"},

@@ -49,7 +49,7 @@ overwritten. If the command is interrupted, run it again to bring back the rest.
 The objects are written directly to etcd, so admission controllers and the API server's audit log don't
 see it. With --through-api they are created through the API server instead, with new UIDs.`
 
-// undeleteOptions are those of "kubectl etcd undelete".
+// undeleteOptions are the options of "kubectl etcd undelete".
 type undeleteOptions struct {
 	objectOptions
 	labels     string
@@ -183,8 +183,8 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	return u.bringBack(ctx, plan)
 }
 
-// rehearse tries the plan in a server-side dry run. It fails if the one object that the user named is refused: what
-// that owned would come back without it.
+// rehearse tries the plan in a server-side dry run. It fails if the one object that the user named is
+// refused: the objects it owned would come back without it.
 func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) error {
 	api, err := o.api()
 	if err != nil {
@@ -209,7 +209,8 @@ func stillDeleted(plan *undelete.Plan, done undelete.Outcome) error {
 	return withHint(fmt.Errorf("still deleted: %s: %s", nameSome(objectsOf(left)), left[0].Reason), "remove the cause, then run this again: %s", sameAgain)
 }
 
-// checkAPI finds out whether the API server is that of the etcd's cluster, and forgets it if it is not.
+// checkAPI finds out whether the API server belongs to the same cluster as the etcd, and stops using it
+// if not.
 func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster, client undelete.Etcd, target undelete.Target) error {
 	if cluster.Kubernetes != nil {
 		api, err := o.api()
@@ -230,7 +231,8 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 	return nil
 }
 
-// sinceWhen adds the time at which the history begins to an error that may be due to its shortness.
+// sinceWhen adds the time at which the history begins to an error that may be due to the history
+// being too short.
 func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
 	if u.location != "" || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
 		return cause

@@ -14,7 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-// Nothing of a signed archive gets into the cluster before somebody says whose signature counts.
+// Nothing from a signed archive is written to the cluster until the user names a trusted writer.
 func TestUndeleteFromSignedArchive(t *testing.T) {
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})

@@ -23,7 +23,8 @@ func undeleteCommand(o registry.Object, flags ...string) command.Command {
 	return command.New(command.Cluster, bringBack...)
 }
 
-// deletionRank says how likely a user wants a deleted object back. It is 0 if undelete can't bring it back.
+// deletionRank says how likely a user is to want a deleted object back. It is 0 if undelete can't bring it
+// back.
 func deletionRank(o registry.Object) int {
 	switch resource := o.ResourceName(); {
 	case o.Name == "" || undelete.IsTransient(resource):
@@ -41,8 +42,8 @@ func ownEtcd(c *connect.Cluster) bool {
 	return c.Kubernetes != nil && c.Name == "main" && (c.Namespace == "" || c.Namespace == metav1.NamespaceSystem)
 }
 
-// terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents. It
-// returns "" if there is none, or if the API server doesn't say so at once.
+// terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.
+// It returns "" if there is none, or if the API server doesn't answer promptly.
 func terminatingNamespace(ctx context.Context, client connect.Client, now time.Time) (name string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -14,7 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-// Who agrees to wait for the end of a deletion has not seen the plan yet, and is asked again.
+// A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
+// again.
 func TestUndeleteAsksAgain(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for ten seconds")

@@ -33,7 +33,7 @@ type undeleter struct {
 	revision int64
 	waited   *undelete.Waited // set if the target was still being deleted
 
-	closeThen func() error // nil until then is opened
+	closeThen func() error // nil until the source in the then field is opened
 }
 
 func (u *undeleter) close() error {
@@ -241,9 +241,10 @@ func (u *undeleter) write(ctx context.Context, plan *undelete.Plan) (undelete.Ou
 // look is how often the command checks that the objects are still there.
 const look = 10 * time.Second
 
-// stay checks for --wait that the API server shows the objects, and longer while the garbage collector has not deleted
-// garbage: until then it may delete objects whose owners are back. What it deletes comes back again, also what it had
-// not yet deleted when the first plan was made.
+// stay checks that the API server shows the objects for the duration of --wait, and longer if the garbage
+// collector has not yet deleted the marker ConfigMap, garbage: until then it may delete objects whose owners
+// are back. Anything it deletes is brought back again, including objects that it had not yet deleted when the
+// first plan was made.
 func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *undelete.Garbage) error {
 	config, err := u.restConfig()
 	if err != nil {
@@ -259,7 +260,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 	}
 	u.notice("checking for %s that they stay; Ctrl-C ends only this check", render.Duration(u.wait))
 	waits := false // for the collector
-	last := false  // what is deleted now was not deleted by the collector
+	last := false  // once set, deletions are not attributed to the collector
 	for end := time.Now().Add(u.wait); ; {
 		if garbage != nil {
 			gone, err := garbage.Gone(ctx)
@@ -313,7 +314,8 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 	}
 }
 
-// bringBackCollected brings back what the garbage collector has deleted since, and reports whether there was any.
+// bringBackCollected brings back what the garbage collector has deleted in the meantime, and reports whether
+// there was anything.
 func (u *undeleter) bringBackCollected(ctx context.Context, plan *undelete.Plan, missing []undelete.Object) (bool, error) {
 	again, err := u.plan(ctx, plan.Revision)
 	if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNotDeleted) { // etcd was compacted since the first plan

@@ -19,7 +19,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// What the garbage collector deletes during the check comes back, also if etcd was compacted since the plan was made.
+// What the garbage collector deletes during the check comes back, even if etcd was compacted since the plan
+// was made.
 func TestUndeleteCollectedAfterCompaction(t *testing.T) {
 	t.Parallel()
 	cluster, _ := upkeepCluster(t, etcdtest.Options{})

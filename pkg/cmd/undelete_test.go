@@ -114,8 +114,8 @@ func TestUndeleteNothing(t *testing.T) {
 	}
 }
 
-// A namespace comes back from the running etcd; once that has forgotten it, from a snapshot file or
-// an archive.
+// A namespace comes back from the running etcd; once etcd no longer has its history, from a
+// snapshot file or an archive.
 func TestUndelete(t *testing.T) {
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})

@@ -25,7 +25,8 @@ func nameSome(objects []undelete.Object) string {
 	return strings.Join(names, ", ")
 }
 
-// compactionInterval is the default interval in which API servers compact etcd. They keep the revisions of one interval.
+// compactionInterval is the default interval at which API servers compact etcd. They keep the revisions of
+// one interval.
 const compactionInterval = 5 * time.Minute
 
 func (o *undeleteOptions) print(done undeletion) error {

@@ -74,7 +74,7 @@ func (t *target) observeEach(ctx context.Context, seen func(*connect.Cluster, et
 	return nil
 }
 
-// place returns the name of the cluster for a question.
+// place returns the name of the cluster for a confirmation prompt.
 func (t *target) place(c *connect.Cluster) string {
 	switch c.Transport {
 	case connect.Direct:
@@ -116,7 +116,8 @@ func viewRefusals(s *render.Screen, refusals []maintain.Refusal, warnings []comm
 	}
 }
 
-// planScreen returns where a plan is shown before the question: stdout, unless that is for a program.
+// planScreen returns where a plan is shown before the confirmation prompt: stdout, unless the output
+// is machine-readable.
 func (s *session) planScreen() *render.Screen {
 	if s.format.Structured() {
 		return s.screenOn(s.ErrOut)

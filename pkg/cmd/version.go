@@ -24,7 +24,7 @@ type build struct {
 	Go         string `json:"go"`
 	Platform   string `json:"platform"`
 	EtcdClient string `json:"etcdClient"`
-	EtcdServer string `json:"etcdServer"` // the one that restore builds data directories with
+	EtcdServer string `json:"etcdServer"` // the version that restore builds data directories with
 	Kubernetes string `json:"kubernetesClient"`
 	RelayImage string `json:"relayImage,omitempty"` // NAME@sha256:DIGEST, of relay and agent
 }

@@ -21,7 +21,7 @@ func TestVersionIsTheStampElseWhatGoRecorded(t *testing.T) {
 	}
 }
 
-// The linker drops -X of a variable that isn't there without a word.
+// The linker silently ignores -X for a variable that doesn't exist.
 func TestMakefileStampsVariablesThatAre(t *testing.T) {
 	makefile, err := os.ReadFile("../../Makefile")
 	if err != nil {
