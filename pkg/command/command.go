@@ -86,7 +86,7 @@ func (c Command) change(line Line) []string {
 		line.Arguments = c.arguments
 	}
 	arguments := slices.DeleteFunc(slices.Clone(line.Arguments), func(word string) bool { return slices.Contains(c.without, word) })
-	var rest []string // nothing of ours may come after "--"
+	var rest []string // our flags must not come after "--"
 	if i := slices.Index(arguments, "--"); i >= 0 {
 		arguments, rest = arguments[:i], arguments[i:]
 	}

@@ -26,7 +26,7 @@ func TestCommandWithFlags(t *testing.T) {
 	}
 }
 
-// What the user typed is printed again with what was wrong corrected.
+// What the user typed is printed again with the mistake corrected.
 func TestAgain(t *testing.T) {
 	typed := command.Flags{Typed: command.Line{
 		Command: []string{"member", "add"}, Arguments: []string{"my node", "--", "get", "pods"},
