@@ -112,7 +112,7 @@ func (f Files) Read() (*Certificate, error) {
 }
 
 // TLSConfig returns the TLS configuration for a client. It returns an error if the certificate is
-// damaged, doesn't fit its key, or is not valid at now.
+// damaged, doesn't match its key, or is not valid at now.
 func (c *Certificate) TLSConfig(now time.Time) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(c.CA) > 0 {

@@ -65,7 +65,7 @@ func (f Files) forClient(now time.Time) (*Certificate, error) {
 	return certificate, nil
 }
 
-// notes returns a warning if others than the owner can read the private key.
+// notes returns a warning if anyone but the owner can read the private key.
 func (f Files) notes() []string {
 	info, err := os.Stat(f.Key)
 	if err != nil || info.Mode().Perm()&0o077 == 0 {

@@ -188,8 +188,8 @@ func (o *opener) clientOptions(certificate *Certificate) (etcd.Options, error) {
 	return etcd.Options{Logger: o.Logger, TLS: config, Username: o.Username, Password: o.Password}, nil
 }
 
-// Close closes the members' clients, then the relays. A relay that can't be deleted is only a notice:
-// the work that it was started for is done.
+// Close closes the members' clients, then the relays. A relay that can't be deleted only causes a
+// notice: the work that it was started for is done.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, m := range c.Members {

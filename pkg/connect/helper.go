@@ -46,8 +46,8 @@ func (o *opener) openHelped(ctx context.Context, k *Kubernetes, cluster discover
 	return o.openThrough(k, cluster, Helper, certificate)
 }
 
-// readInPods reads the files with the shell in an etcd pod, which creates nothing. It returns nil if no
-// pod has a shell.
+// readInPods reads the files with the shell in an etcd pod, so nothing is created in the cluster. It
+// returns nil if no pod has a shell.
 func (o *opener) readInPods(ctx context.Context, dialer dialer, cluster discover.Cluster) *Certificate {
 	for _, pod := range cluster.Pods {
 		if pod.PodFiles == nil || !pod.Ready || !pod.NodeReady {
@@ -129,8 +129,8 @@ func (o *opener) planHelper(ctx context.Context, client Client, cluster discover
 
 // withCat lists repositories of images that contain cat: Linux distributions, and images built on one
 // (flannel's images/Dockerfile on Alpine, cilium's images/runtime/Dockerfile on Ubuntu, nginx's on
-// Debian or Alpine; Rancher's mirrors of them). The names are complete, because anybody who may run a
-// pod on the node can pull an image there that is only called busybox.
+// Debian or Alpine; Rancher's mirrors of them). The names are fully qualified, because anybody who
+// may run a pod on the node can pull an image there that is merely named busybox.
 var withCat = []string{
 	"docker.io/library/busybox", "registry.k8s.io/busybox", "docker.io/rancher/mirrored-library-busybox",
 	"docker.io/library/alpine", "docker.io/library/debian", "docker.io/library/ubuntu",

@@ -71,7 +71,7 @@ func TestOpenOneRefuses(t *testing.T) {
 			t.Errorf("two clusters: %v", err)
 		}
 		no := errors.New("not for us")
-		o = relayOpener(t, relayCluster(), nil) // which would panic
+		o = relayOpener(t, relayCluster(), nil) // starting a relay would panic
 		o.ReadOnly, o.Transport, o.Admit = readOnly, Relay, func(discover.Cluster) error { return no }
 		if _, err := o.openOne(t); !errors.Is(err, no) {
 			t.Errorf("not admitted: %v", err)
@@ -178,7 +178,8 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// An API server is reached in its pod, whatever address the kubeconfig has, and has to be one.
+// An API server is reached in its pod, whatever address the kubeconfig has, and must prove
+// that it is an API server.
 func TestServerConfig(t *testing.T) {
 	authority := etcdtest.NewAuthority(t, "kubernetes")
 	config := &rest.Config{Host: "https://balancer.example.com", Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.example.com"})}

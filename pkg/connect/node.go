@@ -187,7 +187,7 @@ func (n *nodeSearch) open(members []etcd.Member) *Cluster {
 		m := &Member{Source: etcd.Source{
 			Name: cmp.Or(listed.Name, listed.ID.String()), Quota: own.Quota, Peers: listed.PeerURLs, Clients: listed.ClientURLs,
 		}}
-		if n.cluster.Distro == "kubeadm" { // which names a member by its node
+		if n.cluster.Distro == "kubeadm" { // kubeadm names a member after its node
 			m.Node = listed.Name
 		}
 		m.open(etcd.Endpoint{Name: m.Name, URL: remoteURL(listed.ClientURLs)}, n.options)

@@ -24,7 +24,7 @@ type opener struct {
 	startRelay func(context.Context, relay.Options) (startedRelay, error)
 	readNode   func(context.Context, relay.HelperOptions) (*relay.Files, error)
 
-	helped *Certificate // read last through a helper; clusters on the same nodes share it
+	helped *Certificate // the last certificate read through a helper; clusters on the same nodes share it
 }
 
 // dialer is implemented by *tunnel.Dialer, and by fakes in tests.

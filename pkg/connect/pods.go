@@ -62,8 +62,8 @@ func (o *opener) openThrough(k *Kubernetes, cluster discover.Cluster, transport 
 	return c, nil
 }
 
-// podCertificate returns the certificate for a cluster's pods. With ReadOnly, it is no error if the
-// user may not read the distribution's Secret, because the etcdctl in the pods doesn't need it.
+// podCertificate returns the certificate for a cluster's pods. With ReadOnly, it is not an error if
+// the user may not read the distribution's Secret, because the etcdctl in the pods doesn't need it.
 func (o *opener) podCertificate(ctx context.Context, k *Kubernetes, cluster discover.Cluster) (*Certificate, error) {
 	if o.Secret != "" {
 		namespace, name := o.secretName()

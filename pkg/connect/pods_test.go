@@ -85,7 +85,7 @@ func TestPodQuota(t *testing.T) {
 	}
 }
 
-// The error names the missing right, which the API server is asked for.
+// The error names the missing right, which is found by asking the API server.
 func TestRefusalNamesTheRight(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var body bytes.Buffer

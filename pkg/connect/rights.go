@@ -14,7 +14,7 @@ import (
 )
 
 // reviewTimeout is the timeout for preflight. It is short, because an API server that can't answer
-// these questions may still be able to do the work.
+// permission checks may still be able to do the work.
 const reviewTimeout = 2 * time.Second
 
 // Right is a permission in RBAC: a verb on a resource or a subresource, for example "pods/exec". If

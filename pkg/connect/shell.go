@@ -15,7 +15,7 @@ import (
 // Shell returns a root shell on the node of an etcd pod. It creates nothing until the shell is used. If image is empty,
 // it takes one that the node already has.
 func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) (*relay.Shell, error) {
-	if pod.NodeFiles == nil { // it may be a worker
+	if pod.NodeFiles == nil { // the node may be a worker
 		return nil, fmt.Errorf("%s: %w", pod.Node, ErrNodeFiles)
 	}
 	s := &relay.Shell{Namespace: pod.Namespace, Node: pod.Node, Image: image, Pull: image != "", Client: k.Client}
@@ -31,7 +31,7 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 	if err != nil {
 		return nil, apiError(ctx, k.Host, err)
 	}
-	if s.Image = imageWithCat(node.Status.Images); s.Image == "" { // all of these have nsenter too
+	if s.Image = imageWithCat(node.Status.Images); s.Image == "" { // all of these images have nsenter too
 		s.Image, s.Pull = shellImage, true
 	}
 	return s, nil
