@@ -43,7 +43,7 @@ func TestNotFound(t *testing.T) {
 		name            string
 		options         Options
 		objects         []runtime.Object
-		reason, instead string // parts of them
+		reason, instead string // expected substrings
 	}{
 		{"EKS", Options{}, []runtime.Object{someNode("v1.35.1-eks-1b3fd7", "Amazon Linux 2023")}, "managed control plane (EKS)", "Velero"},
 		{"EKS by label", Options{}, []runtime.Object{someNode("v1.35.1", "", "eks.amazonaws.com/nodegroup=a")}, "(EKS)", "Velero"},

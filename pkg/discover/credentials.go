@@ -45,7 +45,7 @@ type CredentialOptions struct {
 }
 
 // The usual names of keys in Secrets. The most specific names come first. Names of server certificates
-// are missing, because those are found through the pod's settings.
+// are left out, because those are found through the pod's settings.
 var (
 	pairNames = [][2]string{
 		{"etcd-client.crt", "etcd-client.key"}, {"client.crt", "client.key"},
@@ -105,7 +105,8 @@ func rowOf(cluster Cluster) distro {
 // isAbsent reports whether the Secret does not exist or is empty. cert-manager creates it empty at first.
 func isAbsent(err error) bool { return apierrors.IsNotFound(err) || errors.Is(err, ErrNoCredentials) }
 
-// named reads the Secret that the user named. It returns an error if that has no certificate and key.
+// named reads the Secret that the user named. It returns an error if the Secret has no certificate
+// and key.
 func (r secretReader) named(ctx context.Context, reference string) (*Secret, error) {
 	namespace, name, err := splitReference(reference)
 	if err != nil {
@@ -147,7 +148,8 @@ func (r secretReader) known(ctx context.Context, at secretPlace) (*Secret, error
 	return found, r.addKnownCA(ctx, found, at)
 }
 
-// addKnownCA reads the CA from the object in at. Without one, the CA from the Secret itself is kept.
+// addKnownCA reads the CA from the object that the parameter at names. Without one, the CA from the
+// Secret itself is kept.
 func (r secretReader) addKnownCA(ctx context.Context, to *Secret, at secretPlace) error {
 	switch {
 	case at.caConfigMap != "":
@@ -174,7 +176,8 @@ func (r secretReader) addCA(ctx context.Context, to *Secret, reference string) e
 	return to.takeCA(data, "configmap "+reference, err)
 }
 
-// takeCA sets the CA from data, which was read from source. err is the error of reading it.
+// takeCA sets the CA from data, which was read from source. err is the error from reading
+// it.
 func (s *Secret) takeCA(data map[string][]byte, source string, err error) error {
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ type Owner struct {
 	Kind string // "kubeadm", "RKE2", "cluster-etcd-operator", "etcd-manager", "etcd-druid", "StatefulSet", …
 	Name string // of its object, if it has one
 	// Managed means that the owner adds, removes or replaces members by itself. It would undo
-	// other changes, or they would do harm.
+	// changes made by others, or those changes would do harm.
 	Managed bool
 	Advice  string // how to change members with the owner, in one sentence; may be empty
 	// Upkeep says how the owner defragments and disarms alarms. It is empty if the owner doesn't.
@@ -69,7 +69,7 @@ type Pod struct {
 	Node            string
 	PodIP, HostIP   string
 	Zone            string // the node's topology.kubernetes.io/zone, if the node could be read
-	NodeReady       bool   // true also if the node could not be read
+	NodeReady       bool   // also true if the node could not be read
 	Ready           bool   // the container is ready
 	Restarts        int32
 	Started         time.Time // when the running container started; zero if it doesn't run or that is unknown

@@ -12,7 +12,7 @@ import (
 )
 
 // disk is a node's file system, which may be mounted below root. Its methods take paths on the node, and
-// at translates them to paths that this process can open.
+// the method at translates them to paths that this process can open.
 type disk struct{ root string }
 
 // errNoFile means that a path is a directory, a pipe, a socket or a device.
@@ -80,7 +80,7 @@ func bareOp(err error) error {
 	return err
 }
 
-// exists returns false also if the path can't be read.
+// exists also returns false if the path can't be read.
 func (d disk) exists(name string) bool {
 	_, err := os.Stat(d.at(name))
 	return err == nil

@@ -111,7 +111,8 @@ func fillInMember(values map[string]any, pod string) {
 	delete(values, "member-name-prefix")
 }
 
-// druidServing uses the endpoint in the sidecar's flags, because the server's certificate has its name.
+// druidServing uses the endpoint in the sidecar's flags, because the server's certificate is issued for
+// that host name.
 func druidServing(p process, s Settings) serving {
 	found := serving{clientPort: defaultClientPort, peerPort: s.peerPort(), metricsPort: s.metricsPort(), serverName: "localhost"}
 	for _, a := range parseAddresses(druidFlags(p.pod)["endpoints"]) {

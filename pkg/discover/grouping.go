@@ -95,7 +95,7 @@ func splitControlPlane(group []sighting, servers []APIServer) map[string][]sight
 	return split
 }
 
-// nameByPeers gives pods without a cluster name the name of their peers, if all peers have the same.
+// nameByPeers gives pods without a cluster name the cluster name of their peers, if all peers agree.
 func nameByPeers(group []sighting, names []string) {
 	for changed := true; changed; {
 		changed = false
@@ -123,7 +123,7 @@ func peersName(group []sighting, names []string, i int) string {
 	return agreed
 }
 
-// arePeers reports whether one of them has the other in its --initial-cluster.
+// arePeers reports whether either pod has the other in its --initial-cluster.
 func arePeers(a, b *Pod) bool { return startedWith(a, b) || startedWith(b, a) }
 
 func startedWith(a, b *Pod) bool {
@@ -156,7 +156,7 @@ func nameTheRest(group []sighting, names []string) {
 	}
 }
 
-// compareClusters sorts the control plane's clusters first, and of those main and events.
+// compareClusters sorts the control plane's clusters first, starting with main and events.
 func compareClusters(a, b Cluster) int {
 	return cmp.Or(
 		cmp.Compare(rank(a), rank(b)),

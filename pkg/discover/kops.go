@@ -54,7 +54,7 @@ func kopsContainer(pod *corev1.Pod) *corev1.Container {
 }
 
 // kopsSettings returns the settings that etcd-manager passes on to etcd: the ETCD_* variables, and the URLs
-// in its own flags. etcd-manager replaces __name__ in the URLs, which we don't.
+// in its own flags. etcd-manager replaces __name__ in the URLs, but we don't.
 func kopsSettings(p process) Settings {
 	settings := Settings{}
 	settings.addEnv(p.env, FromEnv)

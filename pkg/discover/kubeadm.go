@@ -42,8 +42,8 @@ func kubeadm() distro {
 	return row
 }
 
-// kubeadmCertificates returns the client certificate for liveness probes, and the one of the API server,
-// which is one directory up (cmd/kubeadm/app/constants, EtcdHealthcheckClient and APIServerEtcdClient).
+// kubeadmCertificates returns the client certificate for liveness probes, and the API server's, which is
+// one directory up (cmd/kubeadm/app/constants, EtcdHealthcheckClient and APIServerEtcdClient).
 func kubeadmCertificates(ca string) []clientFiles {
 	dir := path.Dir(ca)
 	probe, server := path.Join(dir, "healthcheck-client"), path.Join(dir, "../apiserver-etcd-client")
@@ -118,7 +118,7 @@ func ClusterAPIOwner(annotations map[string]string) (Owner, bool) {
 		return Owner{}, false
 	}
 	owner := Owner{Kind: "KubeadmControlPlane", Name: cluster, Managed: true}
-	// Another control plane provider has another kind.
+	// Other control plane providers use other kinds.
 	if kind := annotations[capiOwnerKindAnnotation]; kind != "" {
 		owner.Kind, owner.Name = kind, annotations[capiOwnerNameAnnotation]
 	}

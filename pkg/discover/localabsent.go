@@ -104,7 +104,7 @@ func (d disk) apiServersEtcd(manifests []manifest, servers []APIServer) *NotFoun
 		reason.Reason = "the API server here uses the etcd at " + urls[0] + ", which no static pod runs: its manifest was moved away, or it is a system service"
 	}
 	reason.Instead = command.Textf("%s", directly(strings.Join(urls, ","), d.files(files[0])))
-	if slices.ContainsFunc(parseAddresses(urls[0]), address.isLocal) { // which may be stopped
+	if slices.ContainsFunc(parseAddresses(urls[0]), address.isLocal) { // a local etcd, which may be stopped
 		reason.Instead = command.Textf("%s; or, if etcd is a system service: %s", elsewhere, reason.Instead)
 	}
 	return reason

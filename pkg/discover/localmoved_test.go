@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
-// If etcd was stopped, the error doesn't suggest to connect to it. It says where the data is, and suggests
+// If etcd was stopped, the error doesn't suggest connecting to it. It says where the data is, and suggests
 // another node.
 func TestManifestMovedAway(t *testing.T) {
 	for _, test := range []struct{ name, to string }{

@@ -24,7 +24,7 @@ const (
 
 // manifest is a static pod on the node's disk.
 type manifest struct {
-	path string // this process can open it
+	path string // a path that this process can open
 	pod  corev1.Pod
 }
 

@@ -27,7 +27,7 @@ type nodeState struct {
 	gone bool
 }
 
-// isReady returns true also if the node could not be read.
+// isReady also returns true if the node could not be read.
 func (n nodeState) isReady() bool {
 	if n.node == nil {
 		return !n.gone
@@ -55,11 +55,11 @@ func (n nodeState) memory() int64 {
 	return n.node.Status.Allocatable.Memory().Value()
 }
 
-// isControlPlane returns false also if the node could not be read.
+// isControlPlane also returns false if the node could not be read.
 func (n nodeState) isControlPlane() bool { return n.node != nil && isControlPlane(n.node) }
 
 // Labels of control plane nodes. Older installers use masterLabel. RKE2 adds etcdLabel to nodes that run
-// etcd. It is their only one if they don't run an API server.
+// etcd. It is their only role label if they don't run an API server.
 const (
 	controlPlaneLabel = "node-role.kubernetes.io/control-plane"
 	masterLabel       = "node-role.kubernetes.io/master"

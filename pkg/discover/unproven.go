@@ -43,7 +43,7 @@ func (n nodeSet) unprovenNotes(candidates []candidate) []string {
 }
 
 // unprovenError returns the error if only untrusted pods were found, and nil if options select none of them.
-// nodesErr is the error of reading the nodes.
+// nodesErr is the error from reading the nodes.
 func unprovenError(pods []corev1.Pod, options Options, nodesErr error) error {
 	var nodes []string
 	for _, pod := range pods {

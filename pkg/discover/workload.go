@@ -20,8 +20,8 @@ const (
 // etcdOperator is the name of both etcd-io's and cozystack's operator.
 const etcdOperator = "etcd-operator"
 
-// controllerOf returns the controller that created a pod. For a Deployment it returns that, and not the
-// ReplicaSet. It returns "" for static pods.
+// controllerOf returns the controller that created a pod. For a Deployment it returns the Deployment,
+// not the ReplicaSet. It returns "" for static pods.
 func controllerOf(pod *corev1.Pod) (kind, name string) {
 	controller := metav1.GetControllerOf(pod)
 	if controller == nil || controller.Kind == "Node" {
