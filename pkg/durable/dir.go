@@ -39,7 +39,7 @@ func syncFile(path string) error {
 // SyncDir syncs the directory itself, so that new names survive a power cut. It does nothing where
 // directories can't be synced.
 func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" { // which can't sync directories
+	if runtime.GOOS == "windows" { // Windows can't sync directories
 		return nil
 	}
 	d, err := os.Open(dir)
