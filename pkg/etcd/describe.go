@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// maxError is the largest length of the error in a row, in bytes.
+// maxError is the maximum length of the error in a row, in bytes.
 const maxError = 160
 
 // describe explains to the user what is wrong with a member, or returns "".

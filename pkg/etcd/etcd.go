@@ -2,7 +2,7 @@
 //
 // There is one [Client] for each member, and not one for the whole cluster: [Observe] asks every member
 // separately, with its own timeout, so that a dead member doesn't hide the others. The package doesn't know
-// Kubernetes. An [Endpoint] has a Dial func, which may lead through a tunnel.
+// about Kubernetes. An [Endpoint] has a Dial func, which may lead through a tunnel.
 package etcd
 
 import (

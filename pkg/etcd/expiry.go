@@ -10,7 +10,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
-// A certificate that expires sooner gives a warning or a critical problem (H45 in docs/checks.md).
+// A certificate that expires within these periods causes a warning or a critical problem (H45 in
+// docs/checks.md).
 const (
 	expiryWarning  = 30 * 24 * time.Hour
 	expiryCritical = 7 * 24 * time.Hour

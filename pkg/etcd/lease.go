@@ -21,7 +21,7 @@ func (c *Client) GrantLease(ctx context.Context, id int64, ttl time.Duration) er
 }
 
 // RenewLease resets a lease to its full duration. If the lease has expired, the error is
-// rpctypes.ErrLeaseNotFound. Unlike clientv3's KeepAliveOnce, RenewLease doesn't retry, which that does
+// rpctypes.ErrLeaseNotFound. RenewLease doesn't retry, unlike clientv3's KeepAliveOnce, which retries
 // without a pause if a member is down.
 func (c *Client) RenewLease(ctx context.Context, id int64) error {
 	ctx, cancel := context.WithCancel(ctx)

@@ -112,7 +112,7 @@ func (l *link) certificates() []Certificate {
 	return certificates
 }
 
-// mark returns a value for since.
+// mark returns a marker to pass to the method since.
 func (l *link) mark() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

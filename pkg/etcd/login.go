@@ -22,7 +22,7 @@ func newLogin(user, password string) *login {
 	return &login{user: user, password: password, lock: make(chan struct{}, 1)}
 }
 
-// withToken runs call, and logs in before if necessary. It tries Status without a login first, because
+// withToken runs call, logging in first if necessary. It tries Status without a login first, because
 // before 3.7 it needs none, and a login needs consensus.
 func (l *login) withToken(ctx context.Context, conn *grpc.ClientConn, method string, call func() error) error {
 	if l.user == "" || method == pb.Auth_Authenticate_FullMethodName {

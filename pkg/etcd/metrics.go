@@ -128,7 +128,8 @@ type Quantile struct {
 }
 
 // Quantile returns the q-quantile of a histogram over all series that have the labels. It includes only
-// observations since before, or all if that is nil. ok is false if there were none.
+// observations made after the reading in before, or all of them if before is nil. ok is false if there
+// were none.
 func (m *Metrics) Quantile(q float64, before *Metrics, name string, labels ...string) (_ Quantile, ok bool) {
 	buckets := m.buckets(name, labels)
 	subtract(buckets, before.buckets(name, labels))

@@ -95,7 +95,7 @@ func deadlineError(ctx context.Context, err error) error {
 	return err
 }
 
-// compose combines readings to an overview. It does no I/O.
+// compose combines readings into an overview. It does no I/O.
 func compose(readings []reading, at time.Time) Overview {
 	list, disagree := mergeMembers(readings)
 	alarms := mergeAlarms(readings)

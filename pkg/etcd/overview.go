@@ -78,8 +78,8 @@ func (v MemberView) ID() ID {
 	return 0
 }
 
-// Argument returns how to name a listed member on a command line: by its name if that needs no quotes and looks like
-// no flag, otherwise by its ID.
+// Argument returns how to name a listed member on a command line: by its name if that needs no quotes and
+// doesn't look like a flag, otherwise by its ID.
 func (v MemberView) Argument() string {
 	if name := v.Member.Name; name != "" && name == command.Quote(name) && !strings.HasPrefix(name, "-") {
 		return name
@@ -127,7 +127,7 @@ const (
 	Healthy   State = "healthy"
 )
 
-// Verdict says how the cluster is, and what to do.
+// Verdict says what state the cluster is in, and what to do.
 type Verdict struct {
 	Level   Level        `json:"level"`
 	State   State        `json:"state"`

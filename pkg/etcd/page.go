@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// maxPage is the largest part of a page that is read, in bytes. etcd's metrics have about 150 kB.
+// maxPage is the maximum number of bytes read from a page. etcd's metrics are about 150 kB.
 const maxPage = 32 << 20
 
 // ErrNoPage means that the member doesn't have this page at this URL. With listen-client-http-urls, its pages

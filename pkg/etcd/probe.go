@@ -70,8 +70,9 @@ type KeyValue struct {
 	Value []byte
 }
 
-// Scan calls each for every key that begins with prefix, until each returns false or limit keys have
-// been read. A limit of 0 means no limit. It uses serializable reads of page keys each.
+// Scan calls the func each for every key that begins with prefix, until it returns false or limit
+// keys have been read. A limit of 0 means no limit. It uses serializable reads with page keys per
+// request.
 func (c *Client) Scan(ctx context.Context, prefix string, page, limit int64, each func(KeyValue) bool) error {
 	kv := pb.NewKVClient(c.raw.ActiveConnection())
 	key, seen, end := []byte(prefix), int64(0), afterPrefix(prefix)

@@ -11,7 +11,7 @@ import (
 )
 
 // Defragment rewrites the member's database without its free pages. The member doesn't answer requests in the
-// meantime. If ctx ends, it continues, because etcd can't cancel this. A learner refuses it.
+// meantime. If ctx ends, the defragmentation continues, because etcd can't cancel this. A learner refuses it.
 func (c *Client) Defragment(ctx context.Context) error {
 	if _, err := c.maintenance().Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
 		return fmt.Errorf("defragment: %w", err)

@@ -14,11 +14,12 @@ import (
 const (
 	// quotaWarning is the share of the quota above which the database's size gives a warning (H21 in docs/checks.md).
 	quotaWarning = 0.85
-	// maxQuota is the largest quota without a warning of etcd itself (server/v3 embed MaxQuotaBytes).
+	// maxQuota is the largest quota that etcd itself doesn't warn about (server/v3 embed
+	// MaxQuotaBytes).
 	maxQuota = 8 << 30
 )
 
-// judge returns the verdict for an overview that is complete except for that.
+// judge returns the verdict for an overview that is otherwise complete.
 func judge(o Overview) Verdict {
 	j := judgement{Verdict: Verdict{Level: LevelOK, State: Healthy}}
 	j.count(o.Members)
@@ -190,8 +191,9 @@ func nameOf(members []MemberView, id ID) string {
 	return id.String()
 }
 
-// RegainQuorum returns the fix for a lost quorum. Kubernetes is down then, so recover needs SSH. Peer URLs of
-// another form than kubeadm's may not be those of control plane nodes, so they lead to the manual.
+// RegainQuorum returns the fix for a lost quorum. Kubernetes is down then, so recover needs SSH. Peer URLs
+// that don't look like kubeadm's may not belong to control plane nodes, so in that case the fix points to the
+// manual.
 func RegainQuorum(members []MemberView) command.Text {
 	const fix = "start one of the members that are down; if that is impossible: %s"
 	manual := command.Textf(fix, command.New(command.Nothing, "help", "recovery"))
@@ -272,7 +274,8 @@ func (v MemberView) fullness() string {
 	return fmt.Sprintf(" at %.0f%% of its quota", 100*float64(v.Status.DBSize)/float64(v.Quota))
 }
 
-// judgeMembers adds problems of single members. Members that are down are one problem together.
+// judgeMembers adds the problems of individual members. Members that are down are reported as
+// one problem.
 func (j *judgement) judgeMembers(members []MemberView) {
 	var down []string
 	listed := slices.ContainsFunc(members, func(m MemberView) bool { return m.Member != nil })
