@@ -110,8 +110,8 @@ func (l *Line) state() (hold chan struct{}, pace int64) {
 	return l.hold, l.pace
 }
 
-// slice returns the largest number of bytes for one Read, which is a twentieth of a second's, or 0 for
-// no limit.
+// slice returns the largest number of bytes for one Read, which is 50 ms worth of data, or 0 for no
+// limit.
 func (l *Line) slice() int {
 	_, pace := l.state()
 	return int((pace + 19) / 20)
@@ -146,7 +146,8 @@ func (c *lineConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// linger waits until the line is released, and as long as n bytes take at its speed.
+// linger waits until the line is released, and then for as long as n bytes take at
+// its speed.
 func (c *lineConn) linger(n int) {
 	hold, pace := c.line.state()
 	if hold != nil {
