@@ -81,8 +81,8 @@ func (o *outcome) say(level Level, format string, args ...any) {
 	}
 }
 
-// graded adds a finding whose level depends on value: Critical from critical on, Warning from warning
-// on, otherwise OK.
+// graded adds a finding whose level depends on value: Critical at or above critical, Warning at or
+// above warning, otherwise OK.
 func (o *outcome) graded(value, warning, critical float64, format string, args ...any) {
 	switch {
 	case value >= critical:
@@ -110,13 +110,15 @@ func (o *outcome) unknown(what, reason string) {
 	}
 }
 
-// restartEtcd restarts etcd on a node of kubeadm: the kubelet starts what is in its folder of manifests.
+// restartEtcd restarts etcd on a kubeadm node, where the kubelet starts whatever is in its manifest
+// directory.
 const restartEtcd = "cd /etc/kubernetes && mv manifests/etcd.yaml . && sleep 30 && mv etcd.yaml manifests/"
 
-// stopEtcd stops it in the same way.
+// stopEtcd stops etcd in the same way.
 const stopEtcd = "mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"
 
-// checks returns a command that runs other checks. Remedies use it if those show the cause.
+// checks returns a command that runs other checks. Remedies use it if those checks show the
+// cause.
 func checks(ids string) command.Command {
 	return command.New(command.Cluster, "health", "--check", ids, "-o", "wide")
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// measureAgain reads the metrics again, Sample after the first time. Then, or if the members' answers
-// were unsteady, it also repeats the status requests.
+// measureAgain reads the metrics again, Sample after the first time. In that case, or if the members'
+// answers were unsteady, it also repeats the status requests.
 func (s Sources) measureAgain(ctx context.Context, members []Member, facts *Facts) {
 	var asked sync.WaitGroup
 	for i := range members {

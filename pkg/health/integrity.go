@@ -147,7 +147,7 @@ func judgeHashes(f *Facts, _ Limits, o *outcome) {
 	}
 }
 
-// largest returns the hashPoint with the most members. If several have equally many, it returns the newest.
+// largest returns the hashPoint with the most members. On a tie, it returns the newest.
 func largest(at map[hashPoint][]Member) (where hashPoint, members []Member) {
 	for _, point := range sortedPoints(at) {
 		if len(at[point]) >= len(members) {
@@ -229,7 +229,7 @@ func judgeExpiry(f *Facts, limits Limits, o *outcome) {
 			continue
 		}
 		switch {
-		case !o.remedy.IsZero(): // an earlier certificate has set it
+		case !o.remedy.IsZero(): // an earlier certificate has set the remedy
 		case c.Side == etcd.ClientSide:
 			o.fix("on a control plane node, run: kubeadm certs renew %s; if you use a copy, copy /etc/kubernetes/pki/etcd/healthcheck-client.crt and .key again", c.renew)
 		default:

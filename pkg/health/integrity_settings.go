@@ -81,9 +81,9 @@ func (f *Facts) newestMinor() (minor int64) {
 	return minor
 }
 
-// judgeRemoved checks for a flag that some minor version has removed, and with which it doesn't start.
-// If the member runs anyway, the setting is in its environment or a file, where etcd ignores unknown
-// settings.
+// judgeRemoved checks for a flag that some minor version has removed, and that keeps that version from
+// starting. If the member runs anyway, the setting is in its environment or a file, where etcd ignores
+// unknown settings.
 func judgeRemoved(found *findings, m Member, flag string, minor int64, o *outcome) {
 	refusedBy := int64(0)
 	switch {
@@ -173,7 +173,8 @@ func agreements() []agreement {
 	}
 }
 
-// milliseconds returns the number that the flag takes, also for a duration of etcd's log.
+// milliseconds returns the number that the flag takes, even if given a duration from
+// etcd's log.
 func milliseconds(value string) string {
 	if d, err := time.ParseDuration(value); err == nil && d > 0 {
 		return strconv.FormatInt(d.Milliseconds(), 10)
@@ -231,7 +232,7 @@ func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
 			minor = version.Minor
 		}
 		if a.flag == "feature-gates" && minor > 0 && minor < 6 {
-			continue // it has a separate flag for each feature
+			continue // this version has a separate flag for each feature
 		}
 		value := a.otherwise(minor)
 		for _, name := range []string{"experimental-" + a.flag, a.flag} { // up to 3.6 some have the older name

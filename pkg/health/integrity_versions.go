@@ -107,7 +107,7 @@ func judgeStorage(members []versioned, o *outcome) {
 	}
 }
 
-// fault is a known problem of the versions from from up to, but not including, below.
+// fault is a known problem in the version range [from, below).
 type fault struct {
 	from, below string
 	level       Level

@@ -29,8 +29,8 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 		o.shows("%s: linearizable p50 %s, p99 %s; serializable p50 %s, p99 %s, fastest %s", m.Name(),
 			brief(quantile(reads.Linearizable, 0.5).Seconds()), brief(quantile(reads.Linearizable, 0.99).Seconds()),
 			brief(quantile(reads.Serializable, 0.5).Seconds()), brief(quantile(reads.Serializable, 0.99).Seconds()), brief(reads.Serializable[0].Seconds()))
-		// The member answers a serializable read alone, so the fastest one is the time of our
-		// connection to it.
+		// The member answers a serializable read by itself, so the fastest one measures the
+		// latency of our connection to it.
 		own := max(quantile(reads.Linearizable, 0.5)-reads.Serializable[0], 0)
 		if slowest == "" || own > worst {
 			worst, slowest = own, m.Name()

@@ -130,7 +130,7 @@ func both(a, b func(*Facts)) func(*Facts) {
 	return func(f *Facts) { a(f); b(f) }
 }
 
-// oneLook changes the facts so that there is no sample, also not of the API server's metrics.
+// oneLook changes the facts so that there is no sample, not even of the API server's metrics.
 func oneLook(f *Facts) {
 	f.Sample = 0
 	for i := range f.Members {

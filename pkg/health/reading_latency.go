@@ -56,7 +56,8 @@ func (f *Facts) meteredTwice(o *outcome) []metered {
 	return read
 }
 
-// earlier returns the first metrics, or nil if there are none or they are from another process than now.
+// earlier returns the first metrics, or nil if there are none or they are from a different process than
+// the current metrics.
 func (f *Facts) earlier(before Fact[*etcd.Metrics], now *etcd.Metrics) *etcd.Metrics {
 	if f.Sample == 0 || !before.Known() || !sameProcess(before.Value, now) {
 		return nil

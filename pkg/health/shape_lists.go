@@ -25,7 +25,7 @@ func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 		case m.View.Member == nil:
 			judgeStray(m, o)
 		case m.Pod != nil:
-		case len(f.Kubernetes.Uncounted) > 0: // one of them may be its pod, so don't suggest to remove the member
+		case len(f.Kubernetes.Uncounted) > 0: // one of them may be its pod, so don't suggest removing the member
 			o.warn("member %s (%s) has no pod that counts as etcd", m.Name(), m.View.Member.ID)
 			o.shows("%s", strings.Join(f.Kubernetes.Uncounted, "; "))
 			o.fix("nothing to do while its node exists; check it: kubectl get nodes")

@@ -48,7 +48,8 @@ func (f *Facts) judgePlaces(server APIServer, places []place, o *outcome) bool {
 	return well
 }
 
-// replacement names the voters' URLs if none of an API server's own leads to a member, because it needs at least one.
+// replacement names the voters' URLs if none of an API server's own URLs leads to a member, because it needs
+// at least one.
 func (f *Facts) replacement(places []place) string {
 	var urls []string
 	for _, m := range f.voters() {
@@ -230,7 +231,8 @@ func demandOne(o *outcome, what string, groups map[string][]string) {
 
 const etcdURLs = "the URLs of this etcd"
 
-// matchOthers returns the change that makes all API servers equal, if only odd differs.
+// matchOthers returns the change that makes all API servers equal, if only the server
+// odd differs.
 func matchOthers(odd, what string, groups map[string][]string) string {
 	var common string
 	for value, names := range groups {
@@ -254,8 +256,9 @@ func matchOthers(odd, what string, groups map[string][]string) string {
 	return fmt.Sprintf("on the node of %s, set %s=%s", odd, what, common)
 }
 
-// compareReach checks that all API servers use the same kind of members: each its own, all members, or
-// the same ones. Their URLs may differ. If the URLs are equal, it needs to know nothing else.
+// compareReach checks that all API servers use the same kind of members: each its local member, all
+// members, or the same ones. Their URLs may differ. If the URLs are equal, it needs to know nothing
+// else.
 func (f *Facts) compareReach(servers []APIServer, o *outcome) {
 	urls, kinds := map[string]bool{}, map[string][]string{}
 	unclear := map[string]string{}
