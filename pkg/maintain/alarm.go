@@ -19,7 +19,8 @@ type DisarmOptions struct {
 	Force bool
 }
 
-// DisarmPlan lists the alarms that would be disarmed. If it has Refusals, none is.
+// DisarmPlan lists the alarms that would be disarmed. If it has Refusals, none are
+// disarmed.
 type DisarmPlan struct {
 	Alarms   []etcd.Alarm   `json:"alarms"`
 	Kept     []etcd.Alarm   `json:"kept,omitempty"` // not disarmed

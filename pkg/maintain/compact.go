@@ -26,7 +26,7 @@ type CompactFacts struct {
 // Moment is the latest revision known to be no newer than a time.
 type Moment struct {
 	Revision int64     `json:"revision"`
-	At       time.Time `json:"at"`  // by the clock of the client that wrote By
+	At       time.Time `json:"at"`  // by the clock of the client that wrote the key By
 	By       string    `json:"key"` // the key whose value contains the time
 }
 
@@ -108,12 +108,12 @@ type Clock struct {
 	TimeOf func(value []byte) (at time.Time, ok bool)
 }
 
-// RevisionAt returns the latest revision that wrote a time not after at into the clock. The result
-// is a little older than at: by at most the time between two writes, plus any difference between
-// clocks.
+// RevisionAt returns the latest revision at which the clock was set to a time no later than the
+// requested one. The result is slightly older than requested: by at most the time between two
+// writes, plus any difference between clocks.
 //
-// If everything before at is compacted, it returns the revision of the compaction, or ErrNoClock if
-// the clock has no value there.
+// If everything before the requested time is compacted, it returns the revision of the compaction,
+// or ErrNoClock if the clock has no value there.
 func (c Clock) RevisionAt(ctx context.Context, client *etcd.Client, facts CompactFacts, at time.Time) (*Moment, error) {
 	found := &Moment{By: c.Key}
 	for low, high := max(facts.Compacted, 1), facts.Head; low <= high; {

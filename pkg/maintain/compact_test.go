@@ -242,7 +242,7 @@ func TestDisarmedAndRaisedAgain(t *testing.T) {
 	}
 }
 
-// The sizes are checked again after the question, which may have been open for long.
+// The sizes are checked again after the question, which may have been open for a long time.
 func TestDisarmLooksAgain(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})

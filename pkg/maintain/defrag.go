@@ -83,10 +83,11 @@ type DefragReport struct {
 	Progress string `json:"stands,omitempty"`
 }
 
-// Defrag runs a plan, and keeps other runs away from the cluster meanwhile.
+// Defrag runs a plan, and locks out other runs while it does.
 //
 // The first problem ends the run between two members, and the report says what was done. The same
-// happens when ctx ends, but a defragmentation under way is waited for, because etcd can't stop it.
+// happens when ctx ends, but Defrag waits for a running defragmentation, because etcd can't stop
+// it.
 func Defrag(ctx context.Context, members Members, plan DefragPlan, run DefragRun) (DefragReport, error) {
 	if len(plan.Refusals) > 0 {
 		return DefragReport{}, asError(plan.Refusals)

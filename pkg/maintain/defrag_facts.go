@@ -64,7 +64,7 @@ type DefragOptions struct {
 	Rule Rule
 	// ByRule skips members that are not worth it.
 	ByRule bool
-	// Force allows it in a cluster that loses its quorum while one member pauses.
+	// Force allows defragmentation in a cluster that loses its quorum while one member pauses.
 	Force bool
 	// Speed is how many bytes per second the disks rewrite, according to the user; 0 if unknown.
 	Speed float64
@@ -117,7 +117,7 @@ type SkippedMember struct {
 	Why    string `json:"why"`
 }
 
-// DefragPlan lists what would be done, in order. If it has Refusals, nothing is.
+// DefragPlan lists what would be done, in order. If it has Refusals, nothing is done.
 type DefragPlan struct {
 	Steps    []DefragStep    `json:"steps"`
 	Skipped  []SkippedMember `json:"skipped,omitempty"`

@@ -167,7 +167,7 @@ func TestDefragOfSomeEndpoints(t *testing.T) {
 	}
 }
 
-// It is no error if another client has compacted further in the meantime.
+// It is not an error if another client has compacted further in the meantime.
 func TestCompactOvertaken(t *testing.T) {
 	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	c.Fill(20, 10)

@@ -18,10 +18,10 @@ const (
 	// shortestPause is how long an empty database takes, because files are created and renamed.
 	// Measured.
 	shortestPause = 100 * time.Millisecond
-	// longPause is the pause from which on the plan warns: etcd gives up a request after 5 s and
-	// two election timeouts (server/v3 config, ReqTimeout).
+	// longPause is the pause at or above which the plan warns: etcd gives up on a request after
+	// 5 s and two election timeouts (server/v3 config, ReqTimeout).
 	longPause = 5 * time.Second
-	// recent is the highest age of a backup that causes no warning. Our choice.
+	// recent is the maximum age of a backup that causes no warning. Our choice.
 	recent = time.Hour
 )
 
@@ -238,7 +238,7 @@ func (p *planner) moveLeader() {
 		return
 	}
 	own := p.plan.Steps[last]
-	to, ok := fittest(p.facts.Overview, p.plan.Leader) // all others are defragmented by then, or need it not
+	to, ok := fittest(p.facts.Overview, p.plan.Leader) // all others are defragmented by then, or don't need to be
 	if !ok {
 		p.refuse(seeHealth, "no healthy voter can take over the leadership from %s", own.Member)
 		return

@@ -37,8 +37,8 @@ func fragment(t *testing.T, c *etcdtest.Cluster, keys int) {
 	awaitFree(t, c, int64(keys)*9/10*(32<<10)/2)
 }
 
-// awaitFree waits until compaction has freed as much in every member's file. A database counts
-// pages as free with its next write; under NOSPACE only a delete is possible.
+// awaitFree waits until compaction has freed the given amount in every member's file. A
+// database counts pages as free with its next write; under NOSPACE only a delete is possible.
 func awaitFree(t *testing.T, c *etcdtest.Cluster, least int64) {
 	t.Helper()
 	sources, client := c.Sources(), c.Open(c.Leader()).Raw()

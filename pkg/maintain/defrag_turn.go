@@ -115,8 +115,8 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 	return nil
 }
 
-// checkMember returns an error if the member is busy, or if its pause would be too long by what the
-// earlier members took.
+// checkMember returns an error if the member is busy, or if its pause would be too long judging by
+// how long the earlier members took.
 func (d *defrag) checkMember(ctx context.Context, step DefragStep) error {
 	if d.Busy != nil {
 		for _, busy := range d.Busy(ctx, step.ID) {
@@ -132,8 +132,8 @@ func (d *defrag) checkMember(ctx context.Context, step DefragStep) error {
 	return nil
 }
 
-// leastMeasured is the size from which on a defragmentation shows the speed of the disk. Below it,
-// most of the time goes into creating files.
+// leastMeasured is the smallest size at which a defragmentation shows the speed of the disk. Below
+// it, most of the time goes into creating files.
 const leastMeasured = 16 << 20
 
 func (d *defrag) noteSpeed(step DefragStep, pause time.Duration) {
@@ -146,7 +146,8 @@ func (d *defrag) noteSpeed(step DefragStep, pause time.Duration) {
 	}
 }
 
-// rewrite defragments a member, and measures meanwhile how etcd answers through another one.
+// rewrite defragments a member, and meanwhile measures how etcd responds through another
+// one.
 func (d *defrag) rewrite(ctx context.Context, client, other *etcd.Client, step DefragStep, result *DefragResult) error {
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(d.longest, 3*step.estimate(10<<20), 3*step.Pause))
 	defer cancel()

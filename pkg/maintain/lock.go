@@ -41,7 +41,7 @@ func LockedFor(ctx context.Context, members Members, overview etcd.Overview, tim
 	return max(left, time.Second)
 }
 
-// lock keeps other runs away from a cluster.
+// lock keeps other runs from working on a cluster.
 type lock struct {
 	members Members
 	timeout time.Duration
@@ -56,7 +56,7 @@ type lock struct {
 }
 
 // takeLock takes the lock and renews it until release is called. A cluster without space grants no
-// lease: then there is no lock, and without says why.
+// lease: then there is no lock, and the result named without says why.
 func takeLock(ctx context.Context, members Members, overview etcd.Overview, run DefragRun) (taken *lock, without string, err error) {
 	client, _ := members.voter(overview, 0)
 	if client == nil {
@@ -90,7 +90,7 @@ func takeLock(ctx context.Context, members Members, overview etcd.Overview, run 
 	return l, "", nil
 }
 
-// renew extends the lock to its full time. If it may have expired before, it is lost even if etcd
+// renew extends the lock to its full TTL. If it may already have expired, it is lost even if etcd
 // renewed it: another run's lock has the same ID.
 func (l *lock) renew(ctx context.Context) {
 	asked := l.now()

@@ -82,7 +82,8 @@ func (m Members) without(source string) Members {
 	return slices.DeleteFunc(slices.Clone(m), func(s etcd.Source) bool { return s.Name == source })
 }
 
-// voter returns the client and the name of a healthy voter other than but, a follower if possible.
+// voter returns the client and the name of a healthy voter other than the excluded one, preferring
+// a follower.
 func (m Members) voter(overview etcd.Overview, but etcd.ID) (client *etcd.Client, name string) {
 	for _, view := range overview.Members {
 		found := m.client(view)
@@ -157,7 +158,7 @@ func alarmsOf(overview etcd.Overview, kind string) []etcd.Alarm {
 }
 
 // unwell returns why the cluster can't do without a member now, not even for a short time. NOSPACE
-// is no reason, because defragmentation is how to end it.
+// doesn't count, because defragmentation is the fix for it.
 func unwell(overview etcd.Overview) (refusals []Refusal) {
 	refuse := func(instead command.Text, format string, args ...any) {
 		refusals = append(refusals, Refusal{fmt.Sprintf(format, args...), instead})
@@ -186,7 +187,7 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 			refuse(waitMinutes, "%s is %d entries behind or more", name, maxGap)
 		}
 	}
-	if _, ok := leaderOf(overview); !ok { // which may be one of those
+	if _, ok := leaderOf(overview); !ok { // the leader may be one of the members reported above
 		refuse(seeHealth, "there is no clear leader among the members that answer")
 	}
 	return refusals

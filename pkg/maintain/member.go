@@ -117,8 +117,8 @@ func listName(view etcd.MemberView) string {
 	return view.Member.ID.String()
 }
 
-// fittest returns the best voter to become the leader, except those in but: healthy, in sync, and
-// with the fewest entries to catch up.
+// fittest returns the best voter to become the leader, ignoring the excluded ones: healthy, in
+// sync, and with the fewest entries to catch up.
 func fittest(overview etcd.Overview, but ...etcd.ID) (etcd.MemberView, bool) {
 	var fit []etcd.MemberView
 	for _, view := range overview.Members {

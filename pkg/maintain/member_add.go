@@ -20,7 +20,7 @@ func (p *memberPlanner) add(member NewMember) {
 	p.spareForAdd()
 	p.warnOfURLs(member.PeerURLs)
 	if member.Voter {
-		p.after(1, 0, 0) // it counts before it runs
+		p.after(1, 0, 0) // it counts toward the quorum even before it runs
 		if left := p.plan.After; left.CanLose < 0 {
 			p.refuse(command.Textf("let it join as a learner, which is safe, and promote it later: %s", command.Again().Without("--voter")), "until %s runs there would be no quorum: %s", member.Name, left)
 		}
@@ -87,9 +87,10 @@ func (p *memberPlanner) warnOfURLs(peers []string) {
 	}
 }
 
-// spareForAdd refuses what etcd would refuse. etcd counts a new member as unavailable, and wants a
-// quorum among the voters even so, whether it is a learner or not. Older servers want every voter
-// connected (server/v3 etcdserver, mayAddMember: isConnectedFullySince until 3.5.29, 3.6.10).
+// spareForAdd refuses what etcd would refuse. etcd counts a new member as unavailable, and still
+// requires a quorum among the voters, whether the new member is a learner or not. Older servers
+// require every voter to be connected (server/v3 etcdserver, mayAddMember: isConnectedFullySince
+// until 3.5.29, 3.6.10).
 func (p *memberPlanner) spareForAdd() {
 	after := p.plan.After
 	if grown := newShape(after.Voters+1, after.Healthy, 0); after.Voters > 1 && grown.CanLose < 0 {
@@ -133,7 +134,7 @@ func (p *memberPlanner) warnOfNumber() {
 }
 
 // InitialCluster returns the value of --initial-cluster for a new member: all members of the list,
-// itself by its name, and those that never started by their ID.
+// the new one by its name, and those that never started by their ID.
 func InitialCluster(list []etcd.Member, self etcd.ID, name string) string {
 	var pairs []string
 	for _, member := range list {

@@ -11,8 +11,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// fail completes the report of a run that failed: what was done, including a step without an
-// answer, and what was not.
+// fail completes the report of a run that failed: what was done, including a step that got
+// no response, and what was not.
 func (c *memberChange) fail(ctx context.Context) {
 	overview := c.close(ctx)
 	i := len(c.report.Done)
@@ -27,7 +27,7 @@ func (c *memberChange) markDone(step MemberStep) {
 	c.report.Done, c.asked = append(c.report.Done, step), false
 }
 
-// tookEffect reports whether the cluster shows that a step without an answer was done.
+// tookEffect reports whether the cluster shows that a step that got no response was done.
 func (c *memberChange) tookEffect(overview etcd.Overview, step MemberStep) bool {
 	list := listOf(overview)
 	at := slices.IndexFunc(list, func(m etcd.Member) bool { return m.ID == step.ID })

@@ -61,7 +61,8 @@ func (c *memberChange) checkVoter(overview etcd.Overview, id etcd.ID) error {
 	return c.asPlanned(overview)
 }
 
-// tryPromote promotes the learner if it has caught up; otherwise it returns what it waits for.
+// tryPromote promotes the learner if it has caught up; otherwise it returns what it is waiting
+// for.
 func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (waits string, err error) {
 	before := c.ran
 	c.ran = false
@@ -94,7 +95,7 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 	if why := c.whyDown(ctx, client, overview, view); why != "" {
 		return why, nil
 	}
-	if c.ran = true; !before { // one that has just died may still look alive
+	if c.ran = true; !before { // a learner that has just died may still look alive
 		return "it runs; checking again", nil
 	}
 	err = c.ask(ctx, func(ctx context.Context) error { return client.PromoteMember(ctx, step.ID) })
@@ -126,7 +127,7 @@ func (c *memberChange) share(ctx context.Context, leader *etcd.Client, view etcd
 }
 
 // whyDown returns why a learner seems to be down; empty if it runs. etcd checks only its share of
-// the log, which a learner keeps when it dies: promoted, it could cost the quorum at once. The
+// the log, which a learner keeps when it dies: if promoted, it could cost the quorum at once. The
 // leader also knows about learners that we can't connect to (server/v3 rafthttp, peerStatus).
 func (c *memberChange) whyDown(ctx context.Context, client *etcd.Client, overview etcd.Overview, view etcd.MemberView) string {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)

@@ -82,7 +82,7 @@ type memberChange struct {
 	leader  etcd.ID       // the expected leader
 	known   []etcd.Member // the last observed list, with the changes since
 	asked   bool          // the current step was sent to etcd, and no answer came
-	ran     bool          // the learner was running at the last look
+	ran     bool          // the learner was running at the last check
 	report  MemberReport
 }
 
@@ -102,7 +102,7 @@ func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
 	if err := errors.Join(c.asPlanned(overview), asError(c.refusals(overview, i))); err != nil {
 		return err
 	}
-	if locked { // it may pause a voter that the quorum needs after this step
+	if locked { // a defragmentation may pause a voter that the quorum needs after this step
 		return withNext(fmt.Errorf("%w: a defragmentation is running", ErrUnready), command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", command.Again()))
 	}
 	c.known = listOf(overview)
@@ -134,7 +134,7 @@ func (c *memberChange) refusals(overview etcd.Overview, i int) []Refusal {
 	return refusals
 }
 
-// recheck returns the refusals of a step by the current state of the cluster.
+// recheck returns the refusals for a step, given the current state of the cluster.
 func recheck(overview etcd.Overview, step MemberStep) []Refusal {
 	p := newMemberPlanner(overview)
 	switch view, ok := find(overview, step.ID); {
@@ -273,11 +273,11 @@ func (c *memberChange) remove(ctx context.Context, i int, overview etcd.Overview
 	c.list = slices.DeleteFunc(c.list, func(id etcd.ID) bool { return id == step.ID })
 	c.known = slices.DeleteFunc(c.known, func(m etcd.Member) bool { return m.ID == step.ID })
 	c.markDone(step)
-	c.members = c.members.without(view.Source) // it stops; a request at that moment makes it panic (server/v3 membership, IsLocalMemberLearner)
+	c.members = c.members.without(view.Source) // the removed member is stopping; a request at that moment makes it panic (server/v3 membership, IsLocalMemberLearner)
 	return c.await(ctx, c.asPlanned)
 }
 
-// findAdded returns the ID of the member that a call without an answer added; 0 if it didn't.
+// findAdded returns the ID of the member that an unanswered call added; 0 if it added none.
 func (c *memberChange) findAdded(ctx context.Context, step MemberStep) etcd.ID {
 	for _, member := range c.listMembers(ctx) {
 		if member.Name == "" && !slices.Contains(c.list, member.ID) && slices.Equal(sorted(member.PeerURLs), sorted(step.PeerURLs)) {
@@ -287,7 +287,7 @@ func (c *memberChange) findAdded(ctx context.Context, step MemberStep) etcd.ID {
 	return 0
 }
 
-// wasRemoved reports whether a call without an answer removed the member.
+// wasRemoved reports whether an unanswered call removed the member.
 func (c *memberChange) wasRemoved(ctx context.Context, id etcd.ID) bool {
 	list := c.listMembers(ctx)
 	return len(list) > 0 && !slices.ContainsFunc(list, func(m etcd.Member) bool { return m.ID == id })

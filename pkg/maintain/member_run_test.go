@@ -211,7 +211,7 @@ func TestMemberCallsWithoutAnAnswer(t *testing.T) {
 	for i, source := range m {
 		if source.Name == "etcd-"+leader.Name {
 			m[i].Client = c.OpenWith(through, c.ClientOptions())       // observing uses another connection
-			if _, err := m[i].Client.Status(t.Context()); err != nil { // it is connected before nothing comes back
+			if _, err := m[i].Client.Status(t.Context()); err != nil { // connect before the answers are blocked
 				t.Fatal(err)
 			}
 		}
@@ -271,7 +271,7 @@ func TestPromotedWithoutAnAnswer(t *testing.T) {
 	endpoint := c.Members[0].Endpoint()
 	endpoint.Dial = line.Dial
 	m[0].Client = c.OpenWith(endpoint, c.ClientOptions())
-	if _, err := m[0].Client.Status(t.Context()); err != nil { // it is connected before nothing comes back
+	if _, err := m[0].Client.Status(t.Context()); err != nil { // connect before the answers are blocked
 		t.Fatal(err)
 	}
 	mute := func(e MemberEvent) {

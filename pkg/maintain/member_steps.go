@@ -161,7 +161,7 @@ func (w joinSteps) finds(file string) (commands []string) {
 		commands = append(commands, fmt.Sprintf(`test "$(grep -c %s %s)" = 1`, command.Quote(`^ *- ["']*`+basicRegexp(flag)+`["']*$`), file))
 	}
 	return append(commands,
-		fmt.Sprintf("test \"$(grep -cE -e %s %s)\" = 2", command.Quote(`-initial-cluster(-state)?([^-a-z]|$)`), file), // not in another spelling either
+		fmt.Sprintf("test \"$(grep -cE -e %s %s)\" = 2", command.Quote(`-initial-cluster(-state)?([^-a-z]|$)`), file), // and no other spelling of the flag is present
 		"! grep -q -e -config-file "+file)
 }
 
