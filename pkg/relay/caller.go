@@ -90,7 +90,7 @@ func (c *Caller) ask(ctx context.Context, r request) (*tls.Conn, reply, error) {
 	conn := tls.Client(raw, c.Key.config(c.Relay))
 	answer, err := exchange(ctx, conn, r)
 	if err != nil {
-		_ = raw.Close() // the first error says more
+		_ = raw.Close() // the first error is more informative
 		return nil, reply{}, err
 	}
 	return conn, answer, nil
@@ -137,7 +137,7 @@ type streamConn struct {
 
 	reading sync.Mutex
 	in      io.Reader // nil until the second reply has been read
-	failed  error     // the error of reading it
+	failed  error     // the error from reading that reply
 }
 
 // Read returns io.EOF only if the member closed the connection properly.

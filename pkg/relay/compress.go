@@ -23,7 +23,7 @@ const (
 	flushDelay = 2 * time.Millisecond
 )
 
-// compressor writes compressed data. It may keep data back until flush.
+// compressor writes compressed data. It may buffer data until flush.
 type compressor struct {
 	zstd *zstd.Encoder
 	out  *bufio.Writer

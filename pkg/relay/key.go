@@ -50,7 +50,7 @@ func NewKey() (*Key, error) {
 	return certify(private)
 }
 
-// DeriveKey makes the key pair that belongs to a secret and a purpose. All who know the secret have the same one.
+// DeriveKey derives a key pair from a secret and a purpose. Everyone who knows the secret gets the same pair.
 func DeriveKey(secret []byte, purpose string) (*Key, error) {
 	seed, err := hkdf.Key(sha256.New, secret, nil, purpose, ed25519.SeedSize)
 	if err != nil {

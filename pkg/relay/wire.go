@@ -57,8 +57,8 @@ type reply struct {
 	// Error and Kind are empty on success.
 	Error string `json:"error,omitempty"`
 	Kind  kind   `json:"kind,omitempty"`
-	// Connects has the duration of each TCP connect, in nanoseconds. For a stream that is
-	// one, to the member.
+	// Connects has the duration of each TCP connect, in nanoseconds. For a stream there
+	// is just one, to the member.
 	Connects []time.Duration `json:"connects,omitempty"`
 	// Certificates has the member's certificate and the node's client certificate, in DER.
 	// They are not secret.
