@@ -16,7 +16,7 @@ type Progress struct {
 	label    string
 	bar      *pb.ProgressBar
 	drawn    time.Time
-	step     int64 // number of the last 10 % or 256 MiB for which a line was written
+	step     int64 // index of the last 10 % or 256 MiB step for which a line was written
 }
 
 // unknownStep is the number of bytes between two lines if the total is unknown.

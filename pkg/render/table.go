@@ -36,7 +36,7 @@ type layout struct {
 
 // Table adds a table, and returns the titles of hidden columns that have content. If the terminal is
 // too narrow, Table first moves texts below their rows, then hides columns (empty ones first), and then
-// cuts texts. With Wide it only moves texts. On a pipe it does nothing of this.
+// cuts texts. With Wide it only moves texts. On a pipe it does none of this.
 func (s *Screen) Table(t Table) (hidden []string) {
 	l := t.measure(s.Wide || !s.TTY, s.Wide)
 	switch {

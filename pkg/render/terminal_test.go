@@ -88,7 +88,7 @@ func TestLightBackground(t *testing.T) {
 		{"0;default;7", "rxvt-unicode-256color", true},
 		{"15;0", "xterm-256color", false},
 		{"", "xterm-256color", false},
-		{"0;15", "xterm", false}, // it may have no dark ones
+		{"0;15", "xterm", false}, // it may have no dark colors
 	} {
 		if got := lightBackground(env(map[string]string{"COLORFGBG": test.colors, "TERM": test.term})); got != test.want {
 			t.Errorf("COLORFGBG=%s TERM=%s: got %v", test.colors, test.term, got)

@@ -23,7 +23,7 @@ const (
 
 // theme has the styles and symbols for one terminal. It uses the 16 ANSI colors, which follow the terminal's
 // own palette. Their yellow and green are hard to read on a light background. If we know that the background
-// is light, we use darker ones of the 256 colors, with a contrast of about 4.7 or more to white.
+// is light, we use darker ones from the 256 colors, with a contrast of about 4.7 or more against white.
 type theme struct {
 	styles  map[Tone]lipgloss.Style
 	symbols map[Tone]string
