@@ -34,12 +34,12 @@ func Unlink(path string) (*os.File, error) {
 
 // unlink removes the name of an open file. If the file system refuses that, Close removes it.
 func unlink(file *os.File) {
-	if runtime.GOOS != "windows" { // where Dup needs the name
+	if runtime.GOOS != "windows" { // on Windows, Dup needs the name
 		_ = os.Remove(file.Name())
 	}
 }
 
-// Close closes a file of Create or Unlink, which also deletes its content.
+// Close closes a file from Create or Unlink, which also deletes its content.
 func Close(file *os.File) error {
 	err := file.Close()
 	_ = os.Remove(file.Name()) // usually it has no name any more
