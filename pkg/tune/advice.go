@@ -42,13 +42,13 @@ type Options struct {
 	// them within 10 s (leaderElect's renewDeadline), and etcd may be without a leader for one to
 	// two election timeouts. Default 5 s.
 	LongElection time.Duration
-	// SlowFsync is the p99 from which on the disk must be fixed before anything is tuned. Default
-	// 100 ms.
+	// SlowFsync is the p99 at or above which the disk must be fixed before anything is tuned.
+	// Default 100 ms.
 	SlowFsync time.Duration
 	// FewEntries is the snapshot-count below which snapshots cost more than they save. Default
 	// 1000.
 	FewEntries int64
-	// FullDB is the share of the quota from which on there is a warning. Default 0.85.
+	// FullDB is the share of the quota at or above which there is a warning. Default 0.85.
 	FullDB float64
 }
 
@@ -200,7 +200,7 @@ func (a *adviser) summarize() {
 	others := strings.Join(a.others(), ", ")
 	switch {
 	case others == "":
-	case strings.HasPrefix(a.Summary, keep): // put what needs an action first
+	case strings.HasPrefix(a.Summary, keep): // put findings that need action first
 		a.Summary = "look at " + others + "; " + a.Summary
 	default:
 		a.Reasons = append(a.Reasons, "look at "+others)

@@ -151,7 +151,7 @@ func uniform(members []MemberTiming) bool {
 	return true
 }
 
-// startFault returns why members will not start the next time.
+// startFault returns why members will not start at their next restart.
 func (a *adviser) startFault(heartbeat, election flag) string {
 	var texts []string
 	for _, m := range a.facts.Members {

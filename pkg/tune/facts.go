@@ -1,9 +1,9 @@
 // Package tune recommends settings of etcd for the network and disks of a cluster.
 //
 // Advise takes Facts, which the caller has measured, and returns an Advice: the timeouts, a verdict
-// on other flags, the restarts that lead there, and what a write costs with more members. The
+// on other flags, the restarts that apply them, and what a write costs with more members. The
 // package does no I/O. What was not measured stays unknown, with the reason, and nothing that
-// depends on it is called good.
+// depends on it is reported as good.
 package tune
 
 import (
@@ -74,9 +74,9 @@ const (
 	FromScript      Origin = "script"      // a flag in a shell script
 	FromEnvironment Origin = "environment" // ETCD_*
 	FromFile        Origin = "file"        // --config-file; with it etcd ignores flags and environment
-	FromConfigMap   Origin = "configmap"   // as the environment or a file
+	FromConfigMap   Origin = "configmap"   // used as the environment or a file
 	FromProcess     Origin = "process"     // the running process' command line
-	FromLog         Origin = "log"         // its line "starting an etcd server"
+	FromLog         Origin = "log"         // the log line "starting an etcd server"
 	FromDefault     Origin = "default"
 )
 
@@ -100,7 +100,7 @@ type Method string
 const (
 	MethodConnect   Method = "connect"   // TCP connects, which take one round trip without TLS or disk
 	MethodReadIndex Method = "readindex" // linearizable minus serializable reads; only between the leader and others
-	MethodMetric    Method = "metric"    // etcd's own average since it started, corrected; rather too long (etcd-io/etcd#17837)
+	MethodMetric    Method = "metric"    // etcd's own average since it started, corrected; tends to be too high (etcd-io/etcd#17837)
 	MethodSimulated Method = "simulated" // given by the user
 )
 

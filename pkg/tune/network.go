@@ -69,7 +69,7 @@ func (n *network) add(p pair, all []RTT) {
 		}
 		was, seen := found[r.Method]
 		if found[r.Method] = max(was, *r.P50.Value); seen && r.Method == MethodMetric {
-			found[r.Method] = min(was, *r.P50.Value) // both are too long, depending on the connections in each direction
+			found[r.Method] = min(was, *r.P50.Value) // both are overestimates, depending on the connections in each direction
 		}
 	}
 	rtt, method := n.choose(p, found)
@@ -99,8 +99,8 @@ func (r RTT) unfit() string {
 	return ""
 }
 
-// choose returns the result of the best method. It adds a note if reads take at least half as long
-// again as connects, because then they wait for more than the network.
+// choose returns the result of the best method. It adds a note if reads take at least 1.5 times as
+// long as connects, because then they wait for more than the network.
 func (n *network) choose(p pair, found map[Method]time.Duration) (Fact[time.Duration], Method) {
 	connect, connected := found[MethodConnect]
 	read, asked := found[MethodReadIndex]

@@ -80,7 +80,7 @@ func oneLine(text string) string {
 	return text
 }
 
-// yamlScalar quotes strings, but not numbers and booleans, as etcd's config file needs it.
+// yamlScalar quotes strings, but not numbers and booleans, as etcd's config file requires.
 func yamlScalar(value string) string {
 	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return value

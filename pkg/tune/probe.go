@@ -105,8 +105,8 @@ func (r Reads) noise() time.Duration {
 }
 
 // unmet returns how much quicker a read without any waiting may be than the quickest measured one.
-// With evenly distributed waits and 40 reads, the first is further off than its distance to the
-// fifth only once in 16 times.
+// With evenly distributed waits and 40 reads, the error of the quickest read exceeds its distance
+// from the fifth quickest only one time in 16.
 func unmet(sorted []time.Duration) time.Duration { return sorted[len(sorted)/10] - sorted[0] }
 
 // spread returns how far the median of sorted may be off, with a probability of 19 in 20. Whatever
@@ -147,8 +147,9 @@ const (
 )
 
 // FromMetrics returns corrected results of etcd's own probes. The correction is the median error on
-// pairs that were also measured otherwise, or else a factor that depends on the protocol. The
-// results are averages since etcd started, rather too long, and have no p99 (etcd-io/etcd#17837).
+// pairs that were also measured by another method, or else a factor that depends on the protocol.
+// The results are averages since etcd started, tend to be too high, and have no p99
+// (etcd-io/etcd#17837).
 func FromMetrics(means []PeerMean, secure bool, measured []RTT) []RTT {
 	factor, how := probeFactor(means, secure, measured)
 	var rtts []RTT

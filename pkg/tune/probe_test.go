@@ -22,7 +22,7 @@ func readTimes(random *rand.Rand, n int, mean, jitter time.Duration) []time.Dura
 }
 
 // TestFromReads computes the known round trips of a simulated cluster whose members have
-// connections of different lengths.
+// connections of different latencies.
 func TestFromReads(t *testing.T) {
 	const quorum = 5 * ms // time in which the leader hears from a quorum
 	random := rand.New(rand.NewPCG(1, 2))

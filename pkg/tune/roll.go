@@ -17,7 +17,7 @@ type Step struct {
 	// After are the longest heartbeat interval and the shortest election timeout of all members
 	// after the step.
 	After Timing `json:"after"`
-	// Holds means that five of these heartbeats fit into this election timeout, as etcd demands it
+	// Holds means that five of these heartbeats fit into this election timeout, as etcd requires
 	// of a single member's settings. Then the members wait long enough whichever of them leads. It
 	// is false only if it was false at the start.
 	Holds bool `json:"holds"`
@@ -77,9 +77,9 @@ func leaderLast(members []MemberTiming) []MemberTiming {
 	return append(followers, leaders...)
 }
 
-// mixes reports whether one pass is enough: all old values fit together with the new ones, and not
-// both values decrease. If they did, a leader with the old, long heartbeat interval would lead
-// members with the new, short timeout.
+// mixes reports whether one pass is enough: all old values are compatible with the new ones, and
+// at most one of the two values decreases. If both did, a leader with the old, long heartbeat
+// interval would lead members with the new, short timeout.
 func mixes(members []MemberTiming, target Timing) bool {
 	heartbeatDown, electionDown := false, false
 	for _, m := range members {

@@ -61,7 +61,7 @@ func rules(minor Minor) []flag {
 		{name: "enable-pprof", defaults: []since{{oldest, "false"}}, normal: truth,
 			source: "etcd.io/docs configuration", judge: must("false", LevelWarning, "with it, every client may take profiles, which costs time and shows memory")},
 	}
-	if minor < 8 { // removed there: etcd-io/etcd#22306
+	if minor < 8 { // removed in 3.8: etcd-io/etcd#22306
 		all = append(all, flag{name: "max-snapshots", defaults: []since{{oldest, "5"}}, normal: wholeNumber,
 			source: "etcd.io/docs configuration", judge: judgeFiles})
 	}

@@ -14,7 +14,7 @@ import (
 // print), since 3.4 and only with the zap logger.
 const startLine = "starting an etcd server"
 
-// maxLogLine limits the length of a log line. The wanted line has 3 KiB.
+// maxLogLine limits the length of a log line. The line we look for is 3 KiB.
 const maxLogLine = 64 << 10
 
 // ErrNoStart means that the log doesn't contain the line, for example after a rotation or in
@@ -23,7 +23,7 @@ var ErrNoStart = errors.New("its log has no line \"" + startLine + "\"")
 
 // ParseStarted reads a process's settings from its log in JSON. It returns those that are logged in
 // the form of the flags. The log doesn't show whether they come from flags, the environment, a file
-// or defaults. Errors are ErrNoStart and those of reading.
+// or defaults. Errors are ErrNoStart and read errors.
 func ParseStarted(log io.Reader) (Settings, error) {
 	lines := bufio.NewScanner(log)
 	lines.Buffer(nil, maxLogLine)

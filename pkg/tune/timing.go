@@ -72,8 +72,8 @@ type Effects struct {
 	RequestTimeout  time.Duration `json:"requestTimeout"`  // a request that waits longer fails
 	PeerDialTimeout time.Duration `json:"peerDialTimeout"` // for a connection to another member
 	MinLeaseTTL     time.Duration `json:"minLeaseTTL"`     // shorter leases are extended to this
-	FailoverMin     time.Duration `json:"failoverMin"`     // shortest time from the leader's last message
-	FailoverMax     time.Duration `json:"failoverMax"`     // and longest, until an election; each member chooses randomly
+	FailoverMin     time.Duration `json:"failoverMin"`     // shortest time from the leader's last message to an election
+	FailoverMax     time.Duration `json:"failoverMax"`     // longest such time; each member chooses randomly
 }
 
 // effects computes the values like etcd (server/v3 config ReqTimeout, peerDialTimeout; etcdserver
