@@ -10,9 +10,9 @@ import (
 
 // conn is a net.Conn to a port of a pod. It has its own session.
 //
-// The connection can still be used after a read deadline has passed. After a write deadline
-// too, unless it interrupted a write: then an incomplete frame may have been sent, and the
-// connection is closed. crypto/tls does the same.
+// The connection can still be used after a read deadline has passed. The same goes for a
+// write deadline, unless it interrupted a write: then an incomplete frame may have been
+// sent, and the connection is closed. crypto/tls does the same.
 type conn struct {
 	session       *session
 	local, remote net.Addr

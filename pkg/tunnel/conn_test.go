@@ -57,7 +57,7 @@ type onlyWriter struct{ io.Writer }
 func TestConnHalfClose(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, change func(*apiServer)) {
 		address := startTCP(t, func(c *net.TCPConn) {
-			question, _ := io.ReadAll(c) // until the client's end
+			question, _ := io.ReadAll(c) // until the client closes its side
 			_, _ = c.Write(append([]byte("you said "), question...))
 		})
 		c := startAPIServer(t, address, change).dial(t)
@@ -194,7 +194,7 @@ func TestConnDeadlines(t *testing.T) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) || !errors.As(err, &timeout) || !timeout.Timeout() {
 		t.Fatalf("read past its deadline: %v", err)
 	}
-	if _, err := c.Write([]byte("kept")); err != nil { // the other direction has none
+	if _, err := c.Write([]byte("kept")); err != nil { // the other direction has no deadline
 		t.Fatal(err)
 	}
 	if err := c.SetDeadline(time.Now().Add(-time.Second)); err != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// deadline is a deadline that can be changed. It works like the one of net.Pipe (net/pipe.go
+// deadline is a deadline that can be changed. It works like the one in net.Pipe (net/pipe.go
 // in the standard library).
 type deadline struct {
 	onExpire func() // called when the deadline has passed; may be nil

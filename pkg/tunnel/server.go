@@ -107,8 +107,8 @@ func withLimit(ctx context.Context, last bool, do func(context.Context) error) e
 	return deadlineExceeded(do(ctx))
 }
 
-// deadlineExceeded adds context.DeadlineExceeded to a timeout of the network, since that has the context's
-// deadline.
+// deadlineExceeded adds context.DeadlineExceeded to a network timeout, since the network call uses the
+// context's deadline.
 func deadlineExceeded(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%w: %w", context.DeadlineExceeded, err)

@@ -50,7 +50,7 @@ func (u *spdyUpgrader) RoundTrip(request *http.Request) (*http.Response, error) 
 	response, err := readResponse(ctx, conn, in, request)
 	if err != nil {
 		u.refused = err
-		_ = conn.Close() // the first error says more
+		_ = conn.Close() // the first error is more informative
 		return nil, err
 	}
 	u.wire = wire{Conn: conn, reader: in, network: conn}
