@@ -172,7 +172,7 @@ func (f *follower) base() {
 	f.until("a base", func() bool { return f.bases > 0 })
 }
 
-// stop ends it like a user does.
+// stop stops the writer as a user would.
 func (f *follower) stop() {
 	f.t.Helper()
 	f.cancel()
@@ -197,7 +197,7 @@ func (w truth) note(t *testing.T, c *etcd.Client) int64 {
 	return h.Revision
 }
 
-// puts writes and notes what the server then has.
+// puts writes keys and records the server's resulting state.
 func (w truth) puts(t *testing.T, c *etcd.Client, n int) (last int64) {
 	t.Helper()
 	for i := range n {

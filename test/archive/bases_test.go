@@ -75,7 +75,7 @@ func TestBaseNamesMembersThatFailed(t *testing.T) {
 	}
 }
 
-// wantSome restores what the only timeline has of the moments; none may be wrong.
+// wantSome restores those moments that the only timeline contains; none may be wrong.
 func (a *archived) wantSome(w truth) {
 	a.t.Helper()
 	archive, list := a.timelines()
@@ -90,7 +90,7 @@ func (a *archived) wantSome(w truth) {
 	}
 }
 
-// TestBasesAfterAClockAhead: the last base has a time of next year, and the next one doesn't wait for that.
+// TestBasesAfterAClockAhead: the last base is dated next year, and the next one doesn't wait until then.
 func TestBasesAfterAClockAhead(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})

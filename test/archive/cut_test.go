@@ -11,7 +11,7 @@ import (
 )
 
 // TestCutSegment: the newest segment lost some or all of its bytes, as after a power failure. A
-// writer continues before it, and no later change is missing.
+// writer resumes from before that segment, and no later change is missing.
 func TestCutSegment(t *testing.T) {
 	t.Parallel()
 	for name, left := range map[string]int64{"all of it": 0, "its end": 300} {

@@ -63,7 +63,7 @@ func TestPruneSlowStore(t *testing.T) {
 	proxy := server.Faulty(t)
 	archive := newArchived(t, proxy.URL("archive")).writer()
 	p := &store.Pruning{Timeline: "20260725T120000Z-00000001", Names: []string{"200 segments"}}
-	for i := range segment.Revision(200) { // deleting a missing object is no error
+	for i := range segment.Revision(200) { // deleting a missing object is not an error
 		p.Segments = append(p.Segments, store.Segment{Name: segment.Name{First: i + 1, Last: i + 1, Time: time.Now(), Writer: 1}})
 	}
 	proxy.Delay(100 * time.Millisecond)

@@ -18,7 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// TestHistoryFromArchive: what the first change of an object changed is known from the base before it.
+// TestHistoryFromArchive: the diff of an object's first change is computed from the preceding base.
 func TestHistoryFromArchive(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
@@ -56,8 +56,8 @@ func TestHistoryFromArchive(t *testing.T) {
 	}
 }
 
-// TestNeverChanged: that an object was still there at the archive's end is known without reading all of its
-// changes, even if none is of that object.
+// TestNeverChanged: we can tell that an object still existed at the archive's end without reading all of
+// the archive's changes, even if none of them touches that object.
 func TestNeverChanged(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
@@ -87,7 +87,7 @@ func TestNeverChanged(t *testing.T) {
 		}
 	}
 	for _, exists := range []bool{false, true} {
-		for name, want := range map[string]error{"shop": past.ErrNotDeleted, "nobody": store.ErrNotFound} { // the latter needs what is gone
+		for name, want := range map[string]error{"shop": past.ErrNotDeleted, "nobody": store.ErrNotFound} { // the latter needs data that is gone
 			if found, err := past.FindArchivedDeletion(t.Context(), archive, list[0], "/registry/namespaces/"+name, exists, false, nil, t.TempDir()); !errors.Is(err, want) {
 				t.Errorf("%s: got %+v, %v; want %v", name, found, err, want)
 			}

@@ -45,7 +45,7 @@ func TestUndeleteFromArchive(t *testing.T) {
 	}
 	f := a.follow(cluster.Clients(), nil)
 	f.base()
-	for i := 3; i < 9; i++ { // in the changes, two of them over the base's
+	for i := 3; i < 9; i++ { // in the changes, two of them overwriting objects in the base
 		path := fmt.Sprint("/registry/configmaps/shop/c", i)
 		stored[path] = put(path, settings(10*i))
 	}
@@ -96,8 +96,8 @@ func TestUndeleteFromArchive(t *testing.T) {
 	}
 }
 
-// What was deleted after the archive's last change comes back as it was then, not as it was before an earlier
-// deletion.
+// An object that was deleted after the archive's last change comes back as it was then, not as it was before
+// an earlier deletion.
 func TestDeletedAfterArchive(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
@@ -124,8 +124,8 @@ func TestDeletedAfterArchive(t *testing.T) {
 	}
 }
 
-// A clock of the control plane that is ahead of the writer's does not make a moment within the deletion pass for
-// the one before it.
+// If the control plane's clock is ahead of the writer's, a moment during the deletion is still not mistaken
+// for the one before it.
 func TestDeletionByAWrongClock(t *testing.T) {
 	t.Parallel()
 	plain := func(_ string, value []byte) []byte { return value }
