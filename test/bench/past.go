@@ -32,8 +32,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
-// The day of an archive that history reads: a segment every 10 seconds, each with as many changes as a
-// cluster of 100 nodes makes in that time, most of them Leases.
+// The day of archived changes that history reads: a segment every 10 seconds, each with as many
+// changes as a cluster of 100 nodes makes in that time, most of them Leases.
 const (
 	daySegments    = 24 * 60 * 6
 	segmentChanges = 200
@@ -43,8 +43,8 @@ const (
 // objects, and reads the history of one object out of a day of changes.
 type pastBench struct {
 	archiveBench
-	objects  int // that are not deleted
-	segments int // that history reads
+	objects  int // objects that are not deleted
+	segments int // segments that history reads
 	rounds   int
 }
 
@@ -161,7 +161,7 @@ func (b *pastBench) undelete(ctx context.Context, objects int) error {
 	return err
 }
 
-// run runs the plugin, and returns how long it took and the most memory that it had, in MB.
+// run runs the plugin, and returns how long it took and its peak memory use, in MB.
 func (b *pastBench) run(ctx context.Context, environment []string, args ...string) (time.Duration, float64, error) {
 	var output bytes.Buffer
 	c := exec.CommandContext(ctx, b.plugin, args...)
@@ -267,7 +267,7 @@ func putChanges(ctx context.Context, a *store.Archive, timeline store.Timeline, 
 		switch {
 		case i%5 == 0:
 			key, text = fmt.Sprintf("/registry/pods/other/web-%04d", i), value(4000)
-		case i == 1 && int64(first)%(1000*segmentChanges) < segmentChanges: // the object that is looked for: 8 or 9 times
+		case i == 1 && int64(first)%(1000*segmentChanges) < segmentChanges: // the object being looked up, which changes 8 or 9 times
 			changed := namespace("shop-10")
 			changed.Labels = map[string]string{"revision": first.String()}
 			key, text = "/registry/namespaces/shop-10", stored(changed)
