@@ -128,7 +128,7 @@ func (c *Cluster) bake(ctx context.Context, dir string) error {
 // because new holders would wait until they expire.
 func (c *Cluster) rest(ctx context.Context) error {
 	for _, n := range c.nodes {
-		if err := n.Stop(ctx, Kubelet); err != nil { // it would restart what is stopped next
+		if err := n.Stop(ctx, Kubelet); err != nil { // the kubelet would restart the pods that are stopped next
 			return err
 		}
 	}

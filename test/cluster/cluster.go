@@ -11,10 +11,10 @@
 // needs root and Go modules, so the tests also run where neither is allowed, and the versions
 // of Kubernetes and etcd are lines in a go.mod. The tests also do things to single nodes that
 // kind has no command for: freeze a node or one etcd, cut two nodes from each other, make the
-// line between them longer, slow down a disk. And since a cluster starts as a copy of a
+// link between them slower, slow down a disk. And since a cluster starts as a copy of a
 // finished one, three control planes are ready sooner than kubeadm can join them. What kind
-// has and this has not: cgroup v2, macOS, and other people who maintain it. To try the
-// plugin by hand, a kind cluster is as good.
+// has and this doesn't: cgroup v2, macOS, and other people who maintain it. To try the plugin
+// by hand, a kind cluster is just as good.
 package cluster
 
 import (
@@ -106,7 +106,7 @@ func Open(name string) (*Cluster, error) {
 	return load(filepath.Join(clusters, name))
 }
 
-// Remove removes a cluster. It is no error if there is none.
+// Remove removes a cluster. It is not an error if there is none.
 func Remove(ctx context.Context, name string) error {
 	lock, clusters, err := lockCluster(ctx, name)
 	if err != nil {

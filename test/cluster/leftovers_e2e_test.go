@@ -79,7 +79,7 @@ func watchFor(t *testing.T, c *cluster.Cluster) leftovers {
 	return l
 }
 
-// nothing fails the test for whatever is left.
+// nothing fails the test if anything is left behind.
 func (l leftovers) nothing(t *testing.T) {
 	t.Helper()
 	for _, path := range []string{l.dir, l.dir + ".lock"} {
@@ -121,7 +121,7 @@ func (l leftovers) nothing(t *testing.T) {
 	}
 }
 
-// notOurs fails the test if the process was in the cluster or speaks of it.
+// notOurs fails the test if the process was in the cluster or mentions it.
 func (l leftovers) notOurs(t *testing.T, proc string) {
 	t.Helper()
 	cmdline, err := os.ReadFile(proc + "/cmdline")

@@ -285,14 +285,15 @@ func must(t *testing.T, n *cluster.Node, script string) string {
 	return out
 }
 
-// says reports whether script ends well on n, and prints "yes" by then: an n
-// that is down fails the test instead of saying no.
+// says reports whether script succeeds on n and prints "yes". If n is down, it
+// fails the test instead of returning false.
 func says(t *testing.T, n *cluster.Node, script string) bool {
 	t.Helper()
 	return must(t, n, "if "+script+"; then echo yes; else echo no; fi") == "yes\n"
 }
 
-// connects reports whether from can open a TCP connection to a port of to.
+// connects reports whether the first node can open a TCP connection to a port
+// on the second.
 func connects(t *testing.T, from, to *cluster.Node, port int) bool {
 	t.Helper()
 	return says(t, from, fmt.Sprintf("timeout 5 bash -c '</dev/tcp/%s/%d' 2>/dev/null", to.IP, port))
@@ -305,7 +306,8 @@ func line(t *testing.T, c *cluster.Cluster, a, b *cluster.Node, l cluster.Line) 
 	}
 }
 
-// connectTime is the least that from takes to connect to etcd of to, and bash with it.
+// connectTime returns the shortest time that one node takes to connect to another's
+// etcd, including bash's own time.
 func connectTime(t *testing.T, from, to *cluster.Node) time.Duration {
 	t.Helper()
 	out := must(t, from, fmt.Sprintf(`
@@ -319,7 +321,7 @@ func connectTime(t *testing.T, from, to *cluster.Node) time.Duration {
 	return time.Duration(nanoseconds)
 }
 
-// etcdServes reports whether the etcd of to answers a read asked from from.
+// etcdServes reports whether one node's etcd answers a read sent from another node.
 func etcdServes(t *testing.T, from, to *cluster.Node) bool {
 	t.Helper()
 	return says(t, from, fmt.Sprintf(

@@ -265,7 +265,7 @@ func (l *lab) takes(t *testing.T, from *Node, to string, rtt time.Duration) {
 	}
 }
 
-// within calls do in the node's network. Connections that do opens remain in that network.
+// within calls do in the node's network. Connections opened by do remain in that network.
 func (l *lab) within(t *testing.T, n *Node, do func() error) {
 	t.Helper()
 	failed := make(chan error)
@@ -278,8 +278,9 @@ func (l *lab) within(t *testing.T, n *Node, do func() error) {
 	}
 }
 
-// visit calls do in the network namespace that file pins, and comes back: the thread
-// may be the one by which the whole process is known.
+// visit calls do in the network namespace that file pins, and switches back
+// afterwards, because the thread may be the main thread, which represents the whole
+// process.
 func visit(file string, do func() error) error {
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
@@ -389,8 +390,8 @@ func (l *lab) killWires(t *testing.T) {
 	}
 }
 
-// removeAll takes the cluster down, as one would that a crash has left, while lines are
-// set, and looks for what might be left.
+// removeAll takes the cluster down as if after a crash, with lines still set, and looks
+// for what might be left.
 func (l *lab) removeAll(t *testing.T) {
 	l.set(t, l.nodes[0], l.nodes[1], Line{RTT: time.Minute})
 	l.ping(t, l.nodes[0], l.nodes[1].IP, 3) // labwires holds them

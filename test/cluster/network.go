@@ -16,8 +16,8 @@ import (
 // The lab is a network namespace with a bridge; each node is another, joined to
 // it by a veth pair (eth0 in the node, v0, v1 … on the bridge). The namespaces
 // are pinned by files in the cluster's own directory, not by `ip netns`, whose
-// directory belongs to everybody and whose exec remounts /sys and so loses the
-// cgroups.
+// directory is shared by the whole machine and whose exec remounts /sys and so
+// loses the cgroups.
 
 func (c *Cluster) lab() string { return filepath.Join(c.dir, "netns", "lab") }
 
@@ -191,7 +191,7 @@ func (c *Cluster) removeNetworks(ctx context.Context) error {
 	return nil
 }
 
-// unmount removes every mount at path. It is no error if there is none.
+// unmount removes every mount at path. It is not an error if there is none.
 func unmount(path string) error {
 	for {
 		err := unix.Unmount(path, 0)

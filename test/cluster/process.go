@@ -24,8 +24,8 @@ func gone(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) || errors.Is(err, syscall.ENODEV)
 }
 
-// signalIf sends a signal to a process if still returns true for it. It opens a pidfd first, so
-// that the signal can't hit another process that got the same PID.
+// signalIf sends a signal to a process if the func still returns true for it. It opens a pidfd
+// first, so that the signal can't hit another process that got the same PID.
 func signalIf(pid int, still func(pid int) bool, sig os.Signal) error {
 	p, err := os.FindProcess(pid)
 	if err != nil {
