@@ -123,7 +123,7 @@ func splice(client, server net.Conn) {
 	wg.Wait()
 }
 
-// copyHalf copies src to dst, and passes on its end. An error ends both directions.
+// copyHalf copies src to dst, and passes on the EOF. An error ends both directions.
 func copyHalf(dst, src net.Conn) {
 	_, err := io.Copy(dst, src)
 	if half, ok := dst.(*net.TCPConn); ok && err == nil {

@@ -137,8 +137,8 @@ func TestNoBackendClosesTheConnection(t *testing.T) {
 	}
 }
 
-// A backend whose machine goes takes its established connections with it; here
-// they end with its listener's machine, seen as connections refused.
+// When a backend's machine goes down, its established connections are cut.
+// Here, refused connections signal that the machine is down.
 func TestConnectionsOfADeadBackendAreCut(t *testing.T) {
 	backend, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
