@@ -41,7 +41,7 @@ func TestAcquireWaitsForTheHolder(t *testing.T) {
 	}
 }
 
-// A lock whose file is removed on release must still let in one at a time.
+// A lock whose file is removed on release must still admit only one holder at a time.
 func TestRemoveKeepsOneHolder(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	var inside atomic.Int32
