@@ -82,8 +82,8 @@ func kinds(client kubernetes.Interface, ns, prefix string) []*kind {
 	}}
 }
 
-// next returns the next write of this kind. If there are more than live objects, it deletes the
-// oldest; otherwise it creates or changes one.
+// next returns the next write of this kind. If the number of objects exceeds live, it deletes
+// the oldest; otherwise it creates or changes one.
 func (k *kind) next(r *rand.Rand, live int) write {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -60,8 +60,8 @@ type write struct {
 	do   func(context.Context) error
 }
 
-// Run writes until Duration has passed or ctx ends, which is no error. It counts failed writes and
-// continues, because a cluster under test may be unavailable for a time.
+// Run writes until Duration has passed or ctx ends, which is not an error. It counts failed writes
+// and continues, because a cluster under test may be unavailable for a time.
 func Run(ctx context.Context, config *rest.Config, o Options) (Report, error) {
 	if o.Rate <= 0 {
 		return Report{}, fmt.Errorf("write load: rate %g is not above 0", o.Rate)
@@ -198,7 +198,7 @@ func (w *writer) count(ctx context.Context, name string, err error) {
 	switch {
 	case err == nil:
 		w.report.Writes[name]++
-	case ctx.Err() != nil && errors.Is(err, ctx.Err()): // cut short by the end, not refused
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()): // cut short by the end of the run, not refused
 	default:
 		w.report.Failed++
 		w.report.Last = fmt.Errorf("%s: %w", name, err)

@@ -17,8 +17,9 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// lateAPI knows the namespace's default service account from the comesAt-th question
-// on, never when it is 0, and refuses pods before, in an API server's own words.
+// lateAPI serves the namespace's default service account from request number comesAt
+// on, or never if comesAt is 0. Until then it refuses pods with a real API server's
+// message.
 func lateAPI(t *testing.T, comesAt int64) *rest.Config {
 	t.Helper()
 	var asked atomic.Int64
