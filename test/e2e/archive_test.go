@@ -24,7 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// followed is a `kubectl etcd backup --follow` that runs.
+// followed is a running `kubectl etcd backup --follow`.
 type followed struct {
 	t    *testing.T
 	cmd  *exec.Cmd
@@ -34,7 +34,7 @@ type followed struct {
 	lines []map[string]any
 }
 
-// follow starts it as a user does, with JSON lines.
+// follow starts the backup as a user would, with JSON lines.
 func follow(t *testing.T, args ...string) *followed {
 	t.Helper()
 	r, w, err := os.Pipe()
@@ -45,7 +45,7 @@ func follow(t *testing.T, args ...string) *followed {
 	f := &followed{t: t, cmd: pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, args...)}
 	f.cmd.Stdout = w
 	f.wait = begin(t, f.cmd, args)
-	_ = w.Close() // the child has it
+	_ = w.Close() // the child has its own copy
 	go func() {
 		for lines := bufio.NewScanner(r); lines.Scan(); {
 			var line map[string]any
@@ -60,7 +60,7 @@ func follow(t *testing.T, args ...string) *followed {
 	return f
 }
 
-// seen waits for a line of an event that is as wanted.
+// seen waits for a matching log line of the given event.
 func (f *followed) seen(event string, want func(map[string]any) bool) map[string]any {
 	f.t.Helper()
 	var found map[string]any
@@ -79,7 +79,7 @@ func (f *followed) seen(event string, want func(map[string]any) bool) map[string
 	return found
 }
 
-// upTo waits until a revision is in the archive, and tells when that was said.
+// upTo waits until a revision is in the archive, and returns when that was logged.
 func (f *followed) upTo(revision int64) time.Time {
 	f.t.Helper()
 	line := f.seen("segment", func(line map[string]any) bool { return line["last"].(float64) >= float64(revision) })
@@ -107,9 +107,10 @@ type timelines struct {
 	}
 }
 
-// TestArchiveJourney: captured while the leadership moves, the leader is killed and the API
-// server goes; then somebody deletes a namespace; then etcd's data is gone on all nodes. The
-// cluster comes back as it was just before the deletion, proven.
+// TestArchiveJourney: changes are captured while the leadership moves, the leader is killed
+// and the API server goes down; then somebody deletes a namespace; then etcd's data is gone
+// on all nodes. The cluster comes back as it was just before the deletion, and the test
+// verifies that.
 func TestArchiveJourney(t *testing.T) {
 	dir := t.TempDir()
 	key, archive := filepath.Join(dir, "key.txt"), filepath.Join(dir, "archive")
@@ -232,7 +233,7 @@ func disturbEtcd(t *testing.T) {
 	waitReady(t)
 }
 
-// destroy takes etcd's data from under it on every node.
+// destroy removes the data from under etcd on every node.
 func destroy(t *testing.T) {
 	t.Helper()
 	for _, n := range shared.Nodes() {
@@ -253,7 +254,7 @@ func TestAgent(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key.txt")
 	var made struct{ Recipient string }
 	run(t, "keygen", "-f", key, "-o", "json").decode(t, &made)
-	const folder = "/var/lib/etcd/archive.test" // of what a test node has to itself
+	const folder = "/var/lib/etcd/archive.test" // inside a folder that test nodes don't share
 	got := run(t, "agent", "manifest", "--archive", folder, "--recipient", made.Recipient, "--keep-last", "10", "--flush", "1s", "--image", relayImageName)
 	got.wantExit(t, 0)
 	manifest := filepath.Join(t.TempDir(), "agent.yaml")

@@ -31,7 +31,7 @@ func TestAtShowsWhatTheServerShows(t *testing.T) {
 	types = slices.DeleteFunc(types, func(name string) bool {
 		return name == "componentstatuses" || // not stored
 			name == "leases.coordination.k8s.io" || // renewed all the time
-			name == "clustertrustbundles.certificates.k8s.io" // stored in another version than the server prefers
+			name == "clustertrustbundles.certificates.k8s.io" // stored in a different version than the server prefers
 	})
 	script := fmt.Sprintf("kubectl get -A %s -o yaml; kubectl get -A %s -o wide", strings.Join(types, ","), strings.Join(tabled, ","))
 	ages, spaces := regexp.MustCompile(`\b(\d+[ydhms])+\b`), regexp.MustCompile(` +`)

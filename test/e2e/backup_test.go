@@ -25,7 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
-// backupReport is `backup -o json`, as far as the journeys look at it.
+// backupReport has the fields of `backup -o json` that the tests use.
 type backupReport struct {
 	Path     string `json:"path"`
 	Member   string `json:"member"`
@@ -59,8 +59,8 @@ func takeBackup(t *testing.T) backupReport {
 	return report
 }
 
-// TestBackupOfARunningCluster: the file is what etcd streamed, private, and what the
-// members themselves say of that revision.
+// TestBackupOfARunningCluster: the file is what etcd streamed, is private, and
+// matches what the members report for that revision.
 func TestBackupOfARunningCluster(t *testing.T) {
 	report := takeBackup(t)
 
@@ -174,7 +174,7 @@ func statusOf(t *testing.T) statusList {
 	return list
 }
 
-// tryStatus is statusOf while etcd may be on its way: whatever the verdict is, it is returned.
+// tryStatus is like statusOf, for when etcd may still be starting: it returns any verdict.
 func tryStatus(t *testing.T) (statusList, error) {
 	t.Helper()
 	got := run(t, "status", "-o", "json")

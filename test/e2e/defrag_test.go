@@ -21,7 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// probe is a client that does one small thing again and again.
+// probe is a client that repeats one small operation.
 type probe struct {
 	name    string
 	do      func(ctx context.Context, i int) error
@@ -30,7 +30,7 @@ type probe struct {
 	failed  []failure
 }
 
-// failure is a thing that did not come about.
+// failure is an operation that failed.
 type failure struct {
 	began time.Time
 	took  time.Duration
@@ -41,16 +41,16 @@ func (f failure) String() string {
 	return fmt.Sprintf("%s after %s: %v", f.began.Format(time.TimeOnly), f.took, f.err)
 }
 
-// dropped reports that the write was on its way when the leadership moved. A leader that hands over
-// drops every proposal (raft/v3 raft.go, stepLeader: leadTransferee). Its own clients are told at
-// once; a follower that passed one on is not, and waits until its time is up.
+// dropped reports whether the write was in flight when the leadership moved. A leader that hands
+// over drops every proposal (raft/v3 raft.go, stepLeader: leadTransferee). Its own clients are told
+// at once; a follower that forwarded one is not, and waits until it times out.
 func (f failure) dropped(moved []time.Time) bool {
 	text := f.err.Error()
 	return (strings.Contains(text, "request timed out") || strings.Contains(text, "raft proposal dropped")) &&
 		slices.ContainsFunc(moved, func(at time.Time) bool { return f.began.Before(at) && at.Sub(f.began) < time.Second })
 }
 
-// handovers tells when the leader was another one than before, as a member sees it.
+// handovers returns the times at which a member saw the leader change.
 func handovers(ctx context.Context, m *etcd.Client) (moved []time.Time) {
 	for last := etcd.ID(0); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		status, err := m.Status(ctx)
@@ -98,13 +98,13 @@ type defragReport struct {
 	}
 }
 
-// TestDefragUnderLoad defragments a control plane that is written to: through the API as
-// Kubernetes does, and through every member. No write through any of them fails but one that was
-// on its way when the leadership moved, and how long the API hung is measured.
+// TestDefragUnderLoad defragments a control plane that is being written to: through the API as
+// Kubernetes does, and through every member. Only writes that were in flight when the leadership
+// moved may fail. The test also measures how long the API hung.
 func TestDefragUnderLoad(t *testing.T) {
 	fill(t, 320)
 	raw := member(t, "etcd-node0").Raw()
-	deleted, err := raw.Delete(t.Context(), ballast+"fill/", clientv3.WithRange(ballast+"fill/3")) // most
+	deleted, err := raw.Delete(t.Context(), ballast+"fill/", clientv3.WithRange(ballast+"fill/3")) // most of the ballast
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestDefragUnderLoad(t *testing.T) {
 	leader := statusOf(t).leaderPod()
 	stopLoad := underLoad(t)
 	defer stopLoad()
-	time.Sleep(5 * time.Second) // pages count as free with the writes after that
+	time.Sleep(5 * time.Second) // pages only count as free after further writes
 
 	plan := runWithCerts(t, "defrag", "--dry-run")
 	plan.wantExit(t, 0)
@@ -168,13 +168,13 @@ func TestDefragUnderLoad(t *testing.T) {
 	runWithCerts(t, "defrag", "--auto").wantStdout(t, "nothing needs to be defragmented")
 }
 
-// writersOf write through each member, and through the API.
+// writersOf returns probes that write through each member, and through the API.
 func writersOf(t *testing.T) []*probe {
 	t.Helper()
 	var probes []*probe
 	for _, pod := range []string{"etcd-node0", "etcd-node1", "etcd-node2"} {
 		client := member(t, pod).Raw()
-		if _, err := client.Put(t.Context(), ballast+pod, "warm"); err != nil { // its connection stands
+		if _, err := client.Put(t.Context(), ballast+pod, "warm"); err != nil { // establishes the connection
 			t.Fatal(err)
 		}
 		probes = append(probes, &probe{name: "through " + pod, do: func(ctx context.Context, i int) error {
@@ -200,7 +200,8 @@ func writersOf(t *testing.T) []*probe {
 	}})
 }
 
-// TestDefragCompactByTime finds the revision of some time ago by the cluster's own Leases.
+// TestDefragCompactByTime finds the revision at an earlier time from the cluster's own
+// Leases.
 func TestDefragCompactByTime(t *testing.T) {
 	type planned struct {
 		Kubernetes bool
@@ -212,14 +213,14 @@ func TestDefragCompactByTime(t *testing.T) {
 	}
 	var plan planned
 	var age time.Duration
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Second) { // until so much was not compacted
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Second) { // until there is enough uncompacted history
 		got := runWithCerts(t, "compact", "--keep", "1m", "--dry-run", "-o", "json")
 		if got.code == 0 {
 			plan = planned{}
 			got.decode(t, &plan)
 			age = time.Since(plan.Plan.Moment.At)
 		}
-		// A cluster that has just started was a copy before: its last revision of then is hours old.
+		// A new cluster starts from a copy, whose last revision is hours old.
 		if got.code == 0 && !plan.Plan.Idle && age < 80*time.Second || time.Now().After(deadline) {
 			got.wantExit(t, 0)
 			break
@@ -239,8 +240,8 @@ func TestDefragCompactByTime(t *testing.T) {
 	runWithCerts(t, "alarm", "list").wantStdout(t, "no alarm is active")
 }
 
-// TestDefragByTheClock applies the CronJob and runs it at once, twice: where nobody needs it,
-// and with a rule by which all do.
+// TestDefragByTheClock applies the CronJob and runs it at once, twice: once when no member
+// needs it, and once with a rule that selects them all.
 func TestDefragByTheClock(t *testing.T) {
 	loadRelayImage(t)
 	fill(t, 24)

@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
-// advice is `tune -o json`, as far as the journeys look at it; times are in seconds.
+// advice has the fields of `tune -o json` that the tests use; times are in seconds.
 type advice struct {
 	Items []struct {
 		Level string `json:"level"`
@@ -59,9 +59,10 @@ func distances() []triangle {
 }
 
 // TestTuneMeasuresDistances injects round trips between the nodes and compares what tune
-// prints, idle and under load: by connects for every pair, by reads for the leader's, each
-// within 15 % or 2 ms, or said not to be relied upon. Under load a process also waits for a
-// core, which is a part of the round trip: 5 ms more are allowed there.
+// prints, idle and under load: measured by connects for every pair, and by reads for pairs
+// with the leader. Each must be within 15 % or 2 ms, or be marked as unreliable. Under load
+// a process also waits for a core, which is a part of the round trip: 5 ms more are allowed
+// there.
 func TestTuneMeasuresDistances(t *testing.T) {
 	flags := append([]string{"tune", "-o", "json", "--sample", "0"}, relayFlags(t)...)
 	t.Cleanup(func() { setDistances(t, triangle{}) })
@@ -73,7 +74,7 @@ func TestTuneMeasuresDistances(t *testing.T) {
 					defer underLoad(t)()
 				}
 				faults := measureDistances(t, injected, loaded, flags)
-				for more := 2; faults != nil && more > 0; more-- { // on two cores a measurement may meet something else that runs
+				for more := 2; faults != nil && more > 0; more-- { // on two cores, another process may disturb a measurement
 					t.Logf("once more, after %q", faults)
 					faults = measureDistances(t, injected, loaded, flags)
 				}
@@ -129,7 +130,7 @@ func measureDistances(t *testing.T, injected triangle, loaded bool, flags []stri
 	if count["connect"] != 6 || count["readindex"] != 2 {
 		t.Errorf("measured %v, want each pair both ways by connects, and two by reads", count)
 	}
-	for _, m := range list.Items[0].Facts.Members { // the line that each logged when it started
+	for _, m := range list.Items[0].Facts.Members { // the line that each member logged when it started
 		if got := m.Logged["heartbeat-interval"].Value; got != "100" {
 			t.Errorf("%s logged heartbeat-interval %q", m.Name, got)
 		}

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestEncryptedAtRest lets a real API server encrypt its objects, and looks at them and brings them back. It is
-// one of its own, with the controllers: what it has encrypted no other could read.
+// TestEncryptedAtRest lets a real API server encrypt its objects, then reads and undeletes them. It uses a
+// separate API server with its own controllers, because no other could read what it has encrypted.
 func TestEncryptedAtRest(t *testing.T) {
 	const key = `{keys: [{name: key1, secret: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]}`
 	for name, test := range map[string]struct {

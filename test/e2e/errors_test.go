@@ -32,8 +32,8 @@ func TestNoKubeconfig(t *testing.T) {
 	got.wantStderr(t, "error: no kubeconfig", "hint:", "--kubeconfig")
 }
 
-// TestNoRights: a user with no right at all, then one who sees pods but may not reach
-// them. The line in the hint is run, and must say no.
+// TestNoRights: a user with no permissions at all, then one who sees pods but may not
+// reach them. The command in the hint is run, and must say no.
 func TestNoRights(t *testing.T) {
 	kubectl(t, "create", "serviceaccount", "-n", "default", "nobody")
 	t.Cleanup(func() { kubectl(t, "delete", "serviceaccount", "-n", "default", "nobody") })
@@ -64,7 +64,7 @@ func wantNo(t *testing.T, kubeconfig string, args ...string) {
 	}
 }
 
-// kubeconfigOf is the shared cluster's with a service account's token.
+// kubeconfigOf returns the shared cluster's kubeconfig with a service account's token.
 func kubeconfigOf(t *testing.T, namespace, account string) string {
 	t.Helper()
 	token := kubectl(t, "create", "token", "-n", namespace, account)
@@ -93,10 +93,10 @@ func TestAPIServerDown(t *testing.T) {
 	got.wantStderr(t, "API server unreachable", "hint:", "--endpoints")
 }
 
-// TestOneAPIServerDown: the kubeconfig leads to a dead one first; the others serve.
+// TestOneAPIServerDown: the kubeconfig leads to a dead API server first; the others serve.
 func TestOneAPIServerDown(t *testing.T) {
-	// node0's kubelet asks its own API server whether one may exec, and keeps a yes for minutes:
-	// it is asked while it can still find out.
+	// node0's kubelet asks its own API server whether exec is allowed, and caches a yes for
+	// minutes, so fill that cache while the API server is still up.
 	run(t, "status").wantExit(t, 0)
 	stop(t, cluster.APIServer, node(t, "node0"))
 	got := run(t, "status")
@@ -130,7 +130,7 @@ func TestCertificatesThatDoNotDo(t *testing.T) {
 	}
 }
 
-// TestCertificateEndsSoon: it works, and is a finding.
+// TestCertificateEndsSoon: the certificate works, but is reported as a finding.
 func TestCertificateEndsSoon(t *testing.T) {
 	for days, code := range map[int]int{20: 0, 5: 3} {
 		soon := clusterAuthority(t).issue(t, time.Duration(days)*24*time.Hour+time.Hour)
@@ -140,7 +140,7 @@ func TestCertificateEndsSoon(t *testing.T) {
 	}
 }
 
-// TestWrongServerName reaches a member by a name that stands in no certificate.
+// TestWrongServerName reaches a member by a name that is not in any certificate.
 func TestWrongServerName(t *testing.T) {
 	n := node(t, "node0")
 	const name = "elsewhere.example"
@@ -163,7 +163,7 @@ func TestWrongServerName(t *testing.T) {
 // TestFullAndReadOnlyDisks: nothing half-written, nothing left, no member asked twice.
 func TestFullAndReadOnlyDisks(t *testing.T) {
 	for _, tc := range []struct{ name, options, want string }{
-		{"full", "size=256k", "no space left"}, // a cluster that is empty has 1 MiB
+		{"full", "size=256k", "no space left"}, // an empty cluster takes 1 MiB
 		{"read-only", "ro", "read-only"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -219,7 +219,7 @@ func newAuthority(t *testing.T) *authority {
 	return &authority{file: file, cert: cert, key: key}
 }
 
-// clusterAuthority is the shared cluster's own etcd authority, off node0's disk.
+// clusterAuthority is the shared cluster's own etcd CA, read from node0's disk.
 func clusterAuthority(t *testing.T) *authority {
 	t.Helper()
 	dir := node(t, "node0").Path("/etc/kubernetes/pki/etcd")
@@ -244,7 +244,7 @@ func clusterAuthority(t *testing.T) *authority {
 	return &authority{file: filepath.Join(dir, "ca.crt"), cert: cert, key: private}
 }
 
-// issue makes a client certificate whose time ends that far from now.
+// issue makes a client certificate that expires after the given duration.
 func (a *authority) issue(t *testing.T, ends time.Duration) issued {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

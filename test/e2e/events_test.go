@@ -21,7 +21,8 @@ import (
 const eventKey = "/registry/events/default/e2e-marker"
 
 // TestEventsCluster has a control plane that keeps its Events in a second etcd: it is shown
-// apart, never mixed with the main one, and a command that is about one asks which.
+// separately, never mixed with the main one, and a command that needs a single cluster asks
+// which one.
 func TestEventsCluster(t *testing.T) {
 	own, err := cluster.Up(t.Context(), cluster.Options{Name: "e2e-events", Nodes: 1, Events: true, Log: os.Stderr})
 	if err != nil {
@@ -54,7 +55,7 @@ func TestEventsCluster(t *testing.T) {
 	t.Run("one down", oneOfTwoDown)
 }
 
-// markEvent makes an Event and sees that it is where it should be, and nowhere else.
+// markEvent creates an Event and checks that it is where it should be, and nowhere else.
 func markEvent(t *testing.T) {
 	t.Helper()
 	create(t, `{"apiVersion": "v1", "kind": "Event", "metadata": {"name": "e2e-marker", "namespace": "default"},
@@ -82,7 +83,7 @@ func hasMarker(t *testing.T, port string) bool {
 	return strings.Contains(out, eventKey)
 }
 
-// wantClusters: these and no others, each with a member of its own.
+// wantClusters checks for exactly these clusters, each with a member of its own.
 func wantClusters(t *testing.T, got result, names ...string) statusList {
 	t.Helper()
 	var list statusList
@@ -119,7 +120,8 @@ func statusOfTwo(t *testing.T) {
 	unknown.wantStderr(t, "main, events")
 }
 
-// healthOfTwo: each is checked as a cluster of its own, and what the override is about is told.
+// healthOfTwo: each etcd is checked as a cluster of its own, and the report says what the
+// override is for.
 func healthOfTwo(t *testing.T) {
 	got := runWithCerts(t, "health", "--sample", "0", "--fail-on", "never", "-o", "json")
 	got.wantExit(t, 0)
@@ -176,7 +178,7 @@ func backupOfOneOfTwo(t *testing.T) {
 	which := run(t, "restore", "--from-file", filepath.Join(dir, "main.db"), "--live", "--out-dir", filepath.Join(dir, "restored"))
 	which.wantExit(t, 2)
 	which.wantStderr(t, "there are 2 etcd clusters", "--etcd main")
-	// Neither goes in the other's place.
+	// Neither snapshot can be restored in place of the other.
 	for file, other := range map[string]string{"main": "events", "events": "main"} {
 		got := run(t, "restore", "--from-file", filepath.Join(dir, file+".db"), "--live", "--etcd", other, "--out-dir", filepath.Join(dir, "restored"))
 		got.wantExit(t, 1)
@@ -185,7 +187,7 @@ func backupOfOneOfTwo(t *testing.T) {
 	wantFiles(t, dir, "events.db", "main.db")
 }
 
-// pastOfTwo: objects come back from the main etcd, and Events are read from their own.
+// pastOfTwo: objects come back from the main etcd, and Events are read from their own etcd.
 func pastOfTwo(t *testing.T) {
 	kubectl(t, "create", "namespace", "gone")
 	kubectl(t, "create", "configmap", "settings", "-n", "gone")
@@ -212,8 +214,8 @@ func onNodeWithTwo(t *testing.T) {
 	onNode(t, n, "backup", "--on-node", "-f", "/var/lib/etcd/either.test.db").wantExit(t, 2)
 }
 
-// restoreEventsInPlace walks the printed steps: the event comes back, and what main holds
-// is as it was.
+// restoreEventsInPlace follows the printed steps: the event comes back, and the main
+// etcd's data is unchanged.
 func restoreEventsInPlace(t *testing.T) {
 	work := t.TempDir()
 	snapshot := filepath.Join(work, "events.db")

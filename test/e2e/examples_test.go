@@ -27,23 +27,24 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/docs"
 )
 
-// exampleRun is what is special about the run of an example. Most need nothing: they
-// run in a folder that holds snapshot.db, ca.crt, client.crt and client.key, and end
+// exampleRun describes the special needs of an example. Most need nothing: they run
+// in a folder that holds snapshot.db, ca.crt, client.crt and client.key, and end
 // with exit code 0.
 type exampleRun struct {
 	exit    int
 	says    string        // on stdout
-	env     string        // what the example takes for granted
-	without string        // a file of the folder that it makes itself
+	env     string        // the environment that the example assumes
+	without string        // a file to leave out of the folder, because the example creates it
 	then    string        // a command that fails unless the example did what it says
-	goesOn  bool          // until it is interrupted
-	age     time.Duration // of the cluster; it is waited for
+	goesOn  bool          // runs until it is interrupted
+	age     time.Duration // minimum age of the cluster; the test waits for it
 }
 
 const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL_KEY=client.key"
 
-// exampleRuns are by the command line, word for word. Each of a page is here (pkg/cmd,
-// TestDocumentedCommands); of the helps' those with something special.
+// exampleRuns is keyed by the exact command line. It has every command in the
+// documentation (pkg/cmd, TestDocumentedCommands), and those help examples that need
+// something special.
 var exampleRuns = map[string]exampleRun{
 	"kubectl etcd status": {says: "3 of 3 members"},
 	"kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'":      {says: "ok"},
@@ -73,7 +74,7 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore snapshot.db", then: "test ! -e restored"},
 	"kubectl etcd restore --from-file snapshot.db --out-dir restored --live": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd restore --from-file snapshot.db --to-revision 12345 --out-dir restored": {exit: 1}, // it ends before
+	"kubectl etcd restore --from-file snapshot.db --to-revision 12345 --out-dir restored": {exit: 1}, // the snapshot ends earlier
 	"kubectl etcd restore --from-data-dir /mnt/node1/var/lib/etcd --out-dir restored":     {exit: 1}, // no such disk
 	"kubectl etcd keygen -f archive-key.txt":                                              {without: "archive-key.txt", then: "grep -q AGE-SECRET-KEY archive-key.txt"},
 	"kubectl etcd keygen --signing -f writer-key":                                         {says: "ssh-ed25519 ", then: "grep -q 'BEGIN OPENSSH PRIVATE KEY' writer-key"},
@@ -95,7 +96,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                           {says: "is complete"},
 	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                      {says: "nothing to prune"},
 	"kubectl etcd defrag --dry-run":                                                                                     {says: "3 members"},
-	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                            {exit: 2, says: "plan: defragment 3 members"}, // nobody can be asked
+	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                            {exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
 	"kubectl etcd defrag --auto --yes --archive archive":                                                                {env: certificatesInEnv, says: "nothing needs to be defragmented"},
 	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json":                                     {says: `"kind": "Defragmentation"`},
 	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                       {says: "compact", age: 7 * time.Minute},
@@ -105,7 +106,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd alarm disarm --dry-run": {says: "there is no alarm to disarm"},
 	"kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key": {says: "there is no alarm to disarm"},
 	"kubectl etcd completion install": {says: "kubectl_complete-etcd", then: "kubectl_complete-etcd member remo | grep -q ^remove"},
-	// Three members are well, none is called node3 or node9, and nobody can be asked.
+	// Three members are healthy, none is called node3 or node9, and there is no
+	// terminal to confirm at.
 	"kubectl etcd member list": {says: "3 voters, quorum 2, 3 healthy: can lose 1"},
 	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --dry-run":                                          {says: "add node3 as a learner"},
 	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --cacert ca.crt --cert client.crt --key client.key": {exit: 2, says: "add node3 as a learner"},
@@ -126,7 +128,7 @@ var exampleRuns = map[string]exampleRun{
 		says: "no change of deployment shop/web"},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
-	// Nobody can be asked, and there was no recovery.
+	// There is no terminal to confirm at, and there was no recovery.
 	"kubectl etcd recover --on-node snapshot.db":                                      {exit: 2},
 	"kubectl etcd recover snapshot.db":                                                {exit: 2},
 	"kubectl etcd recover --archive archive --identity archive-key.txt --to-time 15m": {exit: 2},
@@ -147,13 +149,13 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt":             {exit: 1},
 	"kubectl etcd undelete namespace/shop --from-file snapshot.db":                                  {exit: 1},
 	"kubectl etcd at 2m -- kubectl get pods -A":                                                     {says: "kube-apiserver-node0", age: 4 * time.Minute},
-	"kubectl etcd at 14:03":                                                                         {exit: 1}, // etcd has forgotten, or nobody types
-	"kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A": {exit: 1}, // it is younger
+	"kubectl etcd at 14:03":                                                                         {exit: 1}, // the history is compacted, or there is no terminal
+	"kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A": {exit: 1}, // the archive doesn't go back that far
 	"kubectl etcd at 2m --serve":                                                                    {goesOn: true, says: "kubectl-etcd-at-", age: 4 * time.Minute},
-	// Of the pages.
+	// Commands from the documentation.
 	"kubectl etcd version": {says: "etcd server"},
 	"kubectl etcd health":  {},
-	"kubectl etcd defrag":  {env: certificatesInEnv, exit: 2, says: "plan: defragment 3 members"}, // nobody can be asked
+	"kubectl etcd defrag":  {env: certificatesInEnv, exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
 	"kubectl etcd backup --follow --archive /backup/etcd --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd backups --archive /backup/etcd":                                                      {says: "every moment from revision"},
@@ -170,12 +172,12 @@ var exampleRuns = map[string]exampleRun{
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 }
 
-// TestExamples runs every example of every help, and every command of ours that a page has in
-// a fenced block, on a control-plane node, by its shell, word for word but for placeholders:
-// 10.0.0.1 behind --endpoints is the node's own address, age1… a public key, IMAGE and
-// registry.example.com's an image, /backup/etcd an archive, whose newest revision is 342. An
-// example that was added to a help is run here without being named; one that is named here
-// and stands nowhere fails.
+// TestExamples runs every help example, and each of our commands in a fenced block of the
+// documentation, in the shell of a control-plane node. They run verbatim except for
+// placeholders: 10.0.0.1 after --endpoints becomes the node's own address, age1… a public
+// key, IMAGE and the registry.example.com name an image, /backup/etcd an archive, and 342 its
+// newest revision. A new help example is run without being listed here; one that is listed
+// here but appears nowhere fails the test.
 func TestExamples(t *testing.T) {
 	bench := newExampleBench(t)
 	run := map[string]bool{}
@@ -192,7 +194,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// helpExamples are the examples of every help.
+// helpExamples are the examples of every help text.
 func helpExamples(t *testing.T) (lines []string) {
 	t.Helper()
 	for command, help := range helps(t, "") {
@@ -205,8 +207,8 @@ func helpExamples(t *testing.T) (lines []string) {
 	return lines
 }
 
-// typedOnPages are the commands that stand to be typed in README.md, CONTRIBUTING.md and docs;
-// recovery.md's are TestRecovery's.
+// typedOnPages returns the commands that readers are told to type in README.md,
+// CONTRIBUTING.md and docs; TestRecovery covers those in recovery.md.
 func typedOnPages(t *testing.T) (lines []string) {
 	t.Helper()
 	all, err := docs.Lines("../..")
@@ -223,8 +225,8 @@ func typedOnPages(t *testing.T) (lines []string) {
 
 var listedCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +\S`)
 
-// helps are what `kubectl etcd help COMMAND` says of a command, by its name, and of
-// those that are listed there, at any depth.
+// helps returns the output of `kubectl etcd help COMMAND` for a command and,
+// recursively, the subcommands that it lists, keyed by name.
 func helps(t *testing.T, command string) map[string]string {
 	t.Helper()
 	args := append([]string{"help"}, strings.Fields(command)...)
@@ -237,7 +239,7 @@ func helps(t *testing.T, command string) map[string]string {
 	}
 	_, lists, _ := strings.Cut(before, "\nExamples:\n")
 	for _, match := range listedCommand.FindAllStringSubmatch(lists, -1) {
-		if match[1] != "kubectl" { // of the examples
+		if match[1] != "kubectl" { // such lines are examples
 			maps.Copy(all, helps(t, strings.TrimSpace(command+" "+match[1])))
 		}
 	}
@@ -247,7 +249,7 @@ func helps(t *testing.T, command string) map[string]string {
 // examplesOf are the command lines of a help's examples.
 func examplesOf(help string) (lines []string) {
 	_, rest, _ := strings.Cut(help, "\nExamples:\n")
-	rest = strings.ReplaceAll(rest, "\\\n    ", "") // a line that goes on
+	rest = strings.ReplaceAll(rest, "\\\n    ", "") // a continued line
 	for line := range strings.Lines(rest) {
 		switch text := strings.TrimSpace(line); {
 		case strings.HasPrefix(line, "  kubectl etcd"):
@@ -264,7 +266,7 @@ type exampleBench struct {
 	node  *cluster.Node
 	dir   string // on the node
 	files string // on this machine
-	// recipient stands in the place of age1…, newest in that of revision 342.
+	// recipient replaces age1…, and newest replaces revision 342.
 	recipient string
 	newest    segment.Revision
 	runs      int
@@ -292,8 +294,9 @@ func newExampleBench(t *testing.T) *exampleBench {
 	return b
 }
 
-// exampleArchive makes an archive of the shared cluster in a folder, that goes from half an
-// hour ago to ten minutes ago by its writer's clock, and the key that opens it.
+// exampleArchive makes an archive of the shared cluster in a folder, and the key that
+// decrypts it. By its writer's clock, the archive runs from half an hour ago to ten minutes
+// ago.
 func exampleArchive(t *testing.T, dir string) (recipient string, newest segment.Revision) {
 	t.Helper()
 	identity, err := age.GenerateX25519Identity()
@@ -327,7 +330,7 @@ func exampleArchive(t *testing.T, dir string) (recipient string, newest segment.
 			case n.Segment != nil:
 				newest = n.Segment.Summary.Last
 				switch segments.Add(1) {
-				case 2: // up to now: what is run may take some minutes
+				case 2: // up to now: the examples may take some minutes
 					ago.Store(0)
 				case 4:
 					cancel()

@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package e2e walks whole journeys of a user over the real binary, a real kubeadm
+// Package e2e tests complete user journeys with the real binary, a real kubeadm
 // cluster of three control planes, and the real kubectl.
 package e2e
 
@@ -28,7 +28,8 @@ import (
 var (
 	plugin string
 	shared *cluster.Cluster
-	// sharedSince is when it was up. What is in its etcd may be older: a cluster starts as a copy.
+	// sharedSince is when the shared cluster came up. What is in its etcd may be older: a cluster
+	// starts as a copy.
 	sharedSince time.Time
 )
 
@@ -100,7 +101,7 @@ type result struct {
 	took   time.Duration
 }
 
-// run starts `kubectl etcd args…` on the shared cluster and waits for its end.
+// run starts `kubectl etcd args…` on the shared cluster and waits for it to exit.
 func run(t *testing.T, args ...string) result {
 	t.Helper()
 	return runWith(t, []string{"KUBECONFIG=" + shared.Kubeconfig()}, args...)
@@ -131,8 +132,8 @@ func finish(t *testing.T, c *exec.Cmd, args []string) result {
 	return begin(t, c, args)()
 }
 
-// begin starts the command; the function it returns waits for its end. Standard output
-// that c has a place for already is not in the result.
+// begin starts the command; the function it returns waits for it to exit. If c already
+// has a destination for standard output, that output is not in the result.
 func begin(t *testing.T, c *exec.Cmd, args []string) (wait func() result) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -162,7 +163,8 @@ func begin(t *testing.T, c *exec.Cmd, args []string) (wait func() result) {
 	}
 }
 
-// cleanEnv is this process's environment without what would change the plugin's way.
+// cleanEnv is this process's environment without the variables that would change the
+// plugin's behavior.
 func cleanEnv() []string {
 	var env []string
 	for _, kv := range os.Environ() {

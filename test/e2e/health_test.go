@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
-// healthList is `health -o json`, as far as the journeys look at it.
+// healthList has the fields of `health -o json` that the tests use.
 type healthList struct {
 	Kind  string       `json:"kind"`
 	Items []healthItem `json:"items"`
@@ -36,7 +36,8 @@ type healthResult struct {
 	Remedy     string   `json:"remedy"`
 }
 
-// result is that of a check of the first cluster; it fails the test where there is none.
+// result returns the result of a check for the first cluster; it fails the test if there
+// is none.
 func (l healthList) result(t *testing.T, id string) healthResult {
 	t.Helper()
 	for _, r := range l.Items[0].Results {
@@ -55,7 +56,8 @@ func (l healthList) finding(t *testing.T, id string) (level, summary string) {
 	return r.Level, r.Summary
 }
 
-// wants: the check has that level, and says each of the parts.
+// wants asserts that the check has the given level, and that its text contains
+// each of the parts.
 func (l healthList) wants(t *testing.T, id, level string, parts ...string) {
 	t.Helper()
 	if missing := l.result(t, id).lacks(level, parts...); missing != "" {
@@ -63,12 +65,13 @@ func (l healthList) wants(t *testing.T, id, level string, parts ...string) {
 	}
 }
 
-// text is all that the check says.
+// text returns the check's complete text.
 func (r healthResult) text() string {
 	return strings.Join(slices.Concat([]string{r.Summary}, r.Evidence, r.Unmeasured, []string{r.Remedy}), "\n")
 }
 
-// lacks tells of another level, or of a part that the check does not say; empty: all is well.
+// lacks describes a wrong level, or a part missing from the check's text. It is empty if all
+// is well.
 func (r healthResult) lacks(level string, parts ...string) string {
 	if r.Level == level && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(r.text(), part) }) {
 		return ""
@@ -88,15 +91,17 @@ func readHealth(t *testing.T, args ...string) healthList {
 	return list
 }
 
-// expected are findings of a cluster of tests that are true: nothing backs it up, its Secrets
-// are plain; and its nodes share one disk and two cores with whatever else runs here.
+// expected lists the findings that are correct for a test cluster: nothing backs it up, its
+// Secrets are unencrypted, and its nodes share one disk and two cores with whatever else runs
+// here.
 var expected = []string{"H57", "H53", "H30", "H31", "H32", "H33", "H36", "H39", "H16"}
 
-// TestHealthOfAHealthyCluster looks at a healthy cluster under load, and has no false alarm:
-// five times, or as often as LOOKS says. That earlier tests killed etcd is no false one.
+// TestHealthOfAHealthyCluster checks a healthy cluster under load five times, or LOOKS
+// times, and expects no false alarm. Reporting that earlier tests killed etcd is not a false
+// alarm.
 func TestHealthOfAHealthyCluster(t *testing.T) {
 	defer underLoad(t)()
-	const disturbed = "restart-window=3m" // which was longer ago
+	const disturbed = "restart-window=3m" // etcd was last disturbed before this window
 	for look := range looks(t) {
 		for _, r := range readHealth(t, "--sample", "1s", "--set", disturbed).Items[0].Results {
 			bad := r.Level == "warning" || r.Level == "critical"
@@ -153,7 +158,7 @@ func etcdctl(t *testing.T, line string) {
 	}
 }
 
-// TestHealthWithOneMemberDown: it is found, and hides nothing of the others.
+// TestHealthWithOneMemberDown: the member is reported, and doesn't hide the others.
 func TestHealthWithOneMemberDown(t *testing.T) {
 	stop(t, cluster.Etcd, node(t, "node2"))
 	settled(t)

@@ -12,12 +12,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
-// The states of this file are made after TestHealthOfAHealthyCluster has looked, by the file's
-// name: API servers that were just restarted can't count their objects for a while (H54).
+// The name of this file makes its tests run after TestHealthOfAHealthyCluster: API servers
+// that were just restarted can't count their objects for a while (H54).
 
 // TestHealthOfOtherSettings changes what administrators change by hand, each in the manifest of
-// one node: a member's timeouts, which etcd an API server has, and who compacts. What is not in
-// effect yet is found as well.
+// one node: a member's timeouts, which etcd an API server uses, and who compacts. Changes that
+// are not in effect yet are found as well.
 func TestHealthOfOtherSettings(t *testing.T) {
 	drifted, misled := node(t, "node1"), node(t, "node2")
 	t.Cleanup(func() { // all manifests are as they were
@@ -92,8 +92,8 @@ func runsAnew(t *testing.T, n *cluster.Node, part cluster.Part) {
 	}
 }
 
-// toldOf waits until the API server has the pod as it runs: a kubelet that could not reach its own
-// one tells of a static pod later than it starts it.
+// toldOf waits until the API server shows the running pod: a kubelet that could not reach its own
+// API server reports a static pod some time after starting it.
 func toldOf(t *testing.T, n *cluster.Node, part cluster.Part, flag string) {
 	t.Helper()
 	pod := fmt.Sprintf("%s-%s", part, n.Name)
@@ -107,7 +107,7 @@ func toldOf(t *testing.T, n *cluster.Node, part cluster.Part, flag string) {
 }
 
 // restartPending: the manifest was changed, and no kubelet has seen it. The API server does not
-// know of it either: it is told on the node.
+// know of it either: it is reported when health runs on the node.
 func restartPending(t *testing.T, n *cluster.Node) {
 	got := onNode(t, n, "health", "--on-node", "--sample", "0", "--fail-on", "never", "-o", "json")
 	got.wantExit(t, 0)
@@ -149,7 +149,7 @@ func TestHealthOfTwoMembersOnOneNode(t *testing.T) {
 	list := readHealth(t, "--sample", "0", "--set", "learner-age=1s")
 	list.wants(t, "H04", "warning", "etcd-twin-node0 is a learner: it runs for", "kubectl etcd member promote ")
 	list.wants(t, "H01", "ok", "3 voters")
-	list.wants(t, "H05", "ok", "3 voters on 3 nodes") // a learner's end costs nothing
+	list.wants(t, "H05", "ok", "3 voters on 3 nodes") // losing a learner costs nothing
 
 	etcdctl(t, fmt.Sprintf("etcdctl member promote $(etcdctl member list | grep %s | cut -d, -f1)", n.TwinPeer()))
 	list = eventuallyFinds(t, "H05", "critical", "etcd-node0 and etcd-twin-node0 share node node0: if it fails, all of them fail", "add a member on another node")
@@ -159,11 +159,11 @@ func TestHealthOfTwoMembersOnOneNode(t *testing.T) {
 	list.wants(t, "H02", "ok", "1 more may fail")
 }
 
-// TestHealthOfASlowDisk lets one member's disk take few writes: that member is named, whatever
-// the disk of all of them is like.
+// TestHealthOfASlowDisk throttles writes to one member's disk: that member is named, however
+// fast the shared disk is.
 func TestHealthOfASlowDisk(t *testing.T) {
 	n := follower(t)
-	t.Cleanup(func() { // a new process has the disk's own speed, and no other in its metrics
+	t.Cleanup(func() { // a new process has only the unthrottled disk speed in its metrics
 		end(t, n.Stop, cluster.Etcd)
 		end(t, n.Start, cluster.Etcd)
 		waitReady(t)
@@ -172,7 +172,7 @@ func TestHealthOfASlowDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer underLoad(t)()
-	time.Sleep(3 * time.Second) // what was written before is done with
+	time.Sleep(3 * time.Second) // let earlier writes finish
 	list := readHealth(t, "--sample", "10s", "--timeout", "20s")
 	for _, id := range []string{"H30", "H31"} {
 		level, summary := list.finding(t, id)
@@ -184,7 +184,7 @@ func TestHealthOfASlowDisk(t *testing.T) {
 	list.wants(t, "H10", "ok")
 }
 
-// follower is a node whose member does not lead.
+// follower is a node whose member is not the leader.
 func follower(t *testing.T) *cluster.Node {
 	t.Helper()
 	var list statusList
@@ -200,7 +200,8 @@ func follower(t *testing.T) *cluster.Node {
 	return nil
 }
 
-// eventuallyFinds waits until health says so: a pod that was just started takes a moment.
+// eventuallyFinds waits until health reports the finding: a pod that was just started
+// takes a moment.
 func eventuallyFinds(t *testing.T, id, level string, parts ...string) (list healthList) {
 	t.Helper()
 	eventually(t, 2*time.Minute, "health finds it", func() error {

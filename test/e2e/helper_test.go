@@ -26,8 +26,9 @@ func wantNoHelpers(t *testing.T) {
 	}
 }
 
-// TestHelperServesWithoutACertificate: with an image that is on the nodes anyway, a
-// snapshot as good as any, and a status with latencies; nothing is left.
+// TestHelperServesWithoutACertificate: with an image that is on the nodes anyway,
+// backup takes a normal snapshot and status shows latencies; nothing is left
+// behind.
 func TestHelperServesWithoutACertificate(t *testing.T) {
 	got := run(t, "backup", "--helper", "-f", filepath.Join(t.TempDir(), "snapshot.db"), "-o", "json")
 	got.wantExit(t, 0)
@@ -58,8 +59,8 @@ func TestHelperServesWithoutACertificate(t *testing.T) {
 	wantNoHelpers(t)
 }
 
-// TestHelperImages: one without cat, and one that is nowhere, are named with what the
-// kubelet says of them.
+// TestHelperImages: an image without cat, and one that doesn't exist, are reported
+// with the kubelet's message.
 func TestHelperImages(t *testing.T) {
 	for image, says := range map[string]string{
 		"registry.k8s.io/pause:3.10.2": "cat",
@@ -89,7 +90,7 @@ func TestHelperIsAskedForAtATerminal(t *testing.T) {
 	}
 }
 
-// TestHelperInterrupted: Ctrl-C while the pod is there takes it away.
+// TestHelperInterrupted: Ctrl-C while the pod exists deletes it.
 func TestHelperInterrupted(t *testing.T) {
 	got := signalHelper(t, os.Interrupt)
 	got.wantExit(t, 130)

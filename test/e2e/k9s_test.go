@@ -13,9 +13,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestK9sPlugins runs every command line of plugins.yaml as k9s does: its variables put in as
-// text, by the shell that is named. less is a stand-in that passes on what it gets: a bare machine
-// has none, and nobody to press q.
+// TestK9sPlugins runs every command line of plugins.yaml as k9s does: with its variables
+// substituted as text, in the named shell. less is replaced by a stub that passes its input
+// through: a bare machine has no less, and nobody to press q.
 func TestK9sPlugins(t *testing.T) {
 	content, err := os.ReadFile("../../plugins.yaml")
 	if err != nil {
@@ -54,7 +54,7 @@ func TestK9sPlugins(t *testing.T) {
 			for i, arg := range plugin.Args {
 				args[i] = fill.Replace(arg)
 			}
-			if name == "etcd-tail" { // it goes on until somebody has seen enough
+			if name == "etcd-tail" { // it runs until it is interrupted
 				args[len(args)-1] = strings.Replace(args[len(args)-1], "kubectl etcd", "timeout -s INT 8 kubectl etcd", 1)
 			}
 			c := exec.Command(plugin.Command, args...)

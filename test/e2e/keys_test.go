@@ -21,10 +21,10 @@ import (
 	"time"
 )
 
-// TestKeysStayInMemory stops a backup in its middle, by every way to a certificate, and
-// looks for the key wherever one might get to: temporary folders, the home folder, the
-// files that the process has open, and what it says at -v=9. Through a relay it is not even
-// in the process's memory; that the other ways have it there shows that the search works.
+// TestKeysStayInMemory pauses a backup midway, once for each way of getting a certificate,
+// and looks for the key wherever it might end up: temporary folders, the home folder, the
+// files that the process has open, and what it logs at -v=9. Through a relay it is not even
+// in the process's memory; finding it there in the other cases shows that the search works.
 func TestKeysStayInMemory(t *testing.T) {
 	fill(t, 16)
 	binary := buildPlain(t)
@@ -38,7 +38,8 @@ func TestKeysStayInMemory(t *testing.T) {
 	}{
 		{"files", own, certFlags(), true},
 		{"a Secret", own, []string{"--cert-secret", clientSecret(t)}, true},
-		// node0's is the client's own, which "a Secret" puts into etcd and so into every snapshot.
+		// node0's key is the client's own, which the case "a Secret" puts into etcd and so into
+		// every snapshot.
 		{"a relay", node(t, "node1").Path("/etc/kubernetes/pki/etcd/healthcheck-client"), relayFlags(t), false},
 		{"a helper", nodes, []string{"--helper"}, true},
 	} {
@@ -100,7 +101,8 @@ func readFile(t *testing.T, path string) []byte {
 	return b
 }
 
-// keyTraces are byte strings that only show up where a key is, by the form that it has.
+// keyTraces are byte strings that only show up where a key is, for each encoding of the
+// key.
 type keyTraces map[string][]byte
 
 func traces(t *testing.T, key []byte, certificate string) keyTraces {
@@ -124,7 +126,7 @@ func traces(t *testing.T, key []byte, certificate string) keyTraces {
 		"DER":             block.Bytes[len(block.Bytes)/2 : len(block.Bytes)/2+32],
 		"a Secret's JSON": []byte(inSecret[len(inSecret)/2 : len(inSecret)/2+60]),
 	}
-	for i := range 16 { // the column of text beside a hex dump, however it falls
+	for i := range 16 { // the column of text beside a hex dump, at every alignment
 		found[fmt.Sprint("a dump, at ", i)] = []byte("|" + line[i:i+16] + "|")
 	}
 	return found
@@ -139,8 +141,8 @@ func (n keyTraces) absent(t *testing.T, where string, content []byte) {
 	}
 }
 
-// absentBelow looks into the files below dir that changed since began. What the user asked
-// for, in except, holds all of etcd.
+// absentBelow searches the files below dir that changed since began. It skips except, the
+// output that the user asked for, which contains all of etcd.
 func (n keyTraces) absentBelow(t *testing.T, dir, except string, began time.Time) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -163,7 +165,7 @@ func (n keyTraces) absentBelow(t *testing.T, dir, except string, began time.Time
 	}
 }
 
-// absentFromOpenFiles looks into the process's files, deleted ones as well.
+// absentFromOpenFiles searches the process's open files, deleted ones as well.
 func (n keyTraces) absentFromOpenFiles(t *testing.T, pid int, except string) {
 	t.Helper()
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
@@ -183,7 +185,7 @@ func (n keyTraces) absentFromOpenFiles(t *testing.T, pid int, except string) {
 	}
 }
 
-// inMemory looks for the key through all that the process may write to.
+// inMemory searches all of the process's writable memory for the key.
 func (n keyTraces) inMemory(t *testing.T, pid int) bool {
 	t.Helper()
 	maps, err := os.Open(fmt.Sprintf("/proc/%d/maps", pid))
@@ -202,7 +204,7 @@ func (n keyTraces) inMemory(t *testing.T, pid int) bool {
 		if _, err := fmt.Sscanf(lines.Text(), "%x-%x %s", &from, &to, &rights); err != nil || !strings.HasPrefix(rights, "rw") {
 			continue
 		}
-		region, _ := io.ReadAll(io.NewSectionReader(memory, from, to-from)) // what can be read of it
+		region, _ := io.ReadAll(io.NewSectionReader(memory, from, to-from)) // as much as can be read
 		for _, form := range []string{"PEM", "DER", "a number"} {
 			if bytes.Contains(region, n[form]) {
 				t.Logf("it is in memory as %s", form)

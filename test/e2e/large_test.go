@@ -26,7 +26,7 @@ import (
 )
 
 // TestBackupDisturbed disturbs backups half-way. The journeys share a database that is
-// large enough to have a half: filling it takes longer than they do.
+// large enough to interrupt midway: filling it takes longer than they do.
 func TestBackupDisturbed(t *testing.T) {
 	fill(t, 64)
 	t.Run("its member dies", survivesItsMember)
@@ -36,8 +36,8 @@ func TestBackupDisturbed(t *testing.T) {
 	t.Run("slow reader under churn", stopsBeforeTheQuota)
 }
 
-// survivesItsMember: the member that streams dies half-way (both followers do, one of
-// which it is); another try gives the whole.
+// survivesItsMember: the member that streams dies half-way (both followers are
+// killed, and it is one of them); a retry gets the complete snapshot.
 func survivesItsMember(t *testing.T) {
 	leader := statusOf(t).leaderPod()
 	held := holdBackup(t)
@@ -53,7 +53,8 @@ func survivesItsMember(t *testing.T) {
 	waitReady(t)
 }
 
-// survivesItsAPIServer: the API server that carries the stream dies; another one does.
+// survivesItsAPIServer: the API server that carries the stream dies; another one takes
+// over.
 func survivesItsAPIServer(t *testing.T) {
 	held := holdBackup(t)
 	if err := carrier(t).Kill(t.Context(), cluster.APIServer); err != nil {
@@ -65,7 +66,7 @@ func survivesItsAPIServer(t *testing.T) {
 	waitReady(t)
 }
 
-// failsWithItsAPIServer: with --from there is no other try.
+// failsWithItsAPIServer: with --from there is no retry.
 func failsWithItsAPIServer(t *testing.T) {
 	held := holdBackup(t, "--from", "etcd-node1")
 	if err := carrier(t).Kill(t.Context(), cluster.APIServer); err != nil {
@@ -75,7 +76,7 @@ func failsWithItsAPIServer(t *testing.T) {
 	got.wantExit(t, 1)
 	got.wantStderr(t, "error: no member gave a snapshot", "etcd-node1", "tunnel dropped", "hint: ")
 	held.wantNothing(t)
-	waitReady(t) // a kubelet lets nobody in whose own API server has just begun
+	waitReady(t) // a kubelet refuses all requests just after its own API server has started
 }
 
 // leavesNothingInterrupted: Ctrl-C half-way.
@@ -87,9 +88,9 @@ func leavesNothingInterrupted(t *testing.T) {
 }
 
 // stopsBeforeTheQuota reads a snapshot slowly while the keys that it holds change, so that
-// its member can't reuse what they free and grows: the backup ends before the share of the
-// quota that it was given, and what was read until then is taken for no snapshot. (What
-// came after the snapshot began and went again bbolt does reuse.)
+// its member can't reuse the freed pages and grows. The backup must stop before the given
+// share of the quota is reached, and the partial data must not be accepted as a snapshot.
+// (bbolt does reuse pages that were both written and freed after the snapshot began.)
 func stopsBeforeTheQuota(t *testing.T) {
 	const room = 16 << 20
 	client := member(t, "etcd-node1")
@@ -103,7 +104,7 @@ func stopsBeforeTheQuota(t *testing.T) {
 	args := append([]string{"backup", "-f", "-", "--from", "etcd-node1", "--abort-at-quota", fmt.Sprintf("%.4f%%", share)}, certFlags()...)
 	c := pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, args...)
 	c.Dir = dir
-	reader := &slowReader{rate: 512 << 10} // minutes for the whole
+	reader := &slowReader{rate: 512 << 10} // the whole snapshot would take minutes
 	c.Stdout = reader
 	writer := member(t, "etcd-node0").Raw()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -135,7 +136,7 @@ func stopsBeforeTheQuota(t *testing.T) {
 	wantFiles(t, dir, "piped.db")
 }
 
-// slowReader takes rate bytes a second.
+// slowReader consumes rate bytes a second.
 type slowReader struct {
 	rate int
 	some atomic.Bool
@@ -155,7 +156,8 @@ func (r *slowReader) Write(p []byte) (int, error) {
 	return r.got.Write(p)
 }
 
-// churn puts the ballast's keys over and over, and compacts, until ctx ends; it counts.
+// churn puts the ballast's keys over and over, and compacts, until ctx ends, and keeps
+// a count.
 func churn(ctx context.Context, client *clientv3.Client) (puts int, err error) {
 	value := strings.Repeat("x", 512<<10)
 	for ; err == nil; puts++ {
@@ -177,8 +179,8 @@ func churnOnce(ctx context.Context, client *clientv3.Client, i int, value string
 	return err
 }
 
-// heldBackup is a backup into a file that was stopped with the stream on its way, so
-// that what a test does meanwhile is half-way on any machine.
+// heldBackup is a backup into a file that was paused mid-stream, so that whatever a
+// test does next happens midway through the backup on any machine.
 type heldBackup struct {
 	command *exec.Cmd
 	wait    func() result
@@ -190,13 +192,13 @@ func holdBackup(t *testing.T, flags ...string) *heldBackup {
 	return hold(t, append(flags, certFlags()...)...)
 }
 
-// hold is holdBackup with no certificates but what the flags say.
+// hold is like holdBackup, but uses only the certificates that the flags name.
 func hold(t *testing.T, flags ...string) *heldBackup {
 	t.Helper()
 	return holdCommand(t, pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, flags...))
 }
 
-// holdCommand is hold of a command that has everything but "backup -f FILE -o json".
+// holdCommand is like hold, for a command that has everything but "backup -f FILE -o json".
 func holdCommand(t *testing.T, c *exec.Cmd) *heldBackup {
 	t.Helper()
 	h := &heldBackup{command: c, path: filepath.Join(t.TempDir(), "snapshot.db")}
@@ -227,7 +229,7 @@ func (h *heldBackup) signal(t *testing.T, sig os.Signal) {
 	}
 }
 
-// wantWhole: the file came whole, and not at the first try.
+// wantWhole checks that the file is complete, and took more than one attempt.
 func (h *heldBackup) wantWhole(t *testing.T, got result) {
 	t.Helper()
 	got.wantExit(t, 0)
@@ -248,7 +250,7 @@ func (h *heldBackup) wantNothing(t *testing.T) {
 	wantFiles(t, filepath.Dir(h.path))
 }
 
-// wantFiles: dir holds these and no others, hidden ones neither.
+// wantFiles checks that dir contains exactly these files, counting hidden ones.
 func wantFiles(t *testing.T, dir string, names ...string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -272,7 +274,7 @@ func written(t *testing.T, dir string) (size int64) {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil { // or it has got its name just now
+		if info, err := e.Info(); err == nil { // fails if the file was just renamed
 			size += info.Size()
 		}
 	}
@@ -282,7 +284,7 @@ func written(t *testing.T, dir string) (size int64) {
 var bytesReceived = regexp.MustCompile(`bytes_received:(\d+)`)
 
 // carrier is the node whose API server carries the stream: of all connections from API
-// servers to kubelets its got the most.
+// servers to kubelets its connection received the most data.
 func carrier(t *testing.T) *cluster.Node {
 	t.Helper()
 	var most int64
@@ -327,7 +329,7 @@ func fill(t *testing.T, mib int) {
 	}
 }
 
-// drain takes the ballast out again, and its room, which would slow down every backup
+// drain removes the ballast and frees its space, which would slow down every backup
 // and restore from then on.
 func drain(t *testing.T) {
 	t.Helper()

@@ -18,8 +18,9 @@ import (
 	"time"
 )
 
-// TestManagedControlPlane runs a real kube-apiserver whose etcd is in no pod, as a cloud
-// shows its control plane to a customer, and gives it a node of that cloud.
+// TestManagedControlPlane runs a real kube-apiserver whose etcd doesn't run in a pod,
+// which is how a cloud presents its control plane to a customer, and gives it a node of
+// that cloud.
 func TestManagedControlPlane(t *testing.T) {
 	api := startBareAPIServer(t)
 	api.kubectl(t, `apiVersion: v1

@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// TestMemberRefusals: what means nothing is refused with what to do instead, and nothing has
-// changed. What would cost the quorum TestReplaceMember has refused.
+// TestMemberRefusals: meaningless requests are refused with advice, and nothing changes.
+// TestReplaceMember covers refusals of changes that would cost the quorum.
 func TestMemberRefusals(t *testing.T) {
 	list := run(t, "member", "list")
 	list.wantExit(t, 0)
@@ -42,7 +42,8 @@ func TestMemberRefusals(t *testing.T) {
 	wantWhole(t)
 }
 
-// TestMoveLeader moves the leadership, to a given member and to whom it likes.
+// TestMoveLeader moves the leadership, to a given member and to one that the
+// command chooses.
 func TestMoveLeader(t *testing.T) {
 	leads := func() string {
 		for _, m := range statusOf(t).Items[0].Members {
@@ -123,8 +124,8 @@ func initialCluster(t *testing.T, printed string) string {
 	return ""
 }
 
-// TestReplaceMember: a node's etcd loses its disk, what would cost the quorum then is refused, and
-// by the printed steps, word for word, there are three again.
+// TestReplaceMember: a node's etcd loses its disk, changes that would then cost the quorum are
+// refused, and following the printed steps verbatim brings the cluster back to three members.
 func TestReplaceMember(t *testing.T) {
 	n := node(t, "node2")
 	lose(t, n)

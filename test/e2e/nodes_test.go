@@ -26,7 +26,8 @@ func node(t *testing.T, name string) *cluster.Node {
 	return n
 }
 
-// stop stops a part of nodes until the test ends, when the cluster is whole again.
+// stop stops a component on the given nodes until the test ends, when the cluster
+// is restored.
 func stop(t *testing.T, part cluster.Part, nodes ...*cluster.Node) {
 	t.Helper()
 	t.Cleanup(func() {
@@ -60,8 +61,9 @@ func onEach(nodes []*cluster.Node, do func(*cluster.Node) error) error {
 	return group.Wait()
 }
 
-// settled waits until the API servers that are left serve, ten times in a row: a load
-// balancer needs a moment to see that one is gone, and the etcds to have a leader.
+// settled waits until the API servers that are left respond ten times in a row: a
+// load balancer needs a moment to see that one is gone, and the etcds to elect a
+// leader.
 func settled(t *testing.T) {
 	t.Helper()
 	eventually(t, 2*time.Minute, "the API servers that are left serve", func() error {
@@ -118,7 +120,7 @@ func pluginCommand(env []string, args ...string) *exec.Cmd {
 	return c
 }
 
-// interruptAfter sends what Ctrl-C sends, once, and waits for the end.
+// interruptAfter sends what Ctrl-C sends, once, and waits for the command to exit.
 func interruptAfter(t *testing.T, c *exec.Cmd, after time.Duration) result {
 	t.Helper()
 	timer := time.AfterFunc(after, func() { _ = c.Process.Signal(os.Interrupt) })

@@ -29,8 +29,9 @@ func pluginOnNode(t *testing.T, n *cluster.Node, args ...string) result {
 	return finish(t, c, args)
 }
 
-// TestOnNode is the night: first no API server is left, then two of three etcds are
-// gone too. What is left says who is there, and its data is saved.
+// TestOnNode simulates a serious outage: first no API server is left, then two of
+// three etcds are gone too. The remaining member lists the members, and its data is
+// saved.
 func TestOnNode(t *testing.T) {
 	n := node(t, "node0")
 	kubectl(t, "create", "configmap", "-n", "default", "saved", "--from-literal=by=the-last-member")
@@ -42,7 +43,7 @@ func TestOnNode(t *testing.T) {
 	t.Run("no API server", func(t *testing.T) { noAPIServer(t, n) })
 
 	crashed, stopped := node(t, "node1"), node(t, "node2")
-	end(t, crashed.Stop, cluster.Kubelet) // which would start it again
+	end(t, crashed.Stop, cluster.Kubelet) // the kubelet would restart etcd
 	end(t, crashed.Kill, cluster.Etcd)
 	end(t, stopped.Stop, cluster.Etcd)
 	t.Run("no quorum", func(t *testing.T) { noQuorum(t, n) })
@@ -51,8 +52,8 @@ func TestOnNode(t *testing.T) {
 	t.Run("on the node whose manifest was moved away", func(t *testing.T) { manifestAway(t, stopped) })
 }
 
-// replaceCluster gives the tests after this one a new cluster: it is ready sooner than one
-// that lost so much.
+// replaceCluster gives the tests after this one a new cluster: that is faster than waiting
+// for such a damaged one to recover.
 func replaceCluster(t *testing.T) {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
@@ -108,7 +109,7 @@ func noAPIServer(t *testing.T, n *cluster.Node) {
 	live.wantStdout(t, `"name": "node0"`, `"name": "node1"`, `"name": "node2"`)
 }
 
-// noQuorum: the one member that is left tells of the others, and that quorum is lost.
+// noQuorum: the one member that is left lists the others, and reports that quorum is lost.
 func noQuorum(t *testing.T, n *cluster.Node) {
 	eventuallyAlone(t, n) // a leader steps down only after an election timeout
 	got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
@@ -119,8 +120,8 @@ func noQuorum(t *testing.T, n *cluster.Node) {
 	}
 }
 
-// saveTheLast: the snapshot says what it can't promise, and is good enough to restore
-// and to find the object in it that was made last.
+// saveTheLast: the backup says what it can't guarantee, and the snapshot can be
+// restored and contains the most recently created object.
 func saveTheLast(t *testing.T, n *cluster.Node) {
 	const file = "/var/lib/etcd/last.db"
 	t.Cleanup(func() { _ = os.Remove(n.Path(file)) })
@@ -166,8 +167,8 @@ func eventuallyAlone(t *testing.T, n *cluster.Node) {
 	})
 }
 
-// etcdCrashed: the node's own member is gone; its disk leads to the one that tells who
-// is there, and the data that is left is named.
+// etcdCrashed: the node's own member is gone; its disk leads to a member that provides
+// the member list, and the data that is left is named.
 func etcdCrashed(t *testing.T, n *cluster.Node) {
 	got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
 	got.wantExit(t, 3)
@@ -179,7 +180,7 @@ func etcdCrashed(t *testing.T, n *cluster.Node) {
 	}
 }
 
-// manifestAway: whoever stops etcd by its manifest is told so.
+// manifestAway: if etcd was stopped by moving its manifest, the user is told so.
 func manifestAway(t *testing.T, n *cluster.Node) {
 	got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
 	got.wantExit(t, 4)

@@ -27,9 +27,9 @@ func backupTo(t *testing.T, flags ...string) []string {
 	return append([]string{"backup", "-f", filepath.Join(t.TempDir(), "s.db")}, flags...)
 }
 
-// TestRBACLevels binds a service account by each file, word for word: what the level is for
-// works, what it is not for names the missing right; and without any one of its verbs it
-// does not work, which makes it the least.
+// TestRBACLevels binds a service account with each file, verbatim. The level's commands
+// work, other commands name the missing permission, and removing any one verb breaks the
+// level, which proves that it is minimal.
 func TestRBACLevels(t *testing.T) {
 	for _, level := range []rbacLevel{
 		{"read",
@@ -115,7 +115,8 @@ func (l rbacLevel) wantFailure(t *testing.T, config, without string) {
 
 var canILine = regexp.MustCompile(`check it with: kubectl (auth can-i .*)`)
 
-// wantNamed: the error names missing rights by lines that, run as that user, say no.
+// wantNamed: the error names missing permissions with commands that print no when
+// run as that user.
 func wantNamed(t *testing.T, config string, got result) {
 	t.Helper()
 	lines := canILine.FindAllStringSubmatch(got.stderr, -1)

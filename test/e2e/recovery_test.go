@@ -14,10 +14,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// byHand is where docs/recovery.md begins to do without "kubectl etcd recover".
+// byHand is where docs/recovery.md starts describing recovery without "kubectl
+// etcd recover".
 const byHand = "\n# By hand"
 
-// TestRecovery loses the etcd of two of three nodes and does, word for word but for
+// TestRecovery loses the etcd of two of three nodes and does, verbatim except for
 // addresses, what `kubectl etcd help recovery` says to do by hand, and the steps that its
 // commands print.
 func TestRecovery(t *testing.T) {
@@ -57,8 +58,8 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// documentOf puts the cluster's addresses in the places of the text's, in which there are no
-// marks for where printed steps are to be done: the file has them.
+// documentOf replaces the addresses in the text with the cluster's. Only the file, not the
+// help text, has the markers for where to run printed steps.
 func documentOf(t *testing.T, help string) []walk.Step {
 	t.Helper()
 	text := docs.Recovery
@@ -74,8 +75,8 @@ func documentOf(t *testing.T, help string) []walk.Step {
 	return walk.Document(text)
 }
 
-// walkDocument does a document's steps, and in the places for them the steps that the
-// command before has printed.
+// walkDocument runs a document's steps and, at each marker, the steps that the
+// previous command printed.
 func walkDocument(ctx context.Context, t *testing.T, here *cluster.Node, steps []walk.Step) {
 	t.Helper()
 	var names []string

@@ -49,10 +49,10 @@ var relayImage = sync.OnceValues(func() (archive []byte, err error) {
 	return os.ReadFile(file)
 })
 
-// withRelayImage are the clusters whose nodes have it.
+// withRelayImage are the clusters whose nodes have the image.
 var withRelayImage = map[*cluster.Cluster]bool{}
 
-// loadRelayImage puts it on the nodes of the shared cluster, once.
+// loadRelayImage puts the image on the nodes of the shared cluster, once.
 func loadRelayImage(t *testing.T) {
 	t.Helper()
 	if withRelayImage[shared] {
@@ -90,7 +90,7 @@ func relayPods(t *testing.T) []string {
 	return podsCalled(t, "kubectl-etcd-relay")
 }
 
-// podsCalled are the pods of ours of that name, "name phase" each.
+// podsCalled are our pods with the given name, "name phase" each.
 func podsCalled(t *testing.T, name string) []string {
 	t.Helper()
 	out := kubectl(t, "get", "pods", "-n", "kube-system", "-l", "app.kubernetes.io/name="+name,
@@ -105,8 +105,8 @@ func wantNoRelays(t *testing.T) {
 	}
 }
 
-// TestRelayServesWithoutACertificate: a snapshot, as good as any, and a status with
-// latencies; nothing is left.
+// TestRelayServesWithoutACertificate: backup takes a normal snapshot and status
+// shows latencies; nothing is left behind.
 func TestRelayServesWithoutACertificate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	got := runWithRelay(t, "backup", "-f", path, "-o", "json")
@@ -168,7 +168,7 @@ func TestRelayIsAskedForAtATerminal(t *testing.T) {
 	}
 }
 
-// TestRelayInterrupted: Ctrl-C half-way takes the pods with it.
+// TestRelayInterrupted: Ctrl-C half-way deletes the pods.
 func TestRelayInterrupted(t *testing.T) {
 	fill(t, 64)
 	held := hold(t, relayFlags(t)...)
@@ -179,7 +179,7 @@ func TestRelayInterrupted(t *testing.T) {
 }
 
 // TestPodsOutliveNoKill: a minute after kill -9 of their callers no relay and no helper runs,
-// and the next run takes away what is left.
+// and the next run deletes what is left.
 func TestPodsOutliveNoKill(t *testing.T) {
 	fill(t, 64)
 	held := hold(t, relayFlags(t)...)
@@ -192,7 +192,7 @@ func TestPodsOutliveNoKill(t *testing.T) {
 	signalHelper(t, os.Kill)
 	helperKilled := time.Now()
 	wantEnded(t, "relay", relayPods, killed, time.Minute)
-	wantEnded(t, "helper", helperPods, helperKilled, 75*time.Second) // 60 s, and what the kubelet takes
+	wantEnded(t, "helper", helperPods, helperKilled, 75*time.Second) // 60 s, plus time for the kubelet
 
 	runWithRelay(t, "status").wantExit(t, 0)
 	run(t, "status", "--helper").wantExit(t, 0)
@@ -204,7 +204,7 @@ func TestPodsOutliveNoKill(t *testing.T) {
 	})
 }
 
-// wantEnded waits until none of the pods runs, which may take limit since the kill.
+// wantEnded waits until none of the pods runs, which may take up to limit after the kill.
 func wantEnded(t *testing.T, what string, list func(*testing.T) []string, killed time.Time, limit time.Duration) {
 	t.Helper()
 	eventually(t, 2*time.Minute, "no "+what+" runs", func() error {
@@ -220,7 +220,7 @@ func wantEnded(t *testing.T, what string, list func(*testing.T) []string, killed
 	}
 }
 
-// TestRelaySparesOthers: another caller's relays live through the runs of this one.
+// TestRelaySparesOthers: another caller's relays survive this caller's runs.
 func TestRelaySparesOthers(t *testing.T) {
 	other := pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, append([]string{"status", "--watch", "-o", "json"}, relayFlags(t)...)...)
 	out, err := other.StdoutPipe()
@@ -242,14 +242,14 @@ func TestRelaySparesOthers(t *testing.T) {
 	}
 	go func() { _, _ = io.Copy(io.Discard, out) }()
 	_ = other.Process.Signal(os.Interrupt)
-	_ = other.Wait() // 130
+	_ = other.Wait() // exit code 130
 	wantNoRelays(t)
 }
 
 // startRelay starts a relay on a node, through the product's own tunnel.
 func startRelay(t *testing.T, node string, lifetime time.Duration) (*relay.Relay, relay.Options) {
 	t.Helper()
-	relayFlags(t) // the image
+	relayFlags(t) // loads the image
 	config, err := clientcmd.BuildConfigFromFlags("", shared.Kubeconfig())
 	if err != nil {
 		t.Fatal(err)
@@ -291,7 +291,7 @@ func startRelay(t *testing.T, node string, lifetime time.Duration) (*relay.Relay
 	return r, options
 }
 
-// behind is a client of the member that a relay is beside.
+// behind returns a client for the member on a relay's node.
 func behind(t *testing.T, r *relay.Relay, options relay.Options) *etcd.Client {
 	t.Helper()
 	client, _ := countedBehind(t, r, options)
@@ -319,7 +319,7 @@ func countedBehind(t *testing.T, r *relay.Relay, options relay.Options) (*etcd.C
 	return client, streams
 }
 
-// TestRelayStalledSnapshot: a snapshot that nobody reads delays no status.
+// TestRelayStalledSnapshot: a snapshot that nobody reads doesn't delay status.
 func TestRelayStalledSnapshot(t *testing.T) {
 	fill(t, 64)
 	r, options := startRelay(t, "node0", 0)
@@ -378,8 +378,8 @@ func TestRelayMeasuresDistances(t *testing.T) {
 	}
 }
 
-// TestRelayKnowsItsCaller: whoever may port-forward, and has the caller's arguments and
-// the relay's log before them, gets nothing; and a relay of somebody else's is refused.
+// TestRelayKnowsItsCaller: someone who may port-forward, and can see the caller's
+// arguments and the relay's log, gets nothing; and someone else's relay is refused.
 func TestRelayKnowsItsCaller(t *testing.T) {
 	_, options := startRelay(t, "node0", 0)
 	name, _, _ := strings.Cut(relayPods(t)[0], " ")
@@ -409,7 +409,7 @@ func TestRelayKnowsItsCaller(t *testing.T) {
 		t.Errorf("in plain text: %q", got)
 	}
 
-	// The pin of a run that is not this relay's.
+	// A pin from a different run than this relay's.
 	foreign := relay.Caller{Dial: dial, Key: newRelayKey(t), Relay: newRelayKey(t).Pin()}
 	if _, err := foreign.DialContext(t.Context(), stream); !errors.Is(err, relay.ErrForeign) {
 		t.Errorf("a foreign relay: %v", err)

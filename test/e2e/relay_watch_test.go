@@ -17,12 +17,12 @@ import (
 
 const (
 	watchedTxns   = 2_000
-	watchedPerTxn = 100 // of at most 128
+	watchedPerTxn = 100 // the limit is 128
 	watchedPrefix = "/e2e/watched/"
 )
 
 // TestRelayWatchMissesNothing: 200,000 events through one relay while the leadership moves,
-// the member restarts and the relay has a successor: each comes once, in order.
+// the member restarts and the relay is replaced: each arrives once, in order.
 func TestRelayWatchMissesNothing(t *testing.T) {
 	r, options := startRelay(t, "node0", 40*time.Second)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -83,7 +83,8 @@ func writeWatched(ctx context.Context, client *etcd.Client) error {
 	return nil
 }
 
-// commit tries until it is done, and does it once: the first key's version tells.
+// commit retries until it succeeds, and uses the first key's version to apply the
+// write only once.
 func commit(ctx context.Context, client *etcd.Client, ops []clientv3.Op, txn int) error {
 	before := clientv3.Compare(clientv3.Version(watchedPrefix+"000"), "=", txn)
 	for {
@@ -124,7 +125,7 @@ func disturb(ctx context.Context, t *testing.T, any *etcd.Client) error {
 	return node(t, "node0").Kill(ctx, cluster.Etcd)
 }
 
-// witness watches, again and again from where it was, and checks what it sees.
+// witness watches, always resuming where it left off, and checks what it sees.
 type witness struct {
 	next   int64 // revision
 	events int
@@ -148,7 +149,7 @@ func (w *witness) watch(ctx context.Context, client *etcd.Client) error {
 	}
 }
 
-// take checks that the events are the very next.
+// take checks that the events follow without a gap.
 func (w *witness) take(answer clientv3.WatchResponse) error {
 	if answer.CompactRevision != 0 {
 		return answer.Err()

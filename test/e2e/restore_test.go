@@ -18,7 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// restorePlan is `restore --dry-run -o json`, as far as the journeys look at it.
+// restorePlan has the fields of `restore --dry-run -o json` that the tests use.
 type restorePlan struct {
 	Token       string         `json:"token"`
 	Bump        int64          `json:"bump"`
@@ -32,7 +32,7 @@ type targetMember struct {
 	PeerURLs []string `json:"peerURLs"`
 }
 
-// restoreReport is `restore -o json`, as far as the journeys look at it.
+// restoreReport has the fields of `restore -o json` that the tests use.
 type restoreReport struct {
 	Plan  restorePlan `json:"plan"`
 	Built []struct {
@@ -98,8 +98,8 @@ func TestRestoreThreeMembers(t *testing.T) {
 }
 
 // TestRestoreLive: the snapshot is older than the running cluster, which gives the
-// highest revision; or it is another cluster's, and names, peer URLs and members are the
-// running one's all the same.
+// highest revision; or it is another cluster's, and names, peer URLs and members still
+// come from the running cluster.
 func TestRestoreLive(t *testing.T) {
 	var members []targetMember
 	for _, n := range shared.Nodes() {
@@ -152,7 +152,7 @@ func wantMembers(t *testing.T, plan restorePlan, want []targetMember) {
 	}
 }
 
-// foreignSnapshot is a snapshot of an etcd with one member, called elsewhere.
+// foreignSnapshot is a snapshot of an etcd with one member, named "elsewhere".
 func foreignSnapshot(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -176,9 +176,9 @@ func foreignSnapshot(t *testing.T) string {
 	return path
 }
 
-// TestRestoreInPlace walks the printed steps on the real cluster, word for word: what
-// was made before the snapshot is there again, what was made after is gone, watches of
-// old revisions are told to relist, and the cluster goes on.
+// TestRestoreInPlace follows the printed steps on the real cluster, word for word:
+// what was made before the snapshot is there again, what was made after is gone,
+// watches of old revisions are told to relist, and the cluster keeps working.
 func TestRestoreInPlace(t *testing.T) {
 	kubectl(t, "create", "configmap", "-n", "default", "before", "--from-literal=made=before")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before") })
@@ -233,8 +233,8 @@ func TestRestoreInPlace(t *testing.T) {
 	}
 }
 
-// kubeletsOpen waits until the kubelets let the API servers in, which have just started
-// and know no roles at first. It asks nothing of etcd.
+// kubeletsOpen waits until the kubelets accept the API servers, which have just started
+// and have not loaded their roles at first. It sends no requests to etcd.
 func kubeletsOpen(t *testing.T) {
 	t.Helper()
 	for _, n := range shared.Nodes() {
@@ -245,8 +245,8 @@ func kubeletsOpen(t *testing.T) {
 	}
 }
 
-// wantWhole looks once: the steps said that all members are healthy, and the next one
-// deletes the old data. Nothing may be waited for here.
+// wantWhole checks only once: the steps said that all members are healthy, and the
+// next one deletes the old data. So it must not wait for anything.
 func wantWhole(t *testing.T) {
 	t.Helper()
 	n := len(shared.Nodes())
@@ -267,7 +267,7 @@ func restoreWithSteps(t *testing.T, dir, snapshot string) result {
 }
 
 // wantPrinted compares the steps with what a person sees: the same commands, each on
-// a line of its own, but for the token, which is another plan's.
+// a line of its own, except for the token, which comes from another plan.
 func wantPrinted(t *testing.T, snapshot string, steps []walk.Step) {
 	t.Helper()
 	dir := t.TempDir()
@@ -306,7 +306,8 @@ func replaceToken(command, token string) string {
 	}
 }
 
-// TestRestoreRefusesWhatIsNoSnapshot: clear words, exit code, nothing made.
+// TestRestoreRefusesWhatIsNoSnapshot: a clear message, the right exit code, and
+// nothing created.
 func TestRestoreRefusesWhatIsNoSnapshot(t *testing.T) {
 	report := takeBackup(t)
 	whole, err := os.ReadFile(report.Path)

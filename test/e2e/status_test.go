@@ -11,7 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
-// statusList is `status -o json`, as far as the journeys look at it.
+// statusList has the fields of `status -o json` that the tests use.
 type statusList struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
@@ -55,7 +55,7 @@ func TestStatusNeedsNothing(t *testing.T) {
 }
 
 // restingObjects are the names of what status might leave behind, once the controllers of
-// a young cluster have made theirs: three looks in a row see the same.
+// a new cluster have made theirs: three listings in a row must match.
 func restingObjects(t *testing.T) (names string) {
 	t.Helper()
 	same := 0
@@ -102,8 +102,8 @@ func TestStatusWithoutKubernetes(t *testing.T) {
 	}
 }
 
-// TestStatusWithOneNodeDown: the dead one shows in its row within --timeout, the
-// others are whole, by either way.
+// TestStatusWithOneNodeDown: the dead member shows in its row within --timeout,
+// and the other rows are complete, with either transport.
 func TestStatusWithOneNodeDown(t *testing.T) {
 	stop(t, cluster.Machine, node(t, "node2"))
 	settled(t)

@@ -71,7 +71,7 @@ func TestUndeleteCases(t *testing.T) {
 // scene is a case's namespace.
 type scene struct {
 	*testing.T
-	whole *testing.T // ends after the last look
+	whole *testing.T // ends after the final check
 	ns    string
 }
 
@@ -106,7 +106,7 @@ func (s *scene) apply(manifest string) {
 
 func (s *scene) eventually(what string, check func() error) {
 	s.Helper()
-	eventually(s.T, 3*time.Minute, what, check) // a namespace is deleted late if types come and go
+	eventually(s.T, 3*time.Minute, what, check) // namespace deletion is slow while types are being added and removed
 }
 
 // get is a field of an object, as jsonpath.
@@ -149,7 +149,7 @@ func (s *scene) untilGone(object string) {
 	})
 }
 
-// undelete brings an object back, and returns all that the command said.
+// undelete brings an object back, and returns the command's complete output.
 func (s *scene) undelete(object string, flags ...string) string {
 	s.Helper()
 	got := runWithCerts(s.T, append([]string{"undelete", object, "-n", s.ns, "--yes", "--wait", "0"}, flags...)...)
@@ -195,7 +195,7 @@ func (s *scene) says(text string, parts ...string) {
 	}
 }
 
-// uids are the UIDs of what people make in a namespace.
+// uids are the UIDs of the user-created objects in a namespace.
 func (s *scene) uids() map[string]string {
 	s.Helper()
 	var list struct {
@@ -215,7 +215,7 @@ func (s *scene) uids() map[string]string {
 	return uids
 }
 
-// same compares the UIDs with those of before.
+// same compares the UIDs with the earlier ones.
 func (s *scene) same(before map[string]string) {
 	s.Helper()
 	if diff := cmp.Diff(before, s.uids()); diff != "" {
@@ -347,7 +347,7 @@ metadata: {name: robot, namespace: NS, annotations: {kubernetes.io/service-accou
 	valid(projected, "true")
 }
 
-// A GitOps tool was quicker, and made some of the objects again: these stay as they are, what belonged to
+// A GitOps tool was quicker, and recreated some of the objects: these stay as they are, what belonged to
 // the old ones is given to them, and the rest comes back.
 func undeleteMadeAgain(s *scene) {
 	made := `
@@ -502,8 +502,8 @@ spec:
 `)
 }
 
-// A definition comes back with its custom resources and what they owned, also if somebody made the
-// definition again, without them.
+// A definition comes back with its custom resources and what they owned, even if somebody
+// recreated the definition without them.
 func undeleteDefinition(s *scene) {
 	definition := s.widgets()
 	widget := "widgets." + s.ns + ".example.com/one"
@@ -529,8 +529,8 @@ metadata:
 	}
 }
 
-// A namespace comes back without the custom resources whose definition is gone too. When that is back, the
-// same command brings the rest.
+// A namespace comes back without the custom resources whose definition is gone too. When the definition is
+// back, the same command brings the rest.
 func undeleteWithoutType(s *scene) {
 	definition := s.widgets()
 	widget := "widgets." + s.ns + ".example.com/one"
@@ -567,7 +567,8 @@ metadata: {name: settings, namespace: NS}
 	s.same(before)
 }
 
-// The garbage collector still deletes what an object owned when that comes back.
+// The garbage collector is still deleting an object's dependents when the object
+// comes back.
 func undeleteWhileCollected(s *scene) {
 	s.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: owner, namespace: NS}}`)
 	uid := s.get("configmap/owner", ".metadata.uid")

@@ -141,8 +141,8 @@ func TestUndeleteLargeDefinition(t *testing.T) {
 }
 
 // TestUndeleteKilled kills an undelete of 2,000 objects while it writes. The same command completes it: every
-// object is the one that it was, none is deleted again, and clients that watch all the time, or begin to in
-// the middle, see each.
+// object keeps its identity, none is deleted again, and clients that watch throughout, or start watching
+// midway, see every object.
 func TestUndeleteKilled(t *testing.T) {
 	const owners, each = 200, 9
 	kubectl(t, "create", "namespace", "large")
@@ -234,7 +234,7 @@ func (w *watcher) seen() int {
 	return len(w.names)
 }
 
-// watch lists until enough are there, and watches in the background until ctx ends.
+// watch lists until there are enough objects, and watches in the background until ctx ends.
 func watch(ctx context.Context, t *testing.T, namespace string, enough int) *watcher {
 	t.Helper()
 	client, err := metadata.NewForConfig(quickConfig(t)) // a connection of its own, maybe to another API server

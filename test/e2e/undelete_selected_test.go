@@ -37,7 +37,7 @@ func makeDeployment(t *testing.T, namespace, name, app string, replicas int) {
 	kubectl(t, "wait", "-n", namespace, "--for=jsonpath={.status.observedGeneration}=1", "deployment/"+name)
 }
 
-// untilLeft waits until the garbage collector has left so many objects.
+// untilLeft waits until the garbage collector has left only the given number of objects.
 func untilLeft(t *testing.T, want int, resource schema.GroupVersionResource, namespaces ...string) {
 	t.Helper()
 	eventually(t, time.Minute, "they are collected", func() error {
@@ -52,8 +52,8 @@ func untilLeft(t *testing.T, want int, resource schema.GroupVersionResource, nam
 	})
 }
 
-// TestUndeleteSelected brings back Deployments by a label, through etcdctl in the pod: also one whose deletion took
-// until the end of what it owned. Others stay as they are.
+// TestUndeleteSelected brings back Deployments by a label, through etcdctl in the pod, including one whose
+// deletion waited until its dependents were gone. Others stay as they are.
 func TestUndeleteSelected(t *testing.T) {
 	testNamespace(t, "picked")
 	for name, app := range map[string]string{"first": "web", "second": "web", "db": "db", "stays": "web"} {
@@ -78,14 +78,14 @@ func TestUndeleteSelected(t *testing.T) {
 	}
 	got = runWithCerts(t, "undelete", "deployment", "db", "first", "-n", "picked", "--yes", "--wait", "0")
 	got.wantExit(t, 0)
-	got.wantStdout(t, "2 objects") // the first is there
+	got.wantStdout(t, "2 objects") // the Deployment "first" already exists
 	if after := uidsOf(t, replicaSets, "picked"); !maps.Equal(after, beforeSets) {
 		t.Errorf("there are %v, want %v", after, beforeSets)
 	}
 }
 
-// TestUndeleteCollector brings back what Kubernetes' garbage collector would delete again, for it remembers that
-// the owners were gone.
+// TestUndeleteCollector brings back what Kubernetes' garbage collector would delete again, because it
+// remembers that the owners were gone.
 func TestUndeleteCollector(t *testing.T) {
 	testNamespace(t, "owned-a")
 	testNamespace(t, "owned-b")
@@ -101,7 +101,7 @@ func TestUndeleteCollector(t *testing.T) {
 		t.Helper()
 		return types.UID(kubectl(t, slices.Concat([]string{"get", "-o", "jsonpath={.metadata.uid}"}, object)...))
 	}
-	// A reference in another version than the collector watches.
+	// A reference in a different version from the one the collector watches.
 	kubectl(t, "create", "-n", "owned-a", "deployment", "scaled", "--image=registry.k8s.io/pause:3.10.2", "--replicas=0")
 	kubectl(t, "autoscale", "-n", "owned-a", "deployment/scaled", "--name=scaler", "--max=2")
 	owned("owned-a", "of-scaler", "autoscaling/v1", "HorizontalPodAutoscaler", "scaler", uid("hpa", "scaler", "-n", "owned-a"))
@@ -126,14 +126,14 @@ func TestUndeleteCollector(t *testing.T) {
 		got.wantExit(t, 0)
 		t.Logf("%.1fs: %s%s", got.took.Seconds(), got.stdout, got.stderr)
 	}
-	time.Sleep(5 * time.Second) // the collector deletes within one
+	time.Sleep(5 * time.Second) // the collector deletes within a second
 	if after := objects(); !maps.Equal(before, after) {
 		t.Errorf("there are %v, want %v", after, before)
 	}
 }
 
-// TestUndeleteThenRelabel takes a Pod out of a Deployment that was brought back, as people do to look at it. The
-// garbage collector checks the ReplicaSet then, and must not take its owner for deleted.
+// TestUndeleteThenRelabel takes a Pod out of a Deployment that was brought back, as people do to look at it.
+// The garbage collector checks the ReplicaSet then, and must not treat its owner as deleted.
 func TestUndeleteThenRelabel(t *testing.T) {
 	testNamespace(t, "relabeled")
 	makeDeployment(t, "relabeled", "web", "web", 1)

@@ -212,7 +212,7 @@ func shopObjects(t *testing.T) map[string]any {
 	for _, item := range list.Items {
 		metadata := item["metadata"].(map[string]any)
 		delete(metadata, "resourceVersion")
-		delete(metadata, "managedFields") // hold the times of status updates
+		delete(metadata, "managedFields") // they contain the times of status updates
 		delete(item, "status")
 		objects[fmt.Sprint(item["kind"], " ", metadata["name"])] = item
 	}

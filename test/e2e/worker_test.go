@@ -17,12 +17,12 @@ import (
 )
 
 // TestStaticPodsOfAWorker does what root on a worker node can do with its kubelet's credentials:
-// show static pods that call themselves etcd and an API server. Kubernetes allows that, but not
-// the label of a control plane node, and so nothing takes them for what they say.
+// publish static pods that claim to be etcd and an API server. Kubernetes allows that, but not
+// the label of a control plane node, and so their claim is never trusted.
 func TestStaticPodsOfAWorker(t *testing.T) {
 	t.Cleanup(func() {
 		kubectl(t, "delete", "node", "worker7", "--ignore-not-found")
-		// Those of DaemonSets too: a later test wants to see no pod come or go.
+		// DaemonSet pods too: a later test wants to see no pod come or go.
 		kubectl(t, "delete", "pods", "-A", "--field-selector", "spec.nodeName=worker7", "--force", "--grace-period=0")
 	})
 	node := &corev1.Node{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: metav1.ObjectMeta{Name: "worker7"}}
