@@ -20,7 +20,7 @@ import (
 )
 
 // TestHealthDuringAnUpgrade upgrades three members from 3.6 to 3.7 as an administrator does,
-// one after the other, then enables the way back, and asks health what it makes of each step.
+// one after the other, then enables a downgrade, and asks health what it makes of each step.
 func TestHealthDuringAnUpgrade(t *testing.T) {
 	const from, to = "3.6.16", binaries.EtcdVersion
 	c := newCluster(t, "a", "b", "c")
@@ -67,11 +67,11 @@ func TestHealthOfAStuckLearner(t *testing.T) {
 	c.finds("H04", health.Warning, "learner is a learner: it runs for", "100% of the leader's log", "kubectl etcd member promote learner")
 }
 
-// cluster is one of real processes, which are started again as one version or another.
+// cluster is a cluster of real processes, which can be restarted with any version.
 type cluster struct {
 	t       *testing.T
 	plugin  string
-	limit   string // one to be changed with --set; empty: none
+	limit   string // a limit to change with --set; empty for none
 	members []*member
 }
 
@@ -96,7 +96,7 @@ func newCluster(t *testing.T, names ...string) *cluster {
 	return c
 }
 
-// add adds a member that does not run yet; state is that of the cluster which it will find.
+// add adds a member that does not run yet; state is its initial cluster state.
 func (c *cluster) add(name, state string) *member {
 	c.t.Helper()
 	m := &member{client: freeURL(c.t), peer: freeURL(c.t)}
@@ -116,7 +116,7 @@ func (m *member) end() {
 	}
 }
 
-// run starts member i as version, in place of its process that may run.
+// run starts member i with the given version, replacing its process if one is running.
 func (c *cluster) run(i int, version string) {
 	c.t.Helper()
 	dir, err := binaries.Etcd(c.t.Context(), os.Stderr, version)
@@ -132,7 +132,8 @@ func (c *cluster) run(i int, version string) {
 	m.stop = startEtcd(c.t, slices.Concat([]string{filepath.Join(dir, "etcd")}, m.args, []string{"--initial-cluster=" + strings.Join(all, ",")}))
 }
 
-// finds waits until health says so: a member that was just started takes a moment.
+// finds waits until health reports the finding: a member that was just started
+// takes a moment.
 func (c *cluster) finds(id string, level health.Level, parts ...string) {
 	c.t.Helper()
 	var got string

@@ -140,7 +140,8 @@ func acceptedBy(t *testing.T, etcdutl string, file *snapshot.File) {
 	}
 }
 
-// startRestored restores for a version and starts that version, by the printed line.
+// startRestored restores for a version and starts that version, with the printed
+// command line.
 func startRestored(t *testing.T, binary string, file *snapshot.File, version string, bump int64) {
 	t.Helper()
 	plan, err := restore.NewPlan(file, restore.Options{
@@ -168,7 +169,7 @@ func startRestored(t *testing.T, binary string, file *snapshot.File, version str
 		t.Error(err)
 	}
 	if bump > 0 {
-		return // its HashKV is another one, and was compared by Run before
+		return // its HashKV differs, and Run has already compared it
 	}
 	hash, err := c.HashKV(t.Context(), url, file.Contents.Revision)
 	if err != nil {
