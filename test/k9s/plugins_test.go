@@ -64,8 +64,8 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// The schema lets unknown keys of a plugin pass, which k9s ignores: they are held against the
-// fields of its own type.
+// The schema allows unknown keys in a plugin, and k9s ignores them, so the keys are checked
+// against the fields of k9s's own type.
 func TestKeys(t *testing.T) {
 	code, err := os.ReadFile(filepath.Join(source(t), "internal", "config", "plugin.go"))
 	if err != nil {
