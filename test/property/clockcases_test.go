@@ -14,7 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// minutes makes so many changes, one a minute, the clock of the only writer being off by so much.
+// minutes makes the given number of changes, one a minute, with the only writer's clock off by
+// the given amount.
 func (s *simulated) minutes(n int, offset time.Duration) {
 	s.writers[0].offset = offset
 	for range n {

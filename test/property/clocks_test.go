@@ -29,7 +29,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// step sets a clock by minutes to years in either direction, and half of the time corrects it.
+// step shifts a clock by minutes to years in either direction, and half of the time corrects
+// it.
 func step(random *rand.Rand) time.Duration {
 	if random.IntN(2) == 0 {
 		return 0
@@ -123,7 +124,8 @@ func right(labels map[segment.Revision][]time.Time, made []time.Time, revision s
 	return len(labels[revision]) > 0
 }
 
-// simulated is an archive whose writers pass weeks of simulated time, with clocks that are set.
+// simulated is an archive whose writers run for weeks of simulated time, with clocks that get
+// changed.
 type simulated struct {
 	witness
 	t       *testing.T
@@ -213,7 +215,7 @@ func (s *simulated) flush(w *writer) {
 	w.body.Reset()
 }
 
-// base takes one by a writer's clock.
+// base takes a base, dated by a writer's clock.
 func (s *simulated) base(w *writer) {
 	m := store.Mark{Revision: segment.Revision(len(s.made)), Time: s.now.Add(w.offset).UTC().Truncate(time.Millisecond), Writer: w.id}
 	sum := sha256.Sum256([]byte("x"))
@@ -272,7 +274,7 @@ func (s *simulated) prune(within time.Duration) {
 	}
 }
 
-// live simulates days with changes, bases, restarts, prunings, and clocks that are set.
+// live simulates days with changes, bases, restarts, prunings, and clock changes.
 func (s *simulated) live(days int, wrong bool) {
 	end := s.now.AddDate(0, 0, days)
 	for next := s.now; s.now.Before(end); s.now = s.now.Add(time.Duration(1+s.random.IntN(120)) * time.Minute) {
