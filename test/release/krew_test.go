@@ -154,7 +154,7 @@ func TestKrewInstallsEveryPlatform(t *testing.T) {
 	}
 }
 
-// krew refuses an archive with another checksum than the manifest's.
+// krew refuses an archive whose checksum differs from the manifest's.
 func TestKrewRefusesAnotherArchive(t *testing.T) {
 	k := newKrew(t, "KREW_OS=linux", "KREW_ARCH=amd64")
 	defer func() {

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// The workflow runs only for a tag. TestWorkflow checks what can be checked before.
+// The workflow runs only for a tag. TestWorkflow checks what can be checked beforehand.
 func TestWorkflow(t *testing.T) {
 	workflow := filepath.Join(root, ".github/workflows/release.yaml")
 	command(t, nil, "go", "-C", root, "tool", "-modfile=test/release/actionlint/go.mod", "actionlint", "-shellcheck=", ".github/workflows/release.yaml")
