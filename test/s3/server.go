@@ -1,8 +1,8 @@
 //go:build unix
 
 // Package s3 runs a real S3 server (versitygw, on a folder) for tests, and a Proxy that disturbs
-// the connections to it. The server itself always works, so tests can check past the proxy what it
-// has stored.
+// the connections to it. The server itself always works, so tests can bypass the proxy to check
+// what it has stored.
 package s3
 
 import (
