@@ -37,7 +37,7 @@ func TestUpkeepUsage(t *testing.T) {
 		{"defrag --min-quota-usage x", "--min-quota-usage"},
 		{"defrag --disk-speed 0", `--disk-speed "0" is not a size such as 200MiB`},
 		{"defrag --settle -1s", "--settle and --max-pause can't be negative"},
-		{"defrag --healthy-within 0s", "--healthy-within more than 0"},
+		{"defrag --healthy-within 0s", "--healthy-within must be more than 0"},
 		{"compact", "run this: kubectl etcd compact --keep 5m\n"},
 		{"compact --revision 5 --keep 5m", "run this: kubectl etcd compact --keep 5m\n"},
 		{"compact --revision 0", "--revision must be 1 or more"},
