@@ -64,7 +64,8 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}
 	err = o.choose(ctx, plan, job)
 	if missing := new(remote.MissingError); errors.As(err, &missing) {
-		return withHints(err, command.Textf("if it runs, add it to the nodes: %s", command.Again("--ssh", strings.Join(append(slices.Clone(o.ssh), "root@NODE"), ","))),
+		return withHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", sameAgain),
+			command.Textf("if you did not name it, add it to the nodes: %s", command.Again("--ssh", strings.Join(append(slices.Clone(o.ssh), "root@NODE"), ","))),
 			command.Textf("if it is gone for good, switch it off, and leave it out: %s", command.Again("--lost", strings.Join(slices.Concat(o.Lost, missing.Members), ","))))
 	}
 	if err != nil {
