@@ -41,7 +41,7 @@ func TestRecoverFetches(t *testing.T) {
 		{restoreOptions{archiveFlags: archiveFlags{location: archive}, momentFlags: momentFlags{latest: true}}, then.Header.Revision + 1},
 	} {
 		s, _, errOut := testSession(nil)
-		o := &recoverOptions{session: s, source: test.source}
+		o := &recoverOptions{session: s, source: test.source, Options: recover.Options{Node: &recover.Node{DataDir: dir}}}
 		o.source.target, o.source.now, o.source.outDir = newTarget(s), time.Now, filepath.Join(dir, "restored")
 		path := filepath.Join(t.TempDir(), "recover", "snapshot.db")
 		if err := errors.Join(o.complete(nil), o.fetch(t.Context(), path)); err != nil {

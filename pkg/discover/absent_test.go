@@ -63,7 +63,7 @@ func TestNotFound(t *testing.T) {
 				"--cert /etc/kubernetes/pki/apiserver-etcd-client.crt"},
 		{"external etcd", Options{}, apiServersOnly(t, "https://10.9.0.2:2379,https://10.9.0.1:2379"),
 			"external etcd at https://10.9.0.1:2379,https://10.9.0.2:2379", "--endpoints https://10.9.0.1:2379,https://10.9.0.2:2379"},
-		{"etcd of the node", Options{}, apiServersOnly(t, "https://127.0.0.1:2379"), "no pod", "to a control plane node"},
+		{"etcd of the node", Options{}, apiServersOnly(t, "https://127.0.0.1:2379"), "not in a pod", "to a control plane node"},
 		{"kine", Options{}, apiServersOnly(t, "unixs:///var/lib/rancher/rke2/server/kine.sock"), "kine", "database"},
 		{"namespace", Options{Namespace: "shop"}, readFixture(t, "generic/other.yaml"), "no pod in namespace shop", "--all-etcd"},
 		{"all", Options{All: true}, []runtime.Object{someNode("v1.35.1-eks-1b3fd7", "")}, "(EKS)", "Velero"},

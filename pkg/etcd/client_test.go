@@ -75,7 +75,7 @@ func TestCertificateErrors(t *testing.T) {
 	}{
 		{"wrong CA", good, func() *tls.Config { return stranger.ClientTLS(etcdtest.Leaf{}) }, etcd.ErrUntrusted, "unknown authority"},
 		{"no roots at all", good, func() *tls.Config { return nil }, etcd.ErrUntrusted, "unknown authority"},
-		{"server's expired", expired, expired.TLS, etcd.ErrExpired, "the member's"},
+		{"server's expired", expired, expired.TLS, etcd.ErrExpired, "server certificate"},
 		{"client's expired", good, func() *tls.Config { return good.Authority.ClientTLS(etcdtest.Expired("admin")) }, etcd.ErrExpired, "CN=admin"},
 		{"no client certificate", good, func() *tls.Config { return &tls.Config{RootCAs: good.Authority.Pool()} }, etcd.ErrClientCert, "none was given"},
 		{"client's from another CA", good, func() *tls.Config {
