@@ -34,9 +34,9 @@ func quick() []step {
 // rest returns what make test-all runs after that, the most valuable first.
 func rest() []step {
 	return []step{
-		{"the journeys into the past", 16 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
-		{"the other journeys", 27 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
-		{"the journeys of recover", 18 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
+		{"the journeys into the past", 17 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
+		{"the other journeys", 29 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
+		{"the journeys of recover", 20 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
 		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
 		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}, again: true}}},
