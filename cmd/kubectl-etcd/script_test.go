@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,12 +48,19 @@ func TestScripts(t *testing.T) {
 	guarded := httptest.NewTLSServer(http.HandlerFunc(emptyAnswer)) // a token is only sent over TLS
 	t.Cleanup(guarded.Close)
 	dead := etcdtest.FreeAddr(t)
+	var alone sync.RWMutex // defrag refuses while another script takes a snapshot
 	testscript.Run(t, testscript.Params{
 		Dir:                 filepath.Join("testdata", "script"),
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "daysold": daysOld, "forge": forge},
 		Setup: func(e *testscript.Env) error {
+			turn := alone.RLocker()
+			if name := filepath.Base(e.WorkDir); name == "script-ask" || name == "script-upkeep" {
+				turn = &alone
+			}
+			turn.Lock()
+			e.Defer(turn.Unlock)
 			e.Setenv("HOME", e.WorkDir)
 			e.Setenv("LC_ALL", "C.UTF-8")
 			e.Setenv("GORACE", "atexit_sleep_ms=20") // by default the race detector sleeps for a second when a program exits
