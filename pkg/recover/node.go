@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -130,7 +131,7 @@ func healthURL(manifest string, port int) (string, error) {
 
 // CheckFree returns an error unless etcd's disk has room for a snapshot of this size, and for the data built from it.
 func (n *Node) CheckFree(size int64) error {
-	return restore.CheckFree("the new data", 2*size, n.DataDir)
+	return restore.CheckFree("the new data", 2*min(size, math.MaxInt64/2), n.DataDir)
 }
 
 var apiServerFlag = regexp.MustCompile(`--(advertise-address|secure-port)=([0-9a-fA-F.:]+)`)

@@ -48,6 +48,9 @@ func TestChangesLeaveRoomForEtcd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := receive(t.Context(), node, Backup{Size: 1 << 62}, &bytes.Buffer{}); !errors.Is(err, restore.ErrNoSpace) {
+		t.Errorf("a forged size that overflows: %v", err)
+	}
 	_, err = receive(t.Context(), node, Backup{Revision: last}, &sent)
 	if left, _ := os.ReadDir(inbox(node)); !errors.Is(err, restore.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || len(left) > 0 {
 		t.Errorf("%v, and left %v; want a refusal before the disk is full", err, left)
