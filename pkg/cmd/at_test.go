@@ -20,7 +20,9 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 func TestAtUsage(t *testing.T) {
@@ -170,6 +172,11 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		revision, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", &when)
 		if at := when.Time; err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
 			t.Errorf("%s: revision %d at %s, %v; want %d", name, revision, at, err, want)
+		}
+		o := newObjectOptions(s)
+		o.at, o.file, o.when.Now, o.when.Time = "2m", "missing.db", now, now.Add(-2*time.Minute)
+		if _, _, _, err := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{})); !errors.Is(err, fs.ErrNotExist) || !o.when.Time.Equal(when.Time) {
+			t.Errorf("%s: a snapshot is read at %s, want %s: %v", name, o.when.Time, when.Time, err)
 		}
 		if told := strings.Contains(errOut.String(), "by the cluster's"); told != (ahead != 0) {
 			t.Errorf("%s: %s", name, errOut)

@@ -176,6 +176,12 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 // source is the running etcd, unless the flags name a snapshot or an archive.
 func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target undelete.Target) (past.Source, int64, func() error, error) {
 	nothing := func() error { return nil }
+	if isAge(o.at) && !o.when.Time.IsZero() && (o.file != "" || o.location != "") { // only to correct o.when
+		_, err := o.revisionAt(ctx, live, target.Prefix(), o.at, &o.when)
+		if err != nil && !errors.Is(err, past.ErrNoClock) && !errors.Is(err, past.ErrForgotten) {
+			return nil, 0, nil, err
+		}
+	}
 	switch {
 	case o.file != "":
 		records, err := past.OpenSnapshot(ctx, o.file)
@@ -209,13 +215,19 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	if when.Now.Sub(clock.Now).Abs() > time.Minute {
 		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(clock.Now), render.Time(when.Now), text)
 	}
-	if _, err := parseDays(strings.TrimPrefix(text, "-")); err == nil {
+	if isAge(text) {
 		age := when.Now.Sub(when.Time)
 		revision, at, err := clock.RevisionAgo(ctx, age)
 		when.Time, when.Now = at, at.Add(age)
 		return revision, err
 	}
 	return clock.RevisionAt(ctx, when.Time)
+}
+
+// isAge reports whether a time is written like 2m or -1d.
+func isAge(text string) bool {
+	_, err := parseDays(strings.TrimPrefix(text, "-"))
+	return err == nil
 }
 
 // revisionIn returns the revision of a snapshot at which to read the object: the one given by --at, or else
