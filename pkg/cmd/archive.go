@@ -171,7 +171,7 @@ func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 func (f *archiveFlags) trustedWriters() ([]ed25519.PublicKey, error) {
 	trusted, err := store.ParseWriters(f.trusted)
 	if err != nil {
-		return nil, withHints(&usageError{err}, signerHint)
+		return nil, withHints(&usageError{err}, signPublicHint)
 	}
 	return trusted, nil
 }
@@ -334,7 +334,7 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 	case f.timeline != "":
 		return nil, all, withHint(fmt.Errorf("archive %s has no timeline %s: %w", a.Location(), f.timeline, store.ErrNotFound), "choose one from this list: %s", seeBackups)
 	case len(chosen) == 0:
-		return nil, all, withHint(fmt.Errorf("archive %s has no full backup yet: %w", a.Location(), store.ErrNoBase), "take one: %s", takeBase)
+		return nil, all, withHint(fmt.Errorf("archive %s has no full backup yet: %w", a.Location(), store.ErrNoBase), "use another archive or a snapshot file; or, if etcd still runs, take one: %s", takeBase)
 	}
 	lines := []string{fmt.Sprintf("the archive has %d timelines:", len(chosen))}
 	for _, c := range chosen {

@@ -159,7 +159,17 @@ func causeHints(err error) []command.Text {
 		return texts("etcd is full, so Kubernetes can't create anything; %s", defragOnNode)
 	case is(store.ErrKeys, ": identity "):
 		return texts("a new key can't open an existing archive; pass its own private key file: %s", command.Again("--identity", "FILE"))
-	case is(store.ErrKeys, ": writer's key "), is(store.ErrKeys, ": trusted writer "):
+	case is(recover.ErrReturned, "--give-up-after"):
+		return texts("check that all nodes run, then allow more time: %s", command.Again("--give-up-after", "1h"))
+	case is(remote.ErrNodes, "named as lost"):
+		return texts("to keep that node, run this: %s; to give it up, switch it off first", command.Again().Without("--lost"))
+	case is(maintain.ErrNoMember, "list is unknown"):
+		return texts("see which members are down: %s", seeStatus)
+	case is(maintain.ErrNoMember, "use an ID"):
+		return texts("see which ID is the right one, and write it instead of the name: %s", seeMembers)
+	case is(store.ErrKeys, ": trusted writer "):
+		return []command.Text{signPublicHint}
+	case is(store.ErrKeys, ": writer's key "):
 		return []command.Text{signerHint}
 	case is(registry.ErrNoKeys, "KMS plugin"):
 		return texts("only the API server can decrypt these objects; run this without the file: %s", command.Again().Without("--encryption-config"))
@@ -242,7 +252,7 @@ func plainHints(err error) []command.Text {
 		{tunnel.ErrDropped, command.Textf("run this again: %s", sameAgain)},
 		{relay.ErrNotStarted, command.Textf("see what failed: kubectl get events -n kube-system --field-selector type=Warning; or use --helper instead of --relay: %s", useHelper)},
 		{relay.ErrForeign, command.Textf("nothing was sent to that pod; use --helper instead of --relay: %s", useHelper)},
-		{relay.ErrMember, command.Textf("etcd on that node does not answer; see which members are down: %s", seeStatus)},
+		{relay.ErrMember, command.Textf("check whether etcd's pod runs: kubectl get pods -A -o wide | grep etcd; if it does, try without the relay: %s", useHelper)},
 		{discover.ErrNoCredentials, command.Textf("use certificate files instead; %s", kubeadmFiles)},
 		{backup.ErrAuthority, command.Textf("pass the CA certificate of your cluster: %s", command.Again("--cacert", "FILE"))},
 		{backup.ErrQuota, command.Textf("nothing was saved: etcd grows during a backup, and its database is nearly full. Free space first: %s", command.New(command.Cluster, "defrag"))},
@@ -273,7 +283,7 @@ func plainHints(err error) []command.Text {
 		{past.ErrNotDeleted, command.Textf("look for an older state in your backups: %s", seeBackups)},
 		{past.ErrTooMany, command.Textf("look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h"))},
 		{past.ErrNoPrefix, command.Textf("choose the etcd of your control plane; if its API server has a special --etcd-prefix, leave out --endpoints and --on-node")},
-		{past.ErrNoClock, command.Textf("use a revision instead of a time; this shows the current one: %s", seeRevision)},
+		{past.ErrNoClock, command.Textf("replace the time with a revision number, below the current one; this shows the current one: %s", seeRevision)},
 		{registry.ErrEncrypted, command.Textf("copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s", command.Again("--encryption-config", "FILE"))},
 		{registry.ErrNoKeys, command.Textf("copy the file from a control plane node again, and pass the copy: %s", command.Again("--encryption-config", "FILE"))},
 		{recover.ErrUnsupported, command.Textf("do the steps by hand: %s", recoverySteps)},
@@ -281,7 +291,7 @@ func plainHints(err error) []command.Text {
 		{recover.ErrOther, command.Textf("see what this node takes part in: %s; to end that: %s",
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},
 		{recover.ErrPartial, command.Textf("use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "snapshot.db", "--live", "--etcd", "events"))},
-		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release page of version %s, and pass its kubectl-etcd: %s", version, command.Again("--program", "FILE"))},
+		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release that you use here (%s), and pass its kubectl-etcd: %s", command.New(command.Nothing, "version"), command.Again("--program", "FILE"))},
 		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
 		{remote.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
 		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},

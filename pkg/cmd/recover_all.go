@@ -235,7 +235,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 // finish shows how a recovery has ended.
 func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	switch {
-	case errors.Is(err, recover.ErrReturned):
+	case errors.Is(err, recover.ErrReturned) && causeHints(err) == nil:
 		return withHint(err, "see whether all nodes work: %s", o.sameWay("status"))
 	case errors.Is(err, recover.ErrLate):
 		return withHint(err, "to go back to the old data now: %s", sameAgain)

@@ -156,7 +156,7 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 	}
 	for _, pod := range main.Pods {
 		if !pod.NodeReady {
-			o.notice("warning: node %s is not ready, so no pod can run there", pod.Node)
+			o.notice("warning: node %s is not ready, so no pod can run there; use SSH instead: %s", pod.Node, command.Again("--ssh", "root@{node}").With(o.hintFlags))
 			continue
 		}
 		shell, err := k.Shell(ctx, pod, o.image)

@@ -221,7 +221,9 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 		switch other := errors.Is(err, undelete.ErrOtherCluster); {
 		case other && o.throughAPI:
 			return againWithout(err, "--through-api")
-		case other, apierrors.IsForbidden(err) && !o.throughAPI:
+		case other:
+			o.notice("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
+		case apierrors.IsForbidden(err) && !o.throughAPI:
 			o.notice("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", err)
 			cluster.Kubernetes = nil
 		case err != nil:

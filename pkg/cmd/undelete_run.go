@@ -99,7 +99,7 @@ func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 // waitForDeletion asks whether to wait for a namespace that is still being deleted, and then waits until it is gone.
 func (u *undeleter) waitForDeletion(ctx context.Context) (*undelete.Waited, error) {
 	agree := func() error {
-		return u.agreed(ctx, fmt.Sprintf("Namespace %s is still being deleted. Keep its volumes, and wait until it is gone?", u.target.Name), u.yes)
+		return u.agreed(ctx, fmt.Sprintf("Namespace %s is still being deleted. Protect its volumes, wait until it is gone, and then bring it back?", u.target.Name), u.yes)
 	}
 	var volumes coreclient.PersistentVolumeInterface
 	if u.cluster.Kubernetes != nil {

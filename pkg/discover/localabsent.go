@@ -79,7 +79,7 @@ func (d disk) systemService() *NotFoundError {
 	}
 	return &NotFoundError{
 		Reason:  "no pod runs it here, but a system service does: " + d.at(environment),
-		Instead: command.Textf("connect to that service: %s", directly(url.String(), files)),
+		Instead: command.Textf("find its certificate files (systemctl cat etcd), and connect to it: %s", directly(url.String(), files)),
 	}
 }
 

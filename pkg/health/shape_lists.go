@@ -31,10 +31,10 @@ func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 			o.fix("nothing to do while its node exists; check it: kubectl get nodes")
 		case spare == nil || *spare == 0:
 			o.critical("member %s (%s) has no pod, and no further member may fail", m.Name(), m.View.Member.ID)
-			o.fix("if its node is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
+			o.fix("check its node: kubectl get nodes; if that is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
 		default:
 			o.warn("member %s (%s) has no pod", m.Name(), m.View.Member.ID)
-			o.fix("if its node is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
+			o.fix("check its node: kubectl get nodes; if that is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
 		}
 	}
 	o.ok("every member has its pod, and every pod its member")

@@ -100,7 +100,7 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	}
 	switch {
 	case view.Member.Name == "":
-		p.warn("%s has not started yet, and the command waits for it; show again how to start it: %s",
+		p.warn("%s has not started yet, and the command waits for it; answer no, and start it first with the steps from: %s",
 			listName(view), view.AddCommand())
 	case view.Status == nil:
 		p.warn("%s does not answer, so the leader's view of it is used%s", listName(view), because(view))
@@ -262,7 +262,7 @@ func (p *memberPlanner) remove(view etcd.MemberView) {
 		p.moveAway(view)
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionRemove, Member: name, ID: view.Member.ID, PeerURLs: view.Member.PeerURLs})
-	p.warn("before %s can join again, empty its data directory; its etcd stops now", name)
+	p.warn("before %s can join again, its data directory must be emptied; its etcd stops when you confirm", name)
 }
 
 // moveAway plans to give the leadership of view to another member.

@@ -107,7 +107,7 @@ func TestMemberPlans(t *testing.T) {
 
 		{name: "a follower", plan: of(PlanRemove, "node-b"), steps: "remove b (2)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "2 voters are no safer than 1"},
 		{name: "the leader", plan: of(PlanRemove, "etcd-node-a"), steps: "move the leadership from a to b; remove a (1)"},
-		{name: "the dead one", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(PlanRemove, "3"), steps: "remove c (3)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "can join again, empty its data directory"},
+		{name: "the dead one", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(PlanRemove, "3"), steps: "remove c (3)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "can join again, its data directory must be emptied"},
 		{name: "one of the living", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(PlanRemove, "b"), refuses: "without b there would be no quorum: 2 voters, quorum 2, 1 healthy: 1 too few"},
 		{name: "a learner leaves", n: 4, change: func(o *etcd.Overview) { learns(o); fell(o, 2) }, plan: of(PlanRemove, "d"), steps: "remove d (4)", after: "3 voters, quorum 2, 2 healthy: can lose 0"},
 		{name: "the last", n: 1, plan: of(PlanRemove, "a"), refuses: "a is the only member"},
