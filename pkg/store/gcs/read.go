@@ -70,6 +70,12 @@ func (r *reader) open() error {
 	if err != nil {
 		return err
 	}
+	// The service decompresses such an object and ignores the range. We write none, so it reads as empty: the caller
+	// then reports damage, and continues with the other objects.
+	if res.Header.Get("X-Goog-Stored-Content-Encoding") == "gzip" && res.Header.Get("Content-Range") == "" {
+		r.end = r.next
+		return res.Body.Close()
+	}
 	var first, last, size int64
 	contentRange := res.Header.Get("Content-Range")
 	if _, err := fmt.Sscanf(contentRange, "bytes %d-%d/%d", &first, &last, &size); err != nil || first != r.next {

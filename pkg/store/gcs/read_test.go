@@ -167,3 +167,13 @@ func TestReaderTells(t *testing.T) {
 		r.Close()
 	}
 }
+
+func TestReadOfDecompressed(t *testing.T) {
+	b := answering(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Goog-Stored-Content-Encoding", "gzip")
+		say(w, "planted")
+	})
+	if got, err := read(t, b, 0, -1); err != nil || got != "" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
