@@ -10,8 +10,9 @@ import (
 	"io"
 )
 
-// maxDocument limits the size of a JSON document that is read.
-const maxDocument = 16 << 20
+// maxPruned limits the size of the list of pruned revisions, which grows with the number of bases. maxInfo limits all
+// other documents. Decoded, a forged document may take ten times as much memory.
+const maxPruned = 2 << 20
 
 // document is the stored form of JSON. SHA256 is the checksum of the bytes of Content.
 type document struct {
@@ -58,13 +59,13 @@ func decodeDocument(b []byte, v any) (d document, err error) {
 }
 
 // readDocument reads and decodes a document of limited size.
-func readDocument(r io.Reader, v any) (document, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxDocument+1))
+func readDocument(r io.Reader, v any, limit int) (document, error) {
+	b, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
 		return document{}, err
 	}
-	if len(b) > maxDocument {
-		return document{}, damaged("a document of over %d bytes", maxDocument)
+	if len(b) > limit {
+		return document{}, damaged("a document of over %d bytes", limit)
 	}
 	return decodeDocument(b, v)
 }

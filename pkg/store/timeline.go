@@ -78,7 +78,11 @@ func (a *Archive) getDocument(ctx context.Context, timeline TimelineID, object s
 		return d, err
 	}
 	defer func() { err = joinClose(err, r, object) }()
-	if d, err = readDocument(r, v); err != nil {
+	limit := maxInfo
+	if object == prunedObject {
+		limit = maxPruned
+	}
+	if d, err = readDocument(r, v, limit); err != nil {
 		return d, fmt.Errorf("read %s: %w", a.key(timeline, object), err)
 	}
 	return d, nil
