@@ -99,10 +99,10 @@ func LeaveRoom(changes Changes, dir string) Changes {
 	size := int64(0)                          // since the last check
 	return func() (segment.Record, error) {
 		record, err := changes()
-		size += 64 // each record takes some space
+		size += 64 // each record and each event takes some space
 		if change, ok := record.(segment.Change); ok {
 			for _, event := range change.Events {
-				size += int64(len(event.Record))
+				size += int64(len(event.Record)) + 64
 			}
 		}
 		if err == nil && size > every {
