@@ -136,7 +136,7 @@ func fixLarge(key string, o *outcome) {
 	if !ok {
 		return
 	}
-	get := []string{"kubectl", "get", object.ResourceName(), object.Name}
+	get := []string{"kubectl", "get", object.ResourceName() + "/" + object.Name} // a name alone may look like a flag
 	if object.Namespace != "" {
 		get = append(get, "-n", object.Namespace)
 	}
