@@ -170,7 +170,7 @@ func TestAgeByTheClustersClock(t *testing.T) {
 			t.Fatal(err)
 		}
 		revision, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", &when)
-		if at := when.Time; err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
+		if at := when.Time; err != nil || revision != want || now.Add(min(ahead, 0)-2*time.Minute).Sub(at).Abs() > time.Millisecond {
 			t.Errorf("%s: revision %d at %s, %v; want %d", name, revision, at, err, want)
 		}
 		o := newObjectOptions(s)

@@ -206,7 +206,7 @@ func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target u
 
 // revisionAt finds the last revision at a time in the running etcd. text is the time as the user wrote it, and
 // when what it is by this machine's clock. That may be wrong, so an age such as 2m counts back from the cluster's
-// time. when is corrected to that clock, because an archive may be searched next.
+// time. when gets the earlier of the two times, because an archive may be searched next.
 func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when *restore.When) (int64, error) {
 	clock, err := past.FindClock(ctx, live, prefix)
 	if err != nil {
@@ -218,7 +218,11 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	if isAge(text) {
 		age := when.Now.Sub(when.Time)
 		revision, at, err := clock.RevisionAgo(ctx, age)
-		when.Time, when.Now = at, at.Add(age)
+		if at.Before(when.Time) { // an archive may be dated by either clock
+			when.Time = at
+		} else {
+			when.Now = at.Add(age)
+		}
 		return revision, err
 	}
 	return clock.RevisionAt(ctx, when.Time)
