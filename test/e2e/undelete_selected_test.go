@@ -56,7 +56,7 @@ func untilLeft(t *testing.T, want int, resource schema.GroupVersionResource, nam
 // deletion waited until its dependents were gone. Others stay as they are.
 func TestUndeleteSelected(t *testing.T) {
 	testNamespace(t, "picked")
-	for name, app := range map[string]string{"first": "web", "second": "web", "db": "db", "stays": "web"} {
+	for name, app := range map[string]string{"first": "chosen", "second": "chosen", "db": "db", "stays": "chosen"} {
 		makeDeployment(t, "picked", name, app, 0)
 	}
 	before, beforeSets := uidsOf(t, deployments, "picked"), uidsOf(t, replicaSets, "picked")
@@ -67,9 +67,9 @@ func TestUndeleteSelected(t *testing.T) {
 	none := run(t, "undelete", "deployments", "-l", "app=none", "-n", "picked", "--yes")
 	none.wantExit(t, 1)
 	none.wantStderr(t, "deployments with app=none in picked were not deleted", "no deletion found since")
-	got := run(t, "undelete", "deployments", "-l", "app=web", "-A", "--yes", "--wait", "11s")
+	got := run(t, "undelete", "deployments", "-l", "app=chosen", "-A", "--yes", "--wait", "11s")
 	got.wantExit(t, 0)
-	got.wantStdout(t, "deployments with app=web are back: 4 objects")
+	got.wantStdout(t, "deployments with app=chosen are back: 4 objects")
 	t.Logf("%.1fs: %s%s", got.took.Seconds(), got.stdout, got.stderr)
 	want := maps.Clone(before)
 	delete(want, "picked/db")
