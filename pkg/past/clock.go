@@ -105,7 +105,14 @@ func (c *Clock) TimeOf(ctx context.Context, revision int64) (time.Time, error) {
 // the time, even if one node's clock was behind then, and older by at most the time between two renewals.
 func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 	floor, head, err := c.source.Bounds(ctx)
-	if err != nil || at.Sub(c.Now) > agreement { // the source ended long before
+	if err != nil {
+		return 0, err
+	}
+	if at.Sub(c.Now) > agreement { // the source ended long before, or its Leases are no longer in use
+		_, renewal, err := c.latest(ctx, head)
+		if err == nil && renewal < floor {
+			return 0, fmt.Errorf("%w at revision %d", ErrNoClock, head)
+		}
 		return head, err
 	}
 	low := floor

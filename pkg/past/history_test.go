@@ -232,3 +232,22 @@ func TestClockThatJumpedAhead(t *testing.T) {
 		}
 	}
 }
+
+// TestClockThatStopped: the Leases were moved to another etcd, and their old keys are still here.
+func TestClockThatStopped(t *testing.T) {
+	t.Parallel()
+	client, raw := start(t)
+	then := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
+	lease := &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: then}}}
+	put(t, raw, "/registry/leases/kube-system/kube-scheduler", string(registrytest.Stored(t, lease)))
+	if _, err := raw.Compact(t.Context(), put(t, raw, "/registry/later", "")); err != nil {
+		t.Fatal(err)
+	}
+	clock, err := past.FindClock(t.Context(), past.Live{Client: client}, "/registry/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := clock.RevisionAt(t.Context(), then.AddDate(0, 0, 7)); !errors.Is(err, past.ErrNoClock) {
+		t.Errorf("revision %d, %v", got, err)
+	}
+}
