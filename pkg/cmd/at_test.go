@@ -175,8 +175,10 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		}
 		o := newObjectOptions(s)
 		o.at, o.file, o.when.Now, o.when.Time = "2m", "missing.db", now, now.Add(-2*time.Minute)
-		if _, _, _, err := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{})); !errors.Is(err, fs.ErrNotExist) || !o.when.Time.Equal(when.Time) {
-			t.Errorf("%s: a snapshot is read at %s, want %s: %v", name, o.when.Time, when.Time, err)
+		for range 2 { // undelete and revert may try a second source
+			if _, _, _, err := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{})); !errors.Is(err, fs.ErrNotExist) || !o.when.Time.Equal(when.Time) {
+				t.Errorf("%s: a snapshot is read at %s, want %s: %v", name, o.when.Time, when.Time, err)
+			}
 		}
 		if told := strings.Contains(errOut.String(), "by the cluster's"); told != (ahead != 0) {
 			t.Errorf("%s: %s", name, errOut)

@@ -38,10 +38,11 @@ type objectOptions struct {
 	file       string
 	decryption
 
-	object schema.GroupResource
-	named  string       // empty for several objects of the type, for example with "undelete -l"
-	when   restore.When // zero without --at
-	now    func() time.Time
+	object    schema.GroupResource
+	named     string       // empty for several objects of the type, for example with "undelete -l"
+	when      restore.When // zero without --at
+	corrected bool         // when was compared with the clock of the cluster
+	now       func() time.Time
 }
 
 func newObjectOptions(s *session) objectOptions {
@@ -176,12 +177,13 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 // source is the running etcd, unless the flags name a snapshot or an archive.
 func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target undelete.Target) (past.Source, int64, func() error, error) {
 	nothing := func() error { return nil }
-	if isAge(o.at) && !o.when.Time.IsZero() && (o.file != "" || o.location != "") { // only to correct o.when
+	if isAge(o.at) && !o.when.Time.IsZero() && !o.corrected && (o.file != "" || o.location != "") { // only to correct o.when
 		_, err := o.revisionAt(ctx, live, target.Prefix(), o.at, &o.when)
 		if err != nil && !errors.Is(err, past.ErrNoClock) && !errors.Is(err, past.ErrForgotten) {
 			return nil, 0, nil, err
 		}
 	}
+	o.corrected = true
 	switch {
 	case o.file != "":
 		records, err := past.OpenSnapshot(ctx, o.file)
