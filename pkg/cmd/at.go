@@ -233,10 +233,9 @@ func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, er
 		}
 	}
 	if options.Revision == 0 && o.file == "" {
-		if options.Revision, err = o.revisionAt(ctx, options.Source, options.Prefix, o.at, &o.when); err != nil {
+		if options.Revision, options.Time, err = o.revisionAt(ctx, options.Source, options.Prefix, o.at, o.when); err != nil {
 			return nil, err
 		}
-		options.Time = o.when.Time
 	}
 	server, err := serve.Start(ctx, options)
 	if err != nil {

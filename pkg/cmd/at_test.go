@@ -169,15 +169,18 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		revision, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", &when)
-		if at := when.Time; err != nil || revision != want || now.Add(min(ahead, 0)-2*time.Minute).Sub(at).Abs() > time.Millisecond {
+		revision, at, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", when)
+		if err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
 			t.Errorf("%s: revision %d at %s, %v; want %d", name, revision, at, err, want)
 		}
 		o := newObjectOptions(s)
 		o.at, o.file, o.when.Now, o.when.Time = "2m", "missing.db", now, now.Add(-2*time.Minute)
-		for range 2 { // undelete and revert may try a second source
-			if _, _, _, err := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{})); !errors.Is(err, fs.ErrNotExist) || !o.when.Time.Equal(when.Time) {
-				t.Errorf("%s: a snapshot is read at %s, want %s: %v", name, o.when.Time, when.Time, err)
+		_, _, _, named := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{}))
+		when.Time = now.Add(-time.Hour)
+		_, _, forgotten := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "1h", when)
+		for _, err := range []error{named, forgotten} {
+			if err == nil || strings.Contains(err.Error(), "it is not clear when") != (ahead != 0) {
+				t.Errorf("%s: an age in a backup: %v", name, err)
 			}
 		}
 		if told := strings.Contains(errOut.String(), "by the cluster's"); told != (ahead != 0) {

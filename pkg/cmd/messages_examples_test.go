@@ -111,6 +111,9 @@ var examples = map[string][]any{
 
 	"%w: %s is a second manifest of %s; move it out of that folder": {keep, "/etc/kubernetes/manifests/etcd.yaml.bak", "etcd"},
 
+	"it is not clear when %s ago was: a clock of the cluster shows %s, and this machine's %s": {"1h", "2026-07-12T06:00:00Z", "2026-07-12T06:07:00Z"},
+	"write the time itself instead of %s; by this machine's clock it is %s":                   {"1h", "2026-07-12T05:07:00Z"},
+
 	// Objects.
 	"%w: revisions %d to %d":                                {keep, 184000, 184467},
 	"see what it waits for: kubectl get %s %s -o yaml":      {"configmaps", "shop"},
@@ -158,6 +161,7 @@ var typedLines = map[string]string{
 	"--latest, --to-time and --to-revision": "restore --archive s3://backups/etcd --latest --to-time 1h --out-dir restored",
 	"--through-api can't be combined":       "undelete configmap/shop --through-api --on-node",
 	"--keep-all keeps everything":           "backup --follow --archive s3://backups/etcd --recipient age1 --keep-all --keep-within 48h",
+	"it is not clear when":                  "revert configmap/shop --at 1h",
 	"use --to-revision":                     "restore --from-file snapshot.db --to-time 1h --out-dir restored",
 	"identity archive-key.txt":              "restore --archive s3://backups/etcd --latest --out-dir restored --identity archive-key.txt",
 	"recipient \"age1abc":                   "backup --archive s3://backups/etcd --recipient age1abc",

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,11 +39,10 @@ type objectOptions struct {
 	file       string
 	decryption
 
-	object    schema.GroupResource
-	named     string       // empty for several objects of the type, for example with "undelete -l"
-	when      restore.When // zero without --at
-	corrected bool         // when was compared with the clock of the cluster
-	now       func() time.Time
+	object schema.GroupResource
+	named  string       // empty for several objects of the type, for example with "undelete -l"
+	when   restore.When // zero without --at
+	now    func() time.Time
 }
 
 func newObjectOptions(s *session) objectOptions {
@@ -177,13 +177,15 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 // source is the running etcd, unless the flags name a snapshot or an archive.
 func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target undelete.Target) (past.Source, int64, func() error, error) {
 	nothing := func() error { return nil }
-	if isAge(o.at) && !o.when.Time.IsZero() && !o.corrected && (o.file != "" || o.location != "") { // only to correct o.when
-		_, err := o.revisionAt(ctx, live, target.Prefix(), o.at, &o.when)
-		if err != nil && !errors.Is(err, past.ErrNoClock) && !errors.Is(err, past.ErrForgotten) {
+	if isAge(o.at) && !o.when.Time.IsZero() && (o.file != "" || o.location != "") {
+		clock, err := past.FindClock(ctx, live, target.Prefix())
+		if err == nil {
+			err = clocksAgree(clock, o.at, o.when)
+		}
+		if err != nil && !errors.Is(err, past.ErrNoClock) {
 			return nil, 0, nil, err
 		}
 	}
-	o.corrected = true
 	switch {
 	case o.file != "":
 		records, err := past.OpenSnapshot(ctx, o.file)
@@ -200,34 +202,41 @@ func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target u
 	case o.when.Revision != 0:
 		return live, int64(o.when.Revision), nothing, nil
 	case !o.when.Time.IsZero():
-		revision, err := o.revisionAt(ctx, live, target.Prefix(), o.at, &o.when)
+		revision, _, err := o.revisionAt(ctx, live, target.Prefix(), o.at, o.when)
 		return live, revision, nothing, err
 	}
 	return live, 0, nothing, nil
 }
 
 // revisionAt finds the last revision at a time in the running etcd. text is the time as the user wrote it, and
-// when what it is by this machine's clock. That may be wrong, so an age such as 2m counts back from the cluster's
-// time. when gets the earlier of the two times, because an archive may be searched next.
-func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when *restore.When) (int64, error) {
+// when is that time by this machine's clock. That clock may be wrong, so an age such as 2m counts back from the
+// cluster's time. It also returns the time by the cluster's clock.
+func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when restore.When) (int64, time.Time, error) {
 	clock, err := past.FindClock(ctx, live, prefix)
 	if err != nil {
-		return 0, err
+		return 0, when.Time, err
 	}
-	if when.Now.Sub(clock.Now).Abs() > time.Minute {
-		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(clock.Now), render.Time(when.Now), text)
+	revision, at := int64(0), when.Time
+	if !isAge(text) {
+		revision, err = clock.RevisionAt(ctx, at)
+	} else if revision, at, err = clock.RevisionAgo(ctx, when.Now.Sub(at)); errors.Is(err, past.ErrForgotten) { // an archive may be read next
+		err = cmp.Or(clocksAgree(clock, text, when), err)
 	}
-	if isAge(text) {
-		age := when.Now.Sub(when.Time)
-		revision, at, err := clock.RevisionAgo(ctx, age)
-		if at.Before(when.Time) { // an archive may be dated by either clock
-			when.Time = at
-		} else {
-			when.Now = at.Add(age)
-		}
-		return revision, err
+	if other, differs := clock.Differs(when.Now); differs && err == nil {
+		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(other), render.Time(when.Now), text)
 	}
-	return clock.RevisionAt(ctx, when.Time)
+	return revision, at, err
+}
+
+// clocksAgree refuses an age in a backup if this machine and the cluster disagree about the time, because either of
+// them may have dated the backup.
+func clocksAgree(clock *past.Clock, age string, when restore.When) error {
+	other, differs := clock.Differs(when.Now)
+	if !differs {
+		return nil
+	}
+	return withHint(fmt.Errorf("it is not clear when %s ago was: a clock of the cluster shows %s, and this machine's %s", age, render.Time(other), render.Time(when.Now)),
+		"write the time itself instead of %s; by this machine's clock it is %s", age, render.Time(when.Time))
 }
 
 // isAge reports whether a time is written like 2m or -1d.

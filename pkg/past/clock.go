@@ -108,12 +108,8 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if at.Sub(c.Now) > agreement { // the source ended long before, or its Leases are no longer in use
-		_, renewal, err := c.latest(ctx, head)
-		if err == nil && renewal < floor {
-			return 0, fmt.Errorf("%w at revision %d", ErrNoClock, head)
-		}
-		return head, err
+	if at.Sub(c.Now) > agreement { // the source ended long before
+		return head, c.checkEnd(ctx, floor, head)
 	}
 	low := floor
 	for high := head; low < high; {
@@ -134,6 +130,29 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 		return 0, fmt.Errorf("%w: the time %s is further back", ErrForgotten, at.UTC().Format(time.RFC3339))
 	}
 	return max(revision, floor), nil
+}
+
+// checkEnd returns ErrNoClock if Now is not the time of head: the Leases are no longer in use, or their clock was set back.
+func (c *Clock) checkEnd(ctx context.Context, floor, head int64) error {
+	_, renewal, err := c.latest(ctx, head)
+	if err != nil {
+		return err
+	}
+	first, _, err := c.latest(ctx, floor)
+	if err == nil && (renewal < floor || first.Sub(c.Now) > agreement) {
+		return fmt.Errorf("%w at revision %d", ErrNoClock, head)
+	}
+	return err
+}
+
+// Differs returns the time of a node whose clock disagrees with now, if there is one.
+func (c *Clock) Differs(now time.Time) (time.Time, bool) {
+	for _, shown := range c.clocks {
+		if shown.Sub(now).Abs() > agreement {
+			return shown, true
+		}
+	}
+	return now, false
 }
 
 // RevisionAgo is RevisionAt for an age, and also returns the time. If the nodes' clocks disagree, one may have been

@@ -250,4 +250,14 @@ func TestClockThatStopped(t *testing.T) {
 	if got, err := clock.RevisionAt(t.Context(), then.AddDate(0, 0, 7)); !errors.Is(err, past.ErrNoClock) {
 		t.Errorf("revision %d, %v", got, err)
 	}
+
+	// The only clock runs again, but was set back.
+	lease.Spec.RenewTime.Time = then.Add(-time.Hour)
+	put(t, raw, "/registry/leases/kube-system/kube-scheduler", string(registrytest.Stored(t, lease)))
+	if clock, err = past.FindClock(t.Context(), past.Live{Client: client}, "/registry/"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := clock.RevisionAt(t.Context(), then); !errors.Is(err, past.ErrNoClock) {
+		t.Errorf("set back: revision %d, %v", got, err)
+	}
 }
