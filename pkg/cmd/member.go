@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -253,6 +254,9 @@ func (o *memberChange) print(done membership) error {
 	return screen.Flush()
 }
 
+// plainYAML matches what is safe in a manifest without quotes. YAML knows more line breaks than etcd rejects.
+var plainYAML = regexp.MustCompile(`^[\w.:/=,%\[\]-]+$`)
+
 // join adds the steps that start a new member: the settings that its etcd needs, the commands for a node with
 // static pods, and kubeadm's procedure for a new machine.
 func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
@@ -272,6 +276,10 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 		j.Promote = command.New(command.Cluster, "member", "promote", added.ID.String(), "--yes").With(o.hintFlags)
 	}
 	done.Environment, done.Promote = j.Environment(), j.Promote
+	if !plainYAML.MatchString(j.InitialCluster) {
+		o.notice("warning: a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", seeMembers.With(o.hintFlags))
+		return
+	}
 	layout := layoutFor(c.Cluster, added.PeerURLs)
 	if layout == nil || logsApart(c.Cluster) {
 		return
