@@ -93,6 +93,21 @@ func TestParseMoment(t *testing.T) {
 	}
 }
 
+func TestEndOfSummerTime(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, hour := range []int{0, 3, 23} {
+		now := time.Date(2026, 10, 25, hour, 45, 0, 0, time.UTC).In(berlin)
+		for text, twice := range map[string]bool{"01:30": false, "02:30": true, "03:30": false} {
+			if got, err := parseMoment(text, now); (err != nil) != twice {
+				t.Errorf("%s at %s: %s, %v", text, now, got, err)
+			}
+		}
+	}
+}
+
 func TestParseBytes(t *testing.T) {
 	for text, want := range map[string]int64{"0": 0, "4096": 4096, "1KiB": 1024, "20MB": 20e6, "1.5GiB": 3 << 29, "2 GB": 2e9, "1T": 1e12} {
 		if got, err := parseBytes(text); err != nil || got != want {

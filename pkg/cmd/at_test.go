@@ -178,7 +178,8 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		_, _, _, named := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{}))
 		when.Time = now.Add(-time.Hour)
 		_, _, forgotten := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "1h", when)
-		for _, err := range []error{named, forgotten} {
+		_, _, undated := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", when.Time.Format("15:04"), when)
+		for _, err := range []error{named, forgotten, undated} {
 			if err == nil || strings.Contains(err.Error(), "it is not clear when") != (ahead != 0) {
 				t.Errorf("%s: an age in a backup: %v", name, err)
 			}

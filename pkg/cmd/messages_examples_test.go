@@ -111,8 +111,8 @@ var examples = map[string][]any{
 
 	"%w: %s is a second manifest of %s; move it out of that folder": {keep, "/etc/kubernetes/manifests/etcd.yaml.bak", "etcd"},
 
-	"it is not clear when %s ago was: a clock of the cluster shows %s, and this machine's %s": {"1h", "2026-07-12T06:00:00Z", "2026-07-12T06:07:00Z"},
-	"write the time itself instead of %s; by this machine's clock it is %s":                   {"1h", "2026-07-12T05:07:00Z"},
+	"it is not clear when %s was: a clock of the cluster shows %s, and this machine's %s": {"1h", "2026-07-12T06:00:00Z", "2026-07-12T06:07:00Z"},
+	"write the date and time instead of %s; by this machine's clock it is %s":             {"1h", "2026-07-12T05:07:00Z"},
 
 	// Objects.
 	"%w: revisions %d to %d":                                {keep, 184000, 184467},

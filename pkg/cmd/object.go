@@ -177,7 +177,7 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 // source is the running etcd, unless the flags name a snapshot or an archive.
 func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target undelete.Target) (past.Source, int64, func() error, error) {
 	nothing := func() error { return nil }
-	if isAge(o.at) && !o.when.Time.IsZero() && (o.file != "" || o.location != "") {
+	if !o.when.Time.IsZero() && (o.file != "" || o.location != "") {
 		clock, err := past.FindClock(ctx, live, target.Prefix())
 		if err == nil {
 			err = clocksAgree(clock, o.at, o.when)
@@ -219,7 +219,10 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	revision, at := int64(0), when.Time
 	if !isAge(text) {
 		revision, err = clock.RevisionAt(ctx, at)
-	} else if revision, at, err = clock.RevisionAgo(ctx, when.Now.Sub(at)); errors.Is(err, past.ErrForgotten) { // an archive may be read next
+	} else {
+		revision, at, err = clock.RevisionAgo(ctx, when.Now.Sub(at))
+	}
+	if errors.Is(err, past.ErrForgotten) { // an archive may be read next
 		err = cmp.Or(clocksAgree(clock, text, when), err)
 	}
 	if other, differs := clock.Differs(when.Now); differs && err == nil {
@@ -228,15 +231,15 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	return revision, at, err
 }
 
-// clocksAgree refuses an age in a backup if this machine and the cluster disagree about the time, because either of
-// them may have dated the backup.
-func clocksAgree(clock *past.Clock, age string, when restore.When) error {
+// clocksAgree refuses a time without a date in a backup if this machine and the cluster disagree about the time.
+// Either of them may have dated the backup, and 14:03 may be today for one and yesterday for the other.
+func clocksAgree(clock *past.Clock, text string, when restore.When) error {
 	other, differs := clock.Differs(when.Now)
-	if !differs {
+	if hasDate := strings.Count(text, "-") > 1; !differs || hasDate {
 		return nil
 	}
-	return withHint(fmt.Errorf("it is not clear when %s ago was: a clock of the cluster shows %s, and this machine's %s", age, render.Time(other), render.Time(when.Now)),
-		"write the time itself instead of %s; by this machine's clock it is %s", age, render.Time(when.Time))
+	return withHint(fmt.Errorf("it is not clear when %s was: a clock of the cluster shows %s, and this machine's %s", text, render.Time(other), render.Time(when.Now)),
+		"write the date and time instead of %s; by this machine's clock it is %s", text, render.Time(when.Time))
 }
 
 // isAge reports whether a time is written like 2m or -1d.

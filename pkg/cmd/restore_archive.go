@@ -80,8 +80,11 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	for _, layout := range []string{"15:04", time.TimeOnly} {
 		if t, err := time.Parse(layout, text); err == nil {
 			today := time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), 0, now.Location())
-			if today.After(now) {
+			if today.After(now) && !repeated(today) {
 				today = today.AddDate(0, 0, -1)
+			}
+			if repeated(today) {
+				return time.Time{}, usagef("%s occurs twice, because summer time ends: write it with its offset, such as %s", text, today.Format(time.RFC3339))
 			}
 			return today, nil
 		}
@@ -92,6 +95,11 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 		}
 	}
 	return time.Time{}, usagef("%q is not a time: write 14:03, 1h (one hour ago), or %s", text, now.UTC().Format(time.RFC3339))
+}
+
+// repeated reports whether the local clock shows the same time an hour earlier or later.
+func repeated(t time.Time) bool {
+	return t.Add(-time.Hour).Hour() == t.Hour() || t.Add(time.Hour).Hour() == t.Hour()
 }
 
 // archiveSource is the state that an archive restores.
