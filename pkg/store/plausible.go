@@ -110,7 +110,11 @@ func (c *Contents) counted(now time.Time) (*Contents, []Ignored) {
 		for ; next < len(c.Bases) && c.Bases[next].Info.Last < s.First; next++ {
 			alone = !counts[c.Bases[next].Mark]
 		}
-		if !alone {
+		needed := alone
+		for i := next; i < len(c.Bases) && c.Bases[i].Info.Last < s.Last; i++ { // segments are not cut at a base
+			needed = needed || !counts[c.Bases[i].Mark]
+		}
+		if !needed {
 			rest.Segments = append(rest.Segments, s)
 		}
 	}

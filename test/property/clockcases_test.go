@@ -230,3 +230,20 @@ func TestSegmentThatUnpacksToTooMuch(t *testing.T) {
 		t.Errorf("%v, want %v", err, past.ErrTooMany)
 	}
 }
+
+// TestIgnoredBaseKeepsItsChanges: the oldest base is dated in the future, and lies in the middle of a segment.
+func TestIgnoredBaseKeepsItsChanges(t *testing.T) {
+	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
+	s.floor = func(last segment.Revision) segment.Revision { return last }
+	for day := range 5 {
+		if s.minutes(17, 0); day == 0 {
+			s.writers[0].offset = 365 * 24 * time.Hour
+		}
+		s.base(s.writers[0])
+		s.stamp()
+		s.now = s.now.AddDate(0, 0, 1)
+	}
+	s.flush(s.writers[0])
+	s.stamp()
+	s.prune(14 * 24 * time.Hour) // checks that every revision can still be restored
+}
