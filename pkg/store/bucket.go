@@ -208,13 +208,32 @@ func (b *Bucket) folders(ctx context.Context, folder string) (names []string, er
 }
 
 // objects returns the objects directly in a folder.
+//
+// The drivers unescape names, so a planted "a__0x2d__b" is listed as a second "a-b". Its size must not make the real
+// object look damaged, so a name that is listed twice is looked up.
 func (b *Bucket) objects(ctx context.Context, folder string) (list []stored, err error) {
+	listed := map[string]int{}
 	err = b.list(ctx, folder, func(o *blob.ListObject) {
-		if !o.IsDir {
-			list = append(list, stored{strings.TrimPrefix(o.Key, folder), o.Size, o.ModTime})
+		name := strings.TrimPrefix(o.Key, folder)
+		if listed[name]++; !o.IsDir && listed[name] == 1 {
+			list = append(list, stored{name, o.Size, o.ModTime})
 		}
 	})
-	return list, err
+	if err != nil {
+		return nil, err
+	}
+	for i, o := range list {
+		if listed[o.name] == 1 {
+			continue
+		}
+		switch found, err := b.Attributes(ctx, folder+o.name); {
+		case err == nil:
+			list[i] = stored{o.name, found.Size, found.ModTime}
+		case !errors.Is(notFound(err), ErrNotFound):
+			return nil, fmt.Errorf("look up %s: %w", folder+o.name, err)
+		}
+	}
+	return list, nil
 }
 
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
