@@ -93,10 +93,17 @@ func TestParseMoment(t *testing.T) {
 	}
 }
 
-func TestEndOfSummerTime(t *testing.T) {
+func TestSummerTime(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
+	}
+	night := time.Date(2027, 3, 28, 1, 0, 0, 0, berlin)
+	if got, err := parseMoment("02:30", night); err != nil || night.Sub(got) != 22*time.Hour+30*time.Minute {
+		t.Errorf("the day before it starts: %s, %v", got, err)
+	}
+	if _, err := parseWhen("02:30", night.Add(5*time.Hour)); err == nil || !strings.Contains(err.Error(), "summer time") {
+		t.Errorf("a time that was skipped: %v", err)
 	}
 	for _, hour := range []int{0, 3, 23} {
 		now := time.Date(2026, 10, 25, hour, 45, 0, 0, time.UTC).In(berlin)

@@ -107,7 +107,10 @@ func parseWhen(text string, now time.Time) (restore.When, error) {
 		return when, nil
 	}
 	var err error
-	if when.Time, err = parseMoment(text, now); err != nil || when.Time.After(now) {
+	if when.Time, err = parseMoment(text, now); err != nil && strings.Contains(text, ":") {
+		return when, err
+	}
+	if err != nil || when.Time.After(now) {
 		return when, usagef("%q is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z", text)
 	}
 	return when, nil

@@ -179,6 +179,10 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		when.Time = now.Add(-time.Hour)
 		_, _, forgotten := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "1h", when)
 		_, _, undated := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", when.Time.Format("15:04"), when)
+		when.Time = now.Add(-time.Minute)
+		if _, _, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", when.Time.Format("15:04"), when); (err != nil) != (ahead < 0) {
+			t.Errorf("%s: a time that the cluster may not have reached: %v", name, err)
+		}
 		for _, err := range []error{named, forgotten, undated} {
 			if err == nil || strings.Contains(err.Error(), "it is not clear when") != (ahead != 0) {
 				t.Errorf("%s: an age in a backup: %v", name, err)

@@ -222,7 +222,7 @@ func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text
 	} else {
 		revision, at, err = clock.RevisionAgo(ctx, when.Now.Sub(at))
 	}
-	if errors.Is(err, past.ErrForgotten) { // an archive may be read next
+	if errors.Is(err, past.ErrForgotten) || at.Sub(clock.Now) > time.Minute { // an archive may be read next, or the date is wrong
 		err = cmp.Or(clocksAgree(clock, text, when), err)
 	}
 	if other, differs := clock.Differs(when.Now); differs && err == nil {

@@ -81,10 +81,10 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 		if t, err := time.Parse(layout, text); err == nil {
 			today := time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), 0, now.Location())
 			if today.After(now) && !repeated(today) {
-				today = today.AddDate(0, 0, -1)
+				today = time.Date(now.Year(), now.Month(), now.Day()-1, t.Hour(), t.Minute(), t.Second(), 0, now.Location())
 			}
-			if repeated(today) {
-				return time.Time{}, usagef("%s occurs twice, because summer time ends: write it with its offset, such as %s", text, today.Format(time.RFC3339))
+			if repeated(today) || today.Hour() != t.Hour() {
+				return time.Time{}, usagef("%s is not clear, because summer time starts or ends then: write it with its offset, such as %s", text, today.Format(time.RFC3339))
 			}
 			return today, nil
 		}
