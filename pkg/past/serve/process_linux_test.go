@@ -149,7 +149,7 @@ func TestMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := backup.TakeBase(t.Context(), backup.ArchiveOptions{
-		Archive: archive, Sources: []etcd.Source{{Name: "m0", Client: open(t, server)}}, ScratchDir: t.TempDir(), Random: rand.Uint32,
+		Archive: archive, Sources: []etcd.Source{{Name: "m0", Client: open(t, server)}}, ScratchDir: t.TempDir(), Random: rand.Uint32, Every: time.Hour,
 	}); err != nil {
 		t.Fatal(err)
 	}
