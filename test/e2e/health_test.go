@@ -116,7 +116,7 @@ func TestHealthOfAHealthyCluster(t *testing.T) {
 			t.Errorf("%s: %s: %s", id, level, summary)
 		}
 	}
-	if level, summary := list.finding(t, "H53"); level != "warning" || !strings.Contains(summary, "stored as they are") {
+	if level, summary := list.finding(t, "H53"); level != "warning" || !strings.Contains(summary, "stored unencrypted") {
 		t.Errorf("plain Secrets: %s: %s", level, summary)
 	}
 }
