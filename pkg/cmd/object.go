@@ -209,7 +209,7 @@ func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target u
 }
 
 // revisionAt finds the last revision at a time in the running etcd. text is the time as the user wrote it, and
-// when is that time by this machine's clock. That clock may be wrong, so an age such as 2m counts back from the
+// when.Time is its value by this machine's clock. The clock may be wrong, so an age such as 2m counts back from the
 // cluster's time. It also returns the time by the cluster's clock.
 func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when restore.When) (int64, time.Time, error) {
 	clock, err := past.FindClock(ctx, live, prefix)

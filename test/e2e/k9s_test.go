@@ -15,7 +15,7 @@ import (
 
 // TestK9sPlugins runs every command line of plugins.yaml as k9s does: with its variables
 // substituted as text, in the named shell. less is replaced by a stub that passes its input
-// through: a bare machine has no less, and nobody to press q.
+// through: less may not be installed, and it would wait for a key.
 func TestK9sPlugins(t *testing.T) {
 	content, err := os.ReadFile("../../plugins.yaml")
 	if err != nil {

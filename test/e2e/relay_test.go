@@ -319,7 +319,7 @@ func countedBehind(t *testing.T, r *relay.Relay, options relay.Options) (*etcd.C
 	return client, streams
 }
 
-// TestRelayStalledSnapshot: a snapshot that nobody reads doesn't delay status.
+// TestRelayStalledSnapshot: an unread snapshot doesn't delay status.
 func TestRelayStalledSnapshot(t *testing.T) {
 	fill(t, 64)
 	r, options := startRelay(t, "node0", 0)
