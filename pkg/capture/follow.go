@@ -254,6 +254,9 @@ func (f *follower) change(ctx context.Context, feed *feed, c segment.Change) err
 	if err := f.pass(f.notes.before(ctx, feed.source, c)); err != nil {
 		return err
 	}
+	if err := ctx.Err(); err != nil { // its leases may not have been read, so leave the change to the next capture
+		return err
+	}
 	if err := f.pass([]segment.Record{c}); err != nil {
 		return err
 	}

@@ -352,3 +352,33 @@ func TestRefusals(t *testing.T) {
 		}
 	})
 }
+
+// A capture that is stopped can't read a lease any more. It must leave the change to the next one, which can.
+func TestStoppedBeforeALeaseIsRead(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
+	c := cluster.Clients()[0]
+	at := headOf(t, c)
+	lease, err := c.Raw().Grant(t.Context(), 600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []clientv3.LeaseID{clientv3.NoLease, lease.ID} {
+		if _, err := c.Raw().Put(t.Context(), "k", "v", clientv3.WithLease(id)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	changes := 0
+	err = Follow(ctx, at, Options{Sources: sourcesOf(cluster)}, func(r segment.Record) error {
+		if isChange(r) {
+			changes++
+			stop()
+		}
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) || changes != 1 {
+		t.Errorf("%d changes, %v; want only the one without a lease", changes, err)
+	}
+}
