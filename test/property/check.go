@@ -26,7 +26,7 @@ func (r *run) check() {
 	if err != nil || len(timelines) == 0 {
 		r.t.Fatalf("timelines %v, %v", timelines, err)
 	}
-	restored := 0
+	restored := map[int]bool{}
 	for _, t := range timelines {
 		c, err := a.Contents(r.t.Context(), t)
 		if err != nil {
@@ -36,17 +36,18 @@ func (r *run) check() {
 		if err != nil || len(v.Faults) > 0 {
 			r.t.Errorf("timeline %s does not verify: %+v, %v", t.ID, v.Faults, err)
 		}
-		for _, truth := range r.truths {
+		for i, truth := range r.truths {
 			if r.checkOne(a, c, truth) {
-				restored++
+				restored[i] = true
 			}
 		}
 	}
-	// Revisions that were compacted while no writer ran are not in the archive. The others must be.
-	if restored < len(r.truths)*2/3 {
-		r.t.Errorf("only %d of %d moments can be restored", restored, len(r.truths))
+	for i, truth := range r.truths {
+		if truth.required && !restored[i] {
+			r.t.Errorf("revision %d can't be restored, although the writer was running", truth.revision)
+		}
 	}
-	r.t.Logf("%d moments, %d restored and compared, %d with the server's hash, %d timelines", len(r.truths), restored, r.proven, len(timelines))
+	r.t.Logf("%d moments, %d restored and compared, %d with the server's hash, %d timelines", len(r.truths), len(restored), r.proven, len(timelines))
 }
 
 // checkOne reports whether a timeline has the revision. If it has, the restored data must be right.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,6 +50,12 @@ type run struct {
 	ended   map[int64]bool  // leases that were revoked, or may have expired
 	truths  []truth
 	proven  int
+
+	captured atomic.Int64 // the last revision of the newest segment
+	based    atomic.Bool  // the writer's timeline has a base
+	// paced means that compactions stay behind the writer. Otherwise they can overtake its watch, and the revisions
+	// up to its next base are lost.
+	paced bool
 }
 
 // truth is the state that the server returned at a revision.
@@ -56,6 +63,7 @@ type truth struct {
 	revision int64
 	hash     segment.Hash // zero if the revision was compacted before it could be read
 	keys     map[string]keyState
+	required bool // no compaction can have kept it from the archive
 }
 
 type keyState struct {
@@ -82,14 +90,13 @@ func (r *run) work() {
 	w := newWorker(r)
 	for part := range 3 {
 		stop := r.follow()
-		until := time.Now().Add(time.Duration(700+r.random.IntN(1200)) * time.Millisecond)
-		for time.Now().Before(until) {
-			w.step()
-			if r.random.IntN(25) == 0 {
-				r.remember()
-			}
-		}
-		r.remember()
+		w.stepFor(time.Duration(400+r.random.IntN(800)) * time.Millisecond)
+		w.awaitWriter()
+		r.paced = true
+		w.stepFor(time.Duration(400+r.random.IntN(800)) * time.Millisecond)
+		r.paced = false
+		w.awaitWriter()
+		w.stepFor(time.Duration(r.random.IntN(200)) * time.Millisecond) // so that the writer is busy when it stops
 		stop(r.truths[len(r.truths)-1].revision)
 		if part < 2 {
 			for range r.random.IntN(40) { // while no writer runs
@@ -121,10 +128,15 @@ func (r *run) follow() (stop func(int64)) {
 		OnNotice: func(n backup.Notice) {
 			mu.Lock()
 			defer mu.Unlock()
+			if n.Timeline != nil && n.Timeline.Opened {
+				r.based.Store(false)
+			}
 			if n.Segment != nil {
+				r.captured.Store(int64(n.Segment.Summary.Last))
 				last = max(last, int64(n.Segment.Summary.Last))
 			}
 			if n.Base != nil {
+				r.based.Store(true)
 				last = max(last, int64(n.Base.Info.Last))
 			}
 			if n.Err != nil && ctx.Err() == nil {
@@ -171,7 +183,7 @@ func (r *run) remember() {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	one := truth{revision: all.Header.Revision, keys: map[string]keyState{}}
+	one := truth{revision: all.Header.Revision, keys: map[string]keyState{}, required: r.paced}
 	for _, kv := range all.Kvs {
 		one.keys[string(kv.Key)] = keyState{string(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease}
 	}

@@ -25,6 +25,29 @@ func newWorker(r *run) *worker { return &worker{run: r} }
 
 func (w *worker) client() *clientv3.Client { return w.clients[w.random.IntN(len(w.clients))].Raw() }
 
+// stepFor works for a time. It remembers the state now and then, and at the end.
+func (w *worker) stepFor(d time.Duration) {
+	for until := time.Now().Add(d); time.Now().Before(until); {
+		w.step()
+		if w.random.IntN(25) == 0 {
+			w.remember()
+		}
+	}
+	w.remember()
+}
+
+// awaitWriter puts keys until the writer has a base and its watch has passed the last remembered revision.
+func (w *worker) awaitWriter() {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
+	revision := w.truths[len(w.truths)-1].revision
+	for ; w.captured.Load() <= revision || !w.based.Load(); time.Sleep(20 * time.Millisecond) {
+		if err := w.put(ctx); err != nil {
+			w.t.Fatalf("the writer doesn't get past revision %d: %v", revision, err)
+		}
+	}
+}
+
 // step does one operation. Errors that etcd's rules allow are part of the work.
 func (w *worker) step() {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
@@ -147,6 +170,9 @@ func (w *worker) compact(ctx context.Context) error {
 		return err
 	}
 	at := head.Header.Revision - w.random.Int64N(40)
+	if w.paced {
+		at = min(at, w.captured.Load()-1)
+	}
 	if at < 1 {
 		return nil
 	}
