@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"gocloud.dev/blob"
 	_ "gocloud.dev/blob/azureblob" // azblob://
 	"gocloud.dev/blob/fileblob"
@@ -208,32 +210,33 @@ func (b *Bucket) folders(ctx context.Context, folder string) (names []string, er
 }
 
 // objects returns the objects directly in a folder.
-//
-// The drivers unescape names, so a planted "a__0x2d__b" is listed as a second "a-b". Its size must not make the real
-// object look damaged, so a name that is listed twice is looked up.
 func (b *Bucket) objects(ctx context.Context, folder string) (list []stored, err error) {
-	listed := map[string]int{}
 	err = b.list(ctx, folder, func(o *blob.ListObject) {
-		name := strings.TrimPrefix(o.Key, folder)
-		if listed[name]++; !o.IsDir && listed[name] == 1 {
-			list = append(list, stored{name, o.Size, o.ModTime})
+		if !o.IsDir {
+			list = append(list, stored{storedName(o), o.Size, o.ModTime})
 		}
 	})
-	if err != nil {
-		return nil, err
+	return list, err
+}
+
+// storedName returns the last part of an object's name as the store has it. The drivers unescape names, so they list a
+// planted "a__0x2d__b" as "a-b", which is another object or none.
+func storedName(o *blob.ListObject) string {
+	var (
+		file  os.FileInfo
+		s3    s3types.Object
+		azure container.BlobItem
+	)
+	key := o.Key
+	switch {
+	case o.As(&file):
+		key = file.Name()
+	case o.As(&s3) && s3.Key != nil:
+		key = *s3.Key
+	case o.As(&azure) && azure.Name != nil:
+		key = *azure.Name
 	}
-	for i, o := range list {
-		if listed[o.name] == 1 {
-			continue
-		}
-		switch found, err := b.Attributes(ctx, folder+o.name); {
-		case err == nil:
-			list[i] = stored{o.name, found.Size, found.ModTime}
-		case !errors.Is(notFound(err), ErrNotFound):
-			return nil, fmt.Errorf("look up %s: %w", folder+o.name, err)
-		}
-	}
-	return list, nil
+	return key[strings.LastIndexByte(key, '/')+1:]
 }
 
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {

@@ -76,8 +76,28 @@ func contractOfServer(t *testing.T, s server) {
 
 var mark = Mark{Revision: 7, Time: noon, Writer: 0xabcd}
 
+// plantedAliases checks that a name with the drivers' escapes is not listed as the name of another object.
+func plantedAliases(t *testing.T, bucket *Bucket) {
+	want := []string{"a-b", "a__0x2d__b", "c__0x2d__d"}
+	for _, name := range want {
+		if err := bucket.WriteAll(t.Context(), "aliases/"+name, []byte(name), nil); err != nil {
+			t.Fatal(err)
+		}
+		defer bucket.Delete(t.Context(), "aliases/"+name)
+	}
+	objects, err := bucket.objects(t.Context(), "aliases/")
+	var got []string
+	for _, o := range objects {
+		got = append(got, o.name)
+	}
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("listed %q, %v, want %q", got, err, want)
+	}
+}
+
 func contract(t *testing.T, bucket *Bucket) {
 	t.Cleanup(func() { _ = bucket.Close() })
+	plantedAliases(t, bucket)
 	ctx := t.Context()
 	one, two, stranger := newIdentity(t), newIdentity(t), newIdentity(t)
 	a := &Archive{bucket, ArchiveID{"cluster", "main"}, Keys{Recipients: []age.Recipient{one.Recipient(), two.Recipient()}, Identities: []age.Identity{two}}}
