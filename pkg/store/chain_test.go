@@ -219,3 +219,12 @@ func TestPruningKeepsALossALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedBaseKeepsItsChanges(t *testing.T) {
+	c := history([]Base{baseAt(2880, 29, 30), baseAt(4320, 39, 40), baseAt(5760, 49, 50)}, segmentAt(5, 11, 30), segmentAt(2885, 31, 40))
+	c.Idle = []Mark{{Revision: 50, Time: at(5761), Writer: 1}}
+	c.broken = []Mark{baseAt(0, 0, 10).Mark}
+	if p := c.PlanPruning(Keep{Last: 1}, at(10000)); len(p.Segments) != 1 || p.Segments[0].First != 31 {
+		t.Errorf("deletes %v, want of the segments only the one from 31", p.Names)
+	}
+}

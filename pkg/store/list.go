@@ -34,7 +34,8 @@ type Contents struct {
 	Unrecognized []string
 	Bytes        int64 // size of all objects
 
-	runs []run // of Segments; computed by joined
+	broken []Mark // of the bases among Damaged
+	runs   []run  // of Segments; computed by joined
 }
 
 // Hole is a range of revisions that retention has deleted, so they are not reported as lost.
@@ -162,10 +163,6 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 		var there bool
 		if err == nil {
 			o, there, err = a.dataOf(ctx, c.Timeline.ID, b, data)
-			delete(data, o.name)
-		} else { // it is unknown which one belongs to the base
-			delete(data, a.baseObject(m, false))
-			delete(data, a.baseObject(m, true))
 		}
 		switch {
 		case errors.Is(err, ErrDamaged):
@@ -181,7 +178,12 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 			b.Stored = o.at
 			b.Sealed = strings.HasSuffix(o.name, ageSuffix)
 			c.Bases = append(c.Bases, b)
+			delete(data, o.name)
+			continue
 		}
+		c.broken = append(c.broken, m)
+		delete(data, a.baseObject(m, false)) // it is unknown which one belongs to the base
+		delete(data, a.baseObject(m, true))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,8 +95,8 @@ func (c *Contents) lastCaptured() (last segment.Revision, at time.Time) {
 }
 
 // counted returns the contents that retention works on: without the ignored bases, and without the
-// segments that continue them. Those are kept. For example, what was written before a writer had a
-// key can still be restored. They also don't count towards the maximum size.
+// segments that continue them or a damaged base. Those are kept. For example, what was written before a
+// writer had a key can still be restored. They also don't count towards the maximum size.
 func (c *Contents) counted(now time.Time) (*Contents, []Ignored) {
 	good, ignored := c.plausible(now)
 	counts := map[Mark]bool{}
@@ -105,14 +106,20 @@ func (c *Contents) counted(now time.Time) (*Contents, []Ignored) {
 	for _, b := range good {
 		counts[b.Mark] = true
 	}
+	var bases []Base
+	for _, m := range c.broken { // someone may repair them
+		bases = append(bases, Base{Mark: m, Info: Info{Last: m.Revision}})
+	}
+	bases = append(bases, c.Bases...)
+	slices.SortStableFunc(bases, func(a, b Base) int { return cmp.Compare(a.Info.Last, b.Info.Last) })
 	next, alone := 0, false // both are sorted, and a segment continues the last base before it
 	for _, s := range c.Segments {
-		for ; next < len(c.Bases) && c.Bases[next].Info.Last < s.First; next++ {
-			alone = !counts[c.Bases[next].Mark]
+		for ; next < len(bases) && bases[next].Info.Last < s.First; next++ {
+			alone = !counts[bases[next].Mark]
 		}
 		needed := alone
-		for i := next; i < len(c.Bases) && c.Bases[i].Info.Last < s.Last; i++ { // segments are not cut at a base
-			needed = needed || !counts[c.Bases[i].Mark]
+		for i := next; i < len(bases) && bases[i].Info.Last < s.Last; i++ { // segments are not cut at a base
+			needed = needed || !counts[bases[i].Mark]
 		}
 		if !needed {
 			rest.Segments = append(rest.Segments, s)
