@@ -12,6 +12,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -125,6 +127,9 @@ func TestKilled(t *testing.T) {
 func TestMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes half a million objects")
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("the race detector multiplies the memory; make test-all runs this test without it")
 	}
 	const namespaces, each = 100, 5000
 	config := etcdtest.Config(t.TempDir())
