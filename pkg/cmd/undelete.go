@@ -223,6 +223,7 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 			return againWithout(err, "--through-api")
 		case other:
 			o.notice("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
+			cluster.Kubernetes = nil
 		case apierrors.IsForbidden(err) && !o.throughAPI:
 			o.notice("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", err)
 			cluster.Kubernetes = nil

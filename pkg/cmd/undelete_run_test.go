@@ -1,6 +1,9 @@
 package cmd
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -72,5 +75,30 @@ func TestUndeleteNamesOtherEtcds(t *testing.T) {
 	err := u.ask(t.Context(), &undelete.Plan{Target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})})
 	if said := errOut.String(); err != nil || !strings.Contains(said, "jobs") || strings.Contains(said, "events") {
 		t.Errorf("%v: %s", err, said)
+	}
+}
+
+// The kubeconfig of a cluster that hosts a tenant's etcd must not receive the tenant's objects.
+func TestUndeleteLeavesTheHostAlone(t *testing.T) {
+	t.Parallel()
+	tenant, _ := upkeepCluster(t, etcdtest.Options{})
+	live := past.Live{Client: tenant.Open(tenant.Leader())}
+	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "tenant"}}
+	if _, err := live.Raw().Put(t.Context(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system))); err != nil {
+		t.Fatal(err)
+	}
+	for uid, used := range map[string]bool{"tenant": true, "host": false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":%q}}`, uid)
+		}))
+		defer server.Close()
+		s, _, _ := testSession(nil)
+		s.kube.APIServer = &server.URL
+		o, cluster := &undeleteOptions{objectOptions: newObjectOptions(s)}, &connect.Cluster{Kubernetes: &connect.Kubernetes{}}
+		err := o.checkAPI(t.Context(), cluster, live, undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+		if err != nil || (cluster.Kubernetes != nil) != used {
+			t.Errorf("the %s's API server is used: %t, %v", uid, cluster.Kubernetes != nil, err)
+		}
 	}
 }
