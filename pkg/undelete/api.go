@@ -92,6 +92,9 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 		if made, err = client.Get(ctx, object.GetName(), metav1.GetOptions{}); err != nil {
 			return "", err
 		}
+		if !slices.ContainsFunc(made.GetManagedFields(), func(f metav1.ManagedFieldsEntry) bool { return f.Manager == FieldManager }) {
+			reason = existsAgain
+		}
 	case err != nil:
 		return "", err
 	}
@@ -100,7 +103,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 		err = a.Servers.Serve(ctx, []Object{o})
 		a.Mapper.Reset()
 	}
-	return "", err
+	return reason, err
 }
 
 // resource returns the client for a kind.

@@ -247,3 +247,19 @@ func TestCreatedClean(t *testing.T) {
 		}
 	}
 }
+
+// An object that someone else has created meanwhile doesn't count as written. One from an earlier try does.
+func TestCreateExisting(t *testing.T) {
+	c := newCluster(t)
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.deleteShop(nil)
+	mapper := apimeta.NewDefaultRESTMapper(nil)
+	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
+	for manager, written := range map[string]int{"helm": 0, undelete.FieldManager: 1} {
+		existing := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: manager}}}}
+		api := undelete.API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, existing), Mapper: served{mapper}}
+		if done, err := api.Create(t.Context(), c.plan(shop).Objects); err != nil || done.Written != written || len(done.Conflict) != 1-written {
+			t.Errorf("created by %s: %+v, %v", manager, done, err)
+		}
+	}
+}
