@@ -87,6 +87,9 @@ func (u *undeleter) plan(ctx context.Context, revision int64) (*undelete.Plan, e
 // firstPlan waits until a namespace is gone before it plans.
 func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 	plan, err := u.plan(ctx, u.revision)
+	if err == nil && u.target.Name != "" { // a plan for a given moment doesn't look at the deletion
+		err = undelete.CheckTerminating(ctx, u.client, u.target)
+	}
 	if !errors.Is(err, undelete.ErrTerminating) || u.target.Resource != "namespaces" || u.dryRun {
 		return plan, err
 	}
@@ -106,7 +109,7 @@ func (u *undeleter) waitForDeletion(ctx context.Context) (*undelete.Waited, erro
 		volumes = u.cluster.Kubernetes.Client.CoreV1().PersistentVolumes()
 	}
 	source := past.Join(u.then, u.client, u.revision)
-	return undelete.AfterDeletion(ctx, source, u.target, volumes, agree, func(text string) { u.notice("%s", text) })
+	return undelete.AfterDeletion(ctx, source, u.target, u.revision, volumes, agree, func(text string) { u.notice("%s", text) })
 }
 
 // nameRetained names the volumes that the command had to protect, and could not change back.
@@ -204,38 +207,52 @@ func (u *undeleter) forget(ctx context.Context) error {
 }
 
 // write writes the objects into etcd, and creates the others through the API server.
-func (u *undeleter) write(ctx context.Context, plan *undelete.Plan) (undelete.Outcome, error) {
-	newUID := objectsOf(plan.NewUID)
-	var done undelete.Outcome
-	if u.throughAPI {
-		newUID = append(plan.Objects, newUID...)
-	} else {
-		var err error
-		if done, err = plan.Run(ctx, u.client, u.servers); err != nil {
-			return done, err
+func (u *undeleter) write(ctx context.Context, plan *undelete.Plan) (done undelete.Outcome, err error) {
+	var first, last []undelete.Left
+	for _, o := range plan.NewUID {
+		if o.HoldsOthers() {
+			first = append(first, o)
+		} else {
+			last = append(last, o)
 		}
 	}
-	if len(newUID) == 0 {
-		return done, nil
+	if u.throughAPI {
+		return u.create(ctx, plan, slices.Concat(objectsOf(first), plan.Objects, objectsOf(last)))
 	}
 	if u.cluster.Kubernetes == nil {
-		done.Conflict = append(done.Conflict, plan.NewUID...)
-		return done, nil
+		done.Conflict, first, last = slices.Clone(plan.NewUID), nil, nil
+	}
+	add := func(part undelete.Outcome, err error) error {
+		done.Written += part.Written
+		done.Conflict = append(done.Conflict, part.Conflict...)
+		done.Took += part.Took
+		return err
+	}
+	if err := add(u.create(ctx, plan, objectsOf(first))); err != nil {
+		return done, err
+	}
+	if err := add(plan.Run(ctx, u.client, u.servers)); err != nil {
+		return done, err
+	}
+	err = add(u.create(ctx, plan, objectsOf(last)))
+	return done, err
+}
+
+// create creates objects through the API server.
+func (u *undeleter) create(ctx context.Context, plan *undelete.Plan, objects []undelete.Object) (made undelete.Outcome, err error) {
+	if len(objects) == 0 {
+		return made, nil
 	}
 	api, err := u.api()
 	if err != nil {
-		return done, err
+		return made, err
 	}
 	api.Servers = u.servers
-	var made undelete.Outcome
 	err = undelete.Retry(ctx, plan.Say, func() (err error) {
-		made, err = api.Create(ctx, newUID)
+		made, err = api.Create(ctx, objects)
 		return err
 	})
-	done.Written += made.Written
-	done.Conflict = append(done.Conflict, made.Conflict...)
-	done.Took += made.Took
-	return done, err
+	return made, err
 }
 
 // look is how often the command checks that the objects are still there.

@@ -31,18 +31,30 @@ type Waited struct {
 	retained []string // volumes whose policy was Delete
 }
 
+// CheckTerminating returns ErrTerminating if the target is being deleted right now.
+func CheckTerminating(ctx context.Context, live past.Source, target Target) error {
+	now, err := past.Get(ctx, live, target.key, 0)
+	if err == nil && deletedAt(now) != nil {
+		return fmt.Errorf("%w: %s", ErrTerminating, target.Name)
+	}
+	return err
+}
+
 // AfterDeletion waits until a terminating namespace is gone, because anything written back earlier would be deleted
 // again. It keeps the namespace's contents in memory. It also sets the namespace's volumes to Retain, because the
 // Delete policy would destroy their disks; [Waited.Release] undoes that. agree is called once everything has been read,
 // because etcd may compact the data while the user decides. say is called with what is being waited for. volumes may be
-// nil if there is no API server.
-func AfterDeletion(ctx context.Context, s past.Source, target Target, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (_ *Waited, err error) {
-	deletion, err := past.FindDeletion(ctx, s, target.key)
-	if err != nil {
-		return nil, err
+// nil if there is no API server. revision is the one to bring back; 0 means the last one before the deletion.
+func AfterDeletion(ctx context.Context, s past.Source, target Target, revision int64, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (_ *Waited, err error) {
+	if revision == 0 {
+		deletion, err := past.FindDeletion(ctx, s, target.key)
+		if err != nil {
+			return nil, err
+		}
+		revision = deletion.Whole
 	}
-	w := &Waited{Revision: deletion.Whole, volumes: volumes}
-	w.Source, err = past.Hold(ctx, s, target.all(), deletion.Whole, func(kv past.KeyValue) bool {
+	w := &Waited{Revision: revision, volumes: volumes}
+	w.Source, err = past.Hold(ctx, s, target.all(), revision, func(kv past.KeyValue) bool {
 		o, ok := target.parse(kv.Key)
 		return ok && (target.contains(o) || o.Resource == "ipaddresses")
 	})
@@ -70,7 +82,7 @@ func AfterDeletion(ctx context.Context, s past.Source, target Target, volumes co
 		if err != nil {
 			return nil, err
 		}
-		if now == nil || now.CreateRevision > deletion.Whole { // someone recreated it immediately
+		if deletedAt(now) == nil { // it is gone, or someone recreated it immediately
 			break
 		}
 		if time.Now().After(next) {

@@ -104,6 +104,11 @@ type Object struct {
 	service string                        // key of the Service that an IP address belongs to
 }
 
+// HoldsOthers reports whether the object is a namespace or a definition, which must exist before its objects.
+func (o Object) HoldsOthers() bool {
+	return o.Resource == crds || o.Resource == namespaces && o.Group == ""
+}
+
 // Left is an object that is not written back, and why.
 type Left struct {
 	Object

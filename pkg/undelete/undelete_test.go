@@ -701,7 +701,7 @@ func TestAfterDeletionMadeAgain(t *testing.T) {
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	waited, err := undelete.AfterDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, nil, func() error {
+	waited, err := undelete.AfterDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, 0, nil, func() error {
 		c.delete("secrets/shop/s", "namespaces/shop")
 		c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "new"}})
 		return nil
@@ -767,7 +767,7 @@ func TestAfterDeletion(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	waited, err := undelete.AfterDeletion(c.Context(), past.Live{Client: c.client}, shop, volumes, func() error { return nil }, func(text string) { waiting <- text })
+	waited, err := undelete.AfterDeletion(c.Context(), past.Live{Client: c.client}, shop, 0, volumes, func() error { return nil }, func(text string) { waiting <- text })
 	if err != nil {
 		t.Fatal(err)
 	}

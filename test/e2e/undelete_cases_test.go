@@ -29,6 +29,7 @@ func TestUndeleteCases(t *testing.T) {
 		for name, play := range map[string]func(*scene){
 			"work":        undeleteWork,
 			"orphan":      undeleteWithOrphan,
+			"no-owner":    undeleteWithoutOwner,
 			"tokens":      undeleteTokens,
 			"made-again":  undeleteMadeAgain,
 			"addresses":   undeleteAddresses,
@@ -159,11 +160,11 @@ func (s *scene) undelete(object string, flags ...string) string {
 
 // undeleteBlocked brings back the namespace while something blocks its deletion. It calls release when the command has
 // named the cause.
-func (s *scene) undeleteBlocked(cause string, release func() error) {
+func (s *scene) undeleteBlocked(cause string, release func() error, flags ...string) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
 	defer cancel()
-	c := exec.CommandContext(ctx, plugin, append([]string{"undelete", "namespace/" + s.ns, "--yes", "--wait", "0"}, certFlags()...)...)
+	c := exec.CommandContext(ctx, plugin, append([]string{"undelete", "namespace/" + s.ns, "--yes", "--wait", "0"}, append(certFlags(), flags...)...)...)
 	c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
 	stderr, err := c.StderrPipe()
 	if err != nil {
@@ -565,6 +566,24 @@ metadata: {name: settings, namespace: NS}
 	s.untilGone("configmap/settings")
 	s.undeleteBlocked("example.com/hold", release)
 	s.same(before)
+
+	moment := kubectl(s.T, "label", "namespace", s.ns, "round=2", "-o", "jsonpath={.metadata.resourceVersion}")
+	kubectl(s.T, "delete", "namespace", s.ns, "--wait=false")
+	s.untilGone("configmap/settings")
+	s.undeleteBlocked("example.com/hold", release, "--at", moment)
+	s.same(before)
+}
+
+// A namespace whose owner is gone gets a new UID. Its contents keep theirs.
+func undeleteWithoutOwner(s *scene) {
+	uid := kubectl(s.T, "create", "clusterrole", s.ns, "--verb=get", "--resource=pods", "-o", "jsonpath={.metadata.uid}")
+	kubectl(s.T, "patch", "namespace", s.ns, "-p", fmt.Sprintf(
+		`{"metadata": {"ownerReferences": [{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "name": %q, "uid": %q}]}}`, s.ns, uid))
+	s.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: NS}}`)
+	before := s.uids()
+	s.remove("namespace/"+s.ns, "clusterrole/"+s.ns)
+	s.says(s.undelete("namespace/"+s.ns), "no longer exists")
+	s.until("configmap/settings", ".metadata.uid", before["ConfigMap settings"])
 }
 
 // The garbage collector is still deleting an object's dependents when the object
