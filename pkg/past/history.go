@@ -87,6 +87,9 @@ func describe(change Change, before *unstructured.Unstructured) (Edit, *unstruct
 		at = after.GetCreationTimestamp().Time
 	case after.GetDeletionTimestamp() != nil && (before == nil || before.GetDeletionTimestamp() == nil):
 		edit.Action, at = "deleting", after.GetDeletionTimestamp().Time
+		if grace := after.GetDeletionGracePeriodSeconds(); grace != nil { // the timestamp is the end of the grace period
+			at = at.Add(-time.Duration(*grace) * time.Second)
+		}
 	}
 	edit.By = by
 	if !at.IsZero() {
@@ -167,6 +170,9 @@ func compare(path string, before, after any, fields *[]Field) {
 		old, wasMap = byName(before)
 		now, isMap = byName(after)
 		part = func(name string) string { return path + "[" + name + "]" }
+		if was, is := order(before, now), order(after, old); wasMap && isMap && !slices.Equal(was, is) {
+			*fields = append(*fields, Field{path + "[*].name", was, is})
+		}
 	}
 	if !wasMap || !isMap {
 		*fields = append(*fields, Field{path, before, after})
@@ -199,4 +205,16 @@ func byName(value any) (map[string]any, bool) {
 		named[name] = element
 	}
 	return named, true
+}
+
+// order returns the names of those elements of a list that are also in other.
+func order(value any, other map[string]any) (names []any) {
+	list, _ := value.([]any)
+	for _, element := range list {
+		object, _ := element.(map[string]any)
+		if name, _ := object["name"].(string); other[name] != nil {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -1,0 +1,34 @@
+package past
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestCompareOrder(t *testing.T) {
+	steps := func(names ...string) map[string]any {
+		var list []any
+		for _, name := range names {
+			list = append(list, map[string]any{"name": name})
+		}
+		return map[string]any{"steps": list}
+	}
+	for want, after := range map[string]map[string]any{
+		"[{.steps[*].name [a b] [b a]}]":  steps("b", "a"),
+		"[{.steps[c] <nil> map[name:c]}]": steps("a", "c", "b"),
+	} {
+		if got := fmt.Sprint(Compare(steps("a", "b"), after)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestDeletingWithGracePeriod(t *testing.T) {
+	var change Change
+	change.ModRevision = 2
+	change.Value = []byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"deletionTimestamp":"2026-01-01T13:00:00Z","deletionGracePeriodSeconds":3600}}`)
+	if edit, _ := describe(change, nil); edit.Action != "deleting" || !edit.At.Equal(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)) {
+		t.Errorf("got %+v, want deleting at noon", edit)
+	}
+}
