@@ -62,6 +62,8 @@ type Options struct {
 	// GiveUpAfter is how long the control plane may be stopped before the nodes go back to the old data.
 	GiveUpAfter time.Duration
 	Back        bool // go back now
+	// Abandon limits Back to the recovery that is under way. If that has ended meanwhile, nothing is undone.
+	Abandon bool
 	// Unattended is set if no person watches this process. It then waits no longer than GiveUpAfter for the other nodes,
 	// so that a forgotten recovery can't begin days later.
 	Unattended bool
@@ -143,7 +145,7 @@ func (r *run) begin(ctx context.Context) error {
 		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
 		r.Back = false
 		return nil // continue with the earlier instructions
-	case r.Back && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
+	case r.Back && !r.Abandon && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
 		id, dir := r.journal.undoable()
 		r.Back, r.undoing = false, id // undoing is a recovery too: others have seen the new data
 		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); errors.Is(err, restore.ErrNoSpace) {
@@ -181,15 +183,21 @@ func (r *run) rescue(ctx context.Context) (err error) {
 	if r.healthy(ctx) {
 		return ErrQuorum
 	}
-	r.journal.State = State{Member: r.Member} // so that undo starts this node's control plane again
-	if err := r.journal.write(); err != nil {
+	stopping := *r.journal // r.journal keeps the last recovery, which can be undone until a new one succeeds
+	stopping.State = State{Member: r.Member, Floor: r.journal.State.Floor}
+	if err := stopping.write(); err != nil { // so that undo starts this node's control plane again
 		return err
 	}
 	r.say("stopping this node's control plane, to read all that its etcd has stored")
 	defer func() {
-		if err != nil {
-			err = errors.Join(err, r.release(allPods...))
+		if err == nil {
+			return
 		}
+		failed := r.release(allPods...)
+		if failed == nil {
+			failed = r.journal.write()
+		}
+		err = errors.Join(err, failed)
 	}()
 	for began := time.Now(); !r.late(time.Since(began)); {
 		if stopped, err := r.stop(); err != nil || stopped {

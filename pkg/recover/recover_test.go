@@ -483,3 +483,29 @@ func TestOnceAlone(t *testing.T) {
 	p.recover(Options{Snapshot: takeSnapshot(t, client)})
 	p.interrupt([]string{"waiting for the node that has the snapshot"}, Options{})[0].kill()
 }
+
+// Neither a late order to abandon a recovery nor a failed rescue affects the recovery before it.
+func TestEarlierRecoveryStays(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	p.recover(Options{}, Options{Snapshot: snapshot}, Options{})
+	n := p.nodes[0]
+	done, _ := ReadJournal(n.Kubernetes)
+	fail := func(o Options) *Journal {
+		t.Helper()
+		before, _ := ReadJournal(n.Kubernetes)
+		o.Unattended, o.After, o.GiveUpAfter = true, before.State.Plan.ID, 3*time.Second
+		err := n.recover(o).wait(t)
+		after, _ := ReadJournal(n.Kubernetes)
+		if id, dir := after.undoable(); id != done.State.Plan.ID || !exists(dir) {
+			t.Fatalf("after %+v (%v), undo would be of %q in %q", o, err, id, dir)
+		}
+		return after
+	}
+	given := fail(Options{Snapshot: snapshot}) // the other nodes don't take part
+	if after := fail(Options{Back: true, Abandon: true}); after.State.Plan.ID != given.State.Plan.ID {
+		t.Errorf("abandoning has started another recovery: %+v", after.State.Plan)
+	}
+	n.lose()
+	fail(Options{Survivor: true})
+}

@@ -156,7 +156,7 @@ func Resume(nodes []*Node, common Job) (jobs []Job) {
 		case !slices.ContainsFunc(plan.Members, func(m restore.Target) bool { return m.Name == n.Member }):
 			continue
 		case n.State.UnderWay() && giveUp:
-			j.Back = true
+			j.Back, j.Abandon = true, true
 		case n.State.UnderWay(), j.After == plan.ID:
 			j.After = "" // the recovery has begun
 		case giveUp: // the node has not joined, and must not undo the previous recovery
