@@ -37,16 +37,36 @@ func Run(ctx context.Context, jobs []Job, notice func(string)) (*recover.Proof, 
 	// Following a node starts its job. The first node makes the plan beforehand, so that no node waits for one that
 	// fails.
 	if first := nodes[0]; len(nodes) > 1 && first.job.leads() {
-		var ended result
-		if err := first.call(ctx, request{Op: opStart, Job: first.job}, nil, &ended); err != nil {
+		ended, err := first.startLead(ctx, notice)
+		if err != nil {
 			return nil, fmt.Errorf("%w: start it on %s: %w", ErrUnknown, first.Member, err)
 		}
-		if ended.Error != "" {
+		if ended {
 			nodes = nodes[:1]
 		}
 	}
 	notice("starting the recovery; if this command is interrupted, run it again")
 	return Follow(ctx, nodes, jobs[0].GiveUpAfter, notice)
+}
+
+// startLead starts the job that makes the plan, and reports whether it has already ended. It asks again if the
+// connection is lost, which is safe because a node starts a job with a given ID only once.
+func (n *Node) startLead(ctx context.Context, notice func(string)) (ended bool, err error) {
+	for lost := (time.Time{}); ; sleep(ctx, time.Second) {
+		var answer leadAnswer
+		err := n.call(ctx, request{Op: opStart, Job: n.job}, nil, &answer)
+		switch {
+		case err == nil && answer.Error != "":
+			return false, failure(answer.Error)
+		case err == nil, ctx.Err() != nil:
+			return answer.Ended, err
+		case lost.IsZero():
+			lost = time.Now()
+			notice(fmt.Sprintf("%s: can't be reached; trying again until %s", n.Member, lost.Add(straggler).Format("15:04")))
+		case time.Since(lost) > straggler:
+			return false, err
+		}
+	}
 }
 
 // Follow shows what the nodes' jobs do, until they end. It connects again if it loses a node, and restarts the job of a

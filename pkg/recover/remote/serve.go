@@ -86,6 +86,10 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 	switch r.Op {
 	case opWork:
 		return work(ctx, do)
+	case opStart:
+		if r.Job != nil {
+			return json.NewEncoder(out).Encode(lead(ctx, r.Job))
+		}
 	case opFollow:
 		if err := start(ctx, r.Job); err != nil {
 			return json.NewEncoder(out).Encode(event{Result: &result{Error: err.Error()}})
@@ -106,7 +110,8 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 	case r.Op == opLook:
 		n := &Node{}
 		ended, unfinished := os.Stat(resultFile)
-		if job := load[Job](jobFile); job != nil && (unfinished != nil || time.Since(ended.ModTime()).Abs() < remembered) {
+		// A job that has no plan yet can't be resumed, because the other nodes have not been started.
+		if job := load[Job](jobFile); job != nil && (unfinished != nil && (job.Abandon || planned(job.After)) || unfinished == nil && time.Since(ended.ModTime()).Abs() < remembered) {
 			n.Request = job.Request
 		}
 		n.Look, err = node.Look(ctx, journal)
@@ -115,8 +120,6 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		answer, err = receive(ctx, node, *r.Backup, in)
 	case r.Op == opDiscard:
 		err = os.RemoveAll(inbox(node))
-	case r.Op == opStart && r.Job != nil:
-		answer, err = lead(ctx, r.Job)
 	default:
 		err = fmt.Errorf("%w: this one doesn't know the request %q", ErrProgram, r.Op)
 	}
@@ -158,17 +161,28 @@ func start(ctx context.Context, job *Job) error {
 	return launch(ctx)
 }
 
+// leadAnswer is the answer to opStart. It carries the error, so that the caller can tell it from a lost connection.
+type leadAnswer struct {
+	Error string // why the job doesn't run
+	Ended bool   // it has failed before it made a plan
+}
+
 // lead starts the job that supplies the data, and returns when it has made the plan, or has ended.
-func lead(ctx context.Context, job *Job) (*result, error) {
-	if err := start(ctx, job); err != nil {
-		return nil, err
+func lead(ctx context.Context, job *Job) leadAnswer {
+	err := start(ctx, job)
+	if err == nil {
+		err = revive(ctx) // the node may have been restarted since it got the job
 	}
-	for ; !planned(job.After) && ctx.Err() == nil; sleep(ctx, time.Second/10) {
+	for ; err == nil && !planned(job.After); err = ctx.Err() {
 		if ended := load[result](resultFile); ended != nil {
-			return ended, nil
+			return leadAnswer{Ended: ended.Error != ""}
 		}
+		sleep(ctx, time.Second/10)
 	}
-	return &result{}, ctx.Err()
+	if err != nil {
+		return leadAnswer{Error: err.Error()}
+	}
+	return leadAnswer{}
 }
 
 // planned reports whether the journal has a plan other than the one with this ID.
