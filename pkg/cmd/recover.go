@@ -154,7 +154,7 @@ func (o *recoverOptions) run(ctx context.Context) error {
 			err = o.agreed(ctx, question, o.yes)
 		}
 		if err != nil {
-			if o.Snapshot == o.Node.SnapshotPath() {
+			if o.Snapshot == o.Node.SnapshotPath() && !journal.UnderWay() {
 				err = errors.Join(err, os.Remove(o.Snapshot))
 			}
 			return err
@@ -300,7 +300,7 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	switch {
-	case journal.UnderWay() && !o.Back:
+	case journal.UnderWay() && !o.Back && (o.Snapshot == "" || journal.State.Phase != recover.Joined): // until then, another snapshot replaces the plan
 		return ""
 	case o.Back && finished:
 		text = "Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost."
