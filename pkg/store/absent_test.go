@@ -2,9 +2,13 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -55,4 +59,51 @@ func openAnswering(t *testing.T, answer http.HandlerFunc) *Bucket {
 	}
 	t.Cleanup(func() { bucket.Close() })
 	return bucket
+}
+
+func TestPlantedNameEndsNoListing(t *testing.T) {
+	dir, names := t.TempDir(), []string{"__0x7a__"}
+	for i := range 1500 {
+		names = append(names, fmt.Sprint("segment-", i))
+	}
+	for _, name := range names {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	bucket, err := OpenBucket(t.Context(), dir, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bucket.Close()
+	if got, err := bucket.objects(t.Context(), ""); err != nil || len(got) != len(names) {
+		t.Errorf("listed %d of %d objects, %v", len(got), len(names), err)
+	}
+}
+
+// An object in cold storage is skipped like a damaged one. Missing rights are a failure of the store.
+func TestPlantedInColdStorage(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		code := path.Base(r.URL.Path)
+		w.Header().Set("X-Ms-Error-Code", code)
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+	}))
+	defer server.Close()
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	blobs := &azure.Server{Address: server.Listener.Addr().String(), Container: "archive"}
+	blobs.Login(t)
+	for location, cold := range map[string]string{"s3://archive?use_path_style=true&endpoint=" + server.URL: "InvalidObjectState", blobs.URL(""): "BlobArchived"} {
+		bucket, err := OpenBucket(t.Context(), location, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer bucket.Close()
+		for _, code := range []string{cold, "AccessDenied"} {
+			if _, err := bucket.open(t.Context(), code, -1); err == nil || errors.Is(err, ErrDamaged) != (code == cold) {
+				t.Errorf("%s, %s: %v", bucket, code, err)
+			}
+		}
+	}
 }

@@ -5,19 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go"
 	"gocloud.dev/blob"
 	_ "gocloud.dev/blob/azureblob" // azblob://
 	"gocloud.dev/blob/fileblob"
 	_ "gocloud.dev/blob/s3blob" // s3://
 	"gocloud.dev/gcerrors"
+	"google.golang.org/api/googleapi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs"
@@ -179,10 +185,25 @@ func (b *Bucket) sync(key string) error {
 // open reads an object from its start. A length of -1 means all of it.
 func (b *Bucket) open(ctx context.Context, key string, length int64) (io.ReadCloser, error) {
 	r, err := b.NewRangeReader(ctx, key, 0, length, nil)
+	if unreadable(err) {
+		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, notFound(err))
 	}
 	return r, nil
+}
+
+// unreadable reports whether the store refuses one object because of how it was stored. Whoever adds an object chooses
+// that, so it must not look like a failure of the whole store.
+func unreadable(err error) bool {
+	if s3, ok := errors.AsType[smithy.APIError](err); ok {
+		return s3.ErrorCode() == "InvalidObjectState" || s3.ErrorCode() == "InvalidRequest" // the latter is for SSE-C
+	}
+	if google, ok := errors.AsType[*googleapi.Error](err); ok {
+		return google.Code == http.StatusBadRequest // for a customer-supplied key
+	}
+	return bloberror.HasCode(err, bloberror.BlobArchived, bloberror.BlobUsesCustomerSpecifiedEncryption)
 }
 
 func notFound(err error) error {
@@ -206,7 +227,8 @@ func (b *Bucket) folders(ctx context.Context, folder string) (names []string, er
 			names = append(names, strings.TrimSuffix(strings.TrimPrefix(o.Key, folder), "/"))
 		}
 	})
-	return names, err
+	slices.Sort(names)
+	return slices.Compact(names), err // a planted name can be listed as a real one: see storedName
 }
 
 // objects returns the objects directly in a folder.
@@ -223,14 +245,11 @@ func (b *Bucket) objects(ctx context.Context, folder string) (list []stored, err
 // planted "a__0x2d__b" as "a-b", which is another object or none.
 func storedName(o *blob.ListObject) string {
 	var (
-		file  os.FileInfo
 		s3    s3types.Object
 		azure container.BlobItem
 	)
 	key := o.Key
 	switch {
-	case o.As(&file):
-		key = file.Name()
 	case o.As(&s3) && s3.Key != nil:
 		key = *s3.Key
 	case o.As(&azure) && azure.Name != nil:
@@ -240,6 +259,9 @@ func storedName(o *blob.ListObject) string {
 }
 
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
+	if b.dir != "" {
+		return b.listFolder(folder, each)
+	}
 	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/"})
 	for {
 		o, err := it.Next(ctx)
@@ -251,4 +273,29 @@ func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListOb
 		}
 		each(o)
 	}
+}
+
+// listFolder lists a folder of the file system. The driver's own pages end early if an escaped name is planted there.
+// Like an object store, it has no folders without objects.
+func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
+	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("list the archive: %w", err)
+	}
+	for _, entry := range entries {
+		switch info, err := entry.Info(); {
+		case errors.Is(err, fs.ErrNotExist): // renamed or pruned just now
+		case err != nil:
+			return fmt.Errorf("list the archive: %w", err)
+		case !entry.IsDir() || hasFile(filepath.Join(dir, entry.Name())):
+			each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: info.Size(), ModTime: info.ModTime()})
+		}
+	}
+	return nil
+}
+
+func hasFile(dir string) bool {
+	entries, _ := os.ReadDir(dir) // a folder that we can't read, such as lost+found, is not ours
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || hasFile(filepath.Join(dir, e.Name())) })
 }

@@ -144,7 +144,7 @@ func (a *Archive) dataOf(ctx context.Context, timeline TimelineID, b Base, data 
 		return plain, true, err
 	}
 	const ageHeader = "age-encryption.org/"
-	r, err := a.bucket.NewRangeReader(ctx, a.key(timeline, plain.name), 0, int64(len(ageHeader)), nil)
+	r, err := a.bucket.open(ctx, a.key(timeline, plain.name), int64(len(ageHeader)))
 	if err != nil {
 		return plain, true, err
 	}

@@ -93,6 +93,13 @@ func plantedAliases(t *testing.T, bucket *Bucket) {
 	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
 		t.Errorf("listed %q, %v, want %q", got, err, want)
 	}
+	if err := bucket.WriteAll(t.Context(), "__0x61__liases/x", []byte("x"), nil); err != nil {
+		t.Fatal(err)
+	}
+	defer bucket.Delete(t.Context(), "__0x61__liases/x")
+	if got, err := bucket.folders(t.Context(), ""); err != nil || slices.Index(got, "aliases") != len(got)-1 {
+		t.Errorf("listed the folders %q, %v, want the real one once", got, err)
+	}
 }
 
 func contract(t *testing.T, bucket *Bucket) {
