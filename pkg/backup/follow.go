@@ -296,7 +296,7 @@ func (s *session) bases(ctx context.Context) error {
 
 // holdOff returns how long to wait before taking a base when recent ones were started and never
 // completed. Without it, a writer that keeps crashing would make etcd stream a snapshot at every
-// start.
+// start. It is at most four minutes, because anyone who can add objects can plant such bases.
 func (s *session) holdOff() time.Duration {
 	if s.tip.contents == nil {
 		return 0
@@ -310,7 +310,7 @@ func (s *session) holdOff() time.Duration {
 	if recent == 0 {
 		return 0
 	}
-	hold := min(time.Minute<<min(recent-1, 10), s.options.Every)
+	hold := min(time.Minute<<min(recent-1, 2), s.options.Every)
 	s.notify(Notice{Warning: fmt.Sprintf("%d bases of the last hour did not finish: the next one is taken in %s", recent, hold)})
 	return hold
 }

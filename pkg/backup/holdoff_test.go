@@ -1,0 +1,19 @@
+package backup
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+func TestHoldOffIsShort(t *testing.T) {
+	for unfinished, want := range map[int]time.Duration{0: 0, 1: time.Minute, 100: 4 * time.Minute} {
+		contents := &store.Contents{UncommittedMarks: slices.Repeat([]store.Mark{{Time: time.Now()}}, unfinished)}
+		s := &session{options: ArchiveOptions{Every: 24 * time.Hour}.withDefaults(), tip: &tip{contents: contents}}
+		if got := s.holdOff(); got != want {
+			t.Errorf("after %d unfinished bases it waits %s, want %s", unfinished, got, want)
+		}
+	}
+}
