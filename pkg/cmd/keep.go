@@ -111,13 +111,15 @@ func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) (
 		if err != nil {
 			return nil, err
 		}
-		c, ignored, err := f.realSegments(ctx, a, c)
+		c, ignored, err := f.realSegments(ctx, a, c, now)
 		if err != nil {
 			return nil, err
 		}
 		p := c.PlanPruning(f.rules, now)
-		if !a.Origin().Proven && slices.ContainsFunc(slices.Concat(p.Kept, p.Bases), func(b store.Base) bool { return b.Signed }) {
-			return nil, withHints(&usageError{errSigned}, signPublicHint)
+		for _, b := range slices.Concat(p.Kept, p.Bases) {
+			if b.Signed && !a.Origin().Proven {
+				return nil, withHints(&usageError{fmt.Errorf("full backup %d in timeline %s: %w", b.Revision, t.ID, errSigned)}, signPublicHint)
+			}
 		}
 		if ignored > 0 {
 			p.Ignored = append(p.Ignored, store.Ignored{
@@ -131,11 +133,17 @@ func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) (
 	return plans, damage
 }
 
-// realSegments leaves out segments that somebody else may have added, because their sizes influence what is
-// deleted.
-func (f *keepFlags) realSegments(ctx context.Context, a *store.Archive, c *store.Contents) (*store.Contents, int, error) {
-	if f.rules.MaxSize == 0 || c.Bytes <= f.rules.MaxSize {
-		return c, 0, nil
+// realSegments leaves out segments that somebody else may have added. Their sizes would influence what is deleted, and
+// their names could make lost revisions look pruned.
+func (f *keepFlags) realSegments(ctx context.Context, a *store.Archive, c *store.Contents, now time.Time) (*store.Contents, int, error) {
+	if f.rules.MaxSize == 0 || c.Bytes <= f.rules.MaxSize { // only those that begin before the window matter
+		p, read := c.PlanPruning(f.rules, now), map[store.Segment]bool{}
+		old := slices.DeleteFunc(slices.Clone(c.Segments), func(s store.Segment) bool { return p.Empty() || s.First > p.Window })
+		_, planted, err := a.RealSegments(ctx, &store.Contents{Timeline: c.Timeline, Segments: old}, read)
+		if err != nil {
+			return nil, 0, err
+		}
+		return c.Without(nil, slices.DeleteFunc(old, func(s store.Segment) bool { return read[s] })), planted, nil
 	}
 	if f.real == nil {
 		f.real = map[store.TimelineID]map[store.Segment]bool{}

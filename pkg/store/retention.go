@@ -38,6 +38,8 @@ type Pruning struct {
 	Data     []string   `json:"-"` // data of bases that were never completed
 	Bytes    int64      `json:"bytes"`
 	Kept     []Base     `json:"-"`
+	// Window is the last revision before the changes that are kept.
+	Window segment.Revision `json:"-"`
 	// Ignored are objects that are neither counted nor deleted.
 	Ignored []Ignored `json:"ignored,omitempty"`
 	Holes   []Hole    `json:"holes,omitempty"` // all holes after the pruning
@@ -239,6 +241,7 @@ func (r *retention) window(anchor int) segment.Revision {
 // fill lists what is deleted: bases that are not kept, and everything before the window.
 func (r *retention) fill(p *Pruning, kept map[Mark]bool, anchor int) {
 	c, window := r.contents, r.window(anchor)
+	p.Window = window
 	for _, b := range slices.Backward(r.bases) {
 		if kept[b.Mark] {
 			p.Kept = append(p.Kept, b)
