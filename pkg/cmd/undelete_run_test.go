@@ -90,7 +90,7 @@ func TestUndeleteLeavesTheHostAlone(t *testing.T) {
 	for uid, used := range map[string]bool{"tenant": true, "host": false} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":%q}}`, uid)
+			_, _ = fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":%q}}`, uid)
 		}))
 		defer server.Close()
 		s, _, _ := testSession(nil)

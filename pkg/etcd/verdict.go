@@ -324,6 +324,6 @@ func (j *judgement) judgeQuota(m MemberView) {
 }
 
 // AddCommand returns the command that added a member which never started. Run again, it only prints the next steps.
-func (m MemberView) AddCommand() command.Command {
-	return command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", strings.Join(m.Member.PeerURLs, ","))
+func (v MemberView) AddCommand() command.Command {
+	return command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", strings.Join(v.Member.PeerURLs, ","))
 }

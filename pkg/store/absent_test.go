@@ -87,7 +87,7 @@ func TestPlantedInColdStorage(t *testing.T) {
 		code := path.Base(r.URL.Path)
 		w.Header().Set("X-Ms-Error-Code", code)
 		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+		_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
 	}))
 	defer server.Close()
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")

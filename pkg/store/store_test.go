@@ -83,7 +83,7 @@ func plantedAliases(t *testing.T, bucket *Bucket) {
 		if err := bucket.WriteAll(t.Context(), "aliases/"+name, []byte(name), nil); err != nil {
 			t.Fatal(err)
 		}
-		defer bucket.Delete(t.Context(), "aliases/"+name)
+		defer bucket.Delete(t.Context(), "aliases/"+name) //nolint:errcheck // the bucket is temporary
 	}
 	objects, err := bucket.objects(t.Context(), "aliases/")
 	var got []string
@@ -96,7 +96,7 @@ func plantedAliases(t *testing.T, bucket *Bucket) {
 	if err := bucket.WriteAll(t.Context(), "__0x61__liases/x", []byte("x"), nil); err != nil {
 		t.Fatal(err)
 	}
-	defer bucket.Delete(t.Context(), "__0x61__liases/x")
+	defer bucket.Delete(t.Context(), "__0x61__liases/x") //nolint:errcheck // the bucket is temporary
 	if got, err := bucket.folders(t.Context(), ""); err != nil || slices.Index(got, "aliases") != len(got)-1 {
 		t.Errorf("listed the folders %q, %v, want the real one once", got, err)
 	}

@@ -122,7 +122,7 @@ func startArchived(t *testing.T) *serve.Server {
 		}
 	}
 	cancel()
-	<-ended
+	<-ended //nolint:errcheck // it was canceled
 	records, err := openArchive(t.Context(), archive, restore.When{Revision: segment.Revision(revision)})
 	if err != nil {
 		t.Fatal(err)
