@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -115,7 +116,11 @@ func (u *uploader) drain(ctx context.Context) error {
 // put retries until the store has the body or ctx ends.
 func (u *uploader) put(ctx context.Context, timeline store.TimelineID, e *segment.Envelope, body sealedBody) error {
 	return retry(ctx, u.failed, func(ctx context.Context) error {
-		return u.archive.PutSegment(ctx, timeline, e, body.file.reader())
+		err := u.archive.PutSegment(ctx, timeline, e, body.file.reader())
+		if errors.Is(err, store.ErrExists) { // someone has planted an object with this name, so choose another name
+			e.Writer = segment.WriterID(rand.Uint32())
+		}
+		return err
 	})
 }
 

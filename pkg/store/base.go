@@ -75,7 +75,7 @@ func (a *Archive) PutBase(ctx context.Context, timeline TimelineID, m Mark, writ
 		return err
 	})
 	if written { // the store may have it although its answer was lost
-		err = a.unlessSame(ctx, key, h.n, err)
+		err = a.unlessSame(ctx, key, h.n, h.n, [sha256.Size]byte(h.sum.Sum(nil)), err)
 	}
 	return h.n, hex.EncodeToString(h.sum.Sum(nil)), err
 }

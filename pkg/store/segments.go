@@ -15,8 +15,8 @@ import (
 func (a *Archive) SealBody(w io.Writer) (io.WriteCloser, error) { return a.keys.seal(w) }
 
 // PutSegment stores a segment whose body was written through SealBody, and signs its envelope if
-// the writer has a key. If an object with this name and size exists, it is the same one, because
-// names are unique to a writer. So an upload without an answer can be repeated.
+// the writer has a key. It is no error if the same segment exists, so an upload without an answer
+// can be repeated. If another object has its name, the error is ErrExists.
 func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segment.Envelope, body io.Reader) error {
 	s := Segment{Name: e.Name(), Sealed: a.keys.Encrypts()}
 	key := a.key(timeline, s.object())
@@ -35,25 +35,37 @@ func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segmen
 		}
 		return err
 	})
-	return a.unlessSame(ctx, key, int64(len(head))+e.Body.Size, err)
+	return a.unlessSame(ctx, key, int64(len(head))+e.Body.Size, int64(len(head)), sha256.Sum256(head), err)
 }
 
 // PutIdle records that a revision was still the latest at a time.
 func (a *Archive) PutIdle(ctx context.Context, timeline TimelineID, m Mark) error {
 	key := a.key(timeline, m.name("idle"))
 	err := a.bucket.put(ctx, key, func(io.Writer) error { return nil })
-	return a.unlessSame(ctx, key, 0, err)
+	return a.unlessSame(ctx, key, 0, 0, sha256.Sum256(nil), err)
 }
 
-// unlessSame returns nil instead of err if the object exists with the right size. Object stores
-// show only complete objects, and may refuse a second upload with any error. In a folder, only
-// ErrExists means that the object is complete.
-func (a *Archive) unlessSame(ctx context.Context, key string, size int64, err error) error {
+// unlessSame returns nil instead of err if the object exists with the right size, and its first n bytes
+// have the right checksum. Object stores show only complete objects, and may refuse a second upload
+// with any error. In a folder, only ErrExists means that the object is complete.
+func (a *Archive) unlessSame(ctx context.Context, key string, size, n int64, sum [sha256.Size]byte, err error) error {
 	if err == nil || ctx.Err() != nil || !isExists(err) && a.bucket.dir != "" {
 		return err
 	}
 	attributes, attrErr := a.bucket.Attributes(ctx, key)
 	if attrErr != nil || attributes.Size != size {
+		return err
+	}
+	if size == 0 {
+		return nil
+	}
+	r, readErr := a.bucket.open(ctx, key, n)
+	if readErr != nil {
+		return err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	there := sha256.New()
+	if _, readErr := io.Copy(there, r); readErr != nil || !bytes.Equal(there.Sum(nil), sum[:]) {
 		return err
 	}
 	return nil

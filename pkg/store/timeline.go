@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -63,13 +64,7 @@ func (a *Archive) putDocument(ctx context.Context, timeline TimelineID, object s
 		_, err := io.Copy(w, bytes.NewReader(b))
 		return err
 	})
-	if err == nil || a.unlessSame(ctx, key, int64(len(b)), err) != nil {
-		return err
-	}
-	if there, readErr := a.bucket.ReadAll(ctx, key); readErr != nil || !bytes.Equal(there, b) {
-		return err
-	}
-	return nil
+	return a.unlessSame(ctx, key, int64(len(b)), int64(len(b)), sha256.Sum256(b), err)
 }
 
 func (a *Archive) getDocument(ctx context.Context, timeline TimelineID, object string, v any) (d document, err error) {
