@@ -52,6 +52,10 @@ type Notice struct {
 	Progress *Event // of a base that is being taken
 	Warning  string
 	Err      error // from the store or from a base; it will be retried
+	// Waiting is set with the Err of a segment: the number of segments that wait for the store. Captured is their last
+	// revision.
+	Waiting  int
+	Captured segment.Revision
 }
 
 // SegmentNotice reports a segment that was written to the archive.
@@ -73,6 +77,7 @@ type BaseNotice struct {
 type TimelineNotice struct {
 	Timeline store.Timeline
 	Opened   bool
+	Until    time.Time // of the newest state that the archive had; zero if it had none
 }
 
 func (o ArchiveOptions) withDefaults() ArchiveOptions {

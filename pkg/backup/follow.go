@@ -171,7 +171,6 @@ func (s *session) follow(ctx context.Context) error {
 	s.up = newUploader()
 	s.up.archive, s.up.identity, s.up.writer = s.options.Archive, s.identity, s.writer
 	s.up.notify = s.notify
-	s.up.failed = func(err error) { s.notify(Notice{Err: err}) }
 	rec := &recorder{flush: s.options.Flush, spool: spool, seal: s.options.Archive.SealBody, now: s.options.Now, done: s.up.add}
 	if s.state == decided {
 		s.up.decide(s.timeline, s.tip.before)

@@ -55,7 +55,7 @@ func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail 
 	if s.options.Every <= 0 {
 		return fmt.Errorf("%w: %s", ErrBaseNeeded, detail)
 	}
-	if spare := s.tip.spare; spare != nil && spare.timeline.Parent == s.tip.timeline.ID {
+	if spare := s.tip.spare; spare != nil && s.canUse(spare) {
 		s.timeline, s.tip = spare.timeline.ID, spare
 		s.notifyTimeline(spare.timeline, false)
 		return nil
@@ -66,6 +66,14 @@ func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail 
 	}
 	s.timeline, s.tip = t, &tip{}
 	return nil
+}
+
+// canUse reports whether a timeline that has no base yet is of etcd's present history. It may already have segments,
+// and etcd may have been restored again since.
+func (s *session) canUse(spare *tip) bool {
+	head := s.point.Revision
+	return spare.timeline.Identity.Segment().Cluster == s.identity.Cluster &&
+		(len(spare.contents.Segments) == 0 || spare.contents.Highest(head) <= head && !errors.Is(s.reason, capture.ErrFork))
 }
 
 func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail string) (store.TimelineID, error) {
@@ -82,5 +90,5 @@ func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail s
 }
 
 func (s *session) notifyTimeline(t store.Timeline, opened bool) {
-	s.options.OnNotice(Notice{Time: s.options.Now(), Timeline: &TimelineNotice{Timeline: t, Opened: opened}})
+	s.options.OnNotice(Notice{Time: s.options.Now(), Timeline: &TimelineNotice{Timeline: t, Opened: opened, Until: s.tip.point.Time}})
 }

@@ -25,7 +25,6 @@ type uploader struct {
 	identity segment.Identity
 	writer   segment.WriterID
 	notify   func(Notice)
-	failed   func(error)
 
 	mu       sync.Mutex
 	timeline store.TimelineID // empty until decide is called
@@ -122,6 +121,14 @@ func (u *uploader) put(ctx context.Context, timeline store.TimelineID, e *segmen
 		}
 		return err
 	})
+}
+
+// failed reports that the first body in the queue could not be uploaded.
+func (u *uploader) failed(err error) {
+	u.mu.Lock()
+	n := Notice{Err: err, Waiting: len(u.queue), Captured: u.queue[len(u.queue)-1].summary.Last}
+	u.mu.Unlock()
+	u.notify(n)
 }
 
 // retry calls try until it succeeds, each time within putTimeout, and reports every error to

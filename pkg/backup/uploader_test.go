@@ -29,7 +29,11 @@ func TestPlantedNameOfTheNextSegment(t *testing.T) {
 	u.archive, err = store.NewArchive(bucket, store.ArchiveID{Name: "prod", Etcd: "main"}, store.Keys{})
 	must(err)
 	u.writer, u.identity = 1, segment.Identity{Cluster: 1, Members: []segment.ID{1}}
-	u.notify, u.failed = func(Notice) {}, func(err error) { t.Log(err) }
+	u.notify = func(n Notice) {
+		if n.Err != nil && (n.Waiting != 1 || n.Captured != 2) {
+			t.Errorf("the failure doesn't say what waits: %+v", n)
+		}
+	}
 	timeline := store.Timeline{ID: store.NewTimelineID(now, 1)}
 	for _, upload := range []struct {
 		value  string

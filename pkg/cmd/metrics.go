@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,10 +82,14 @@ func (m *metrics) see(n backup.Notice) {
 		}
 	case n.Idle != nil:
 		m.until = n.Idle.Time
-	case n.Timeline != nil && n.Timeline.Opened:
-		m.timelines++
+	case n.Timeline != nil:
+		m.until = cmp.Or(m.until, n.Timeline.Until, n.Time) // so that a restart ends no alert
+		if n.Timeline.Opened {
+			m.timelines++
+		}
 	case n.Err != nil:
 		m.failures++
+		m.waiting, m.head = max(m.waiting, float64(n.Waiting)), max(m.head, float64(n.Captured))
 	case n.Capture != nil:
 		m.capture(n)
 	}
@@ -108,7 +113,7 @@ var metricDescriptions = []struct {
 }{
 	{"last_base_age_seconds", "Time since the last full backup was stored; absent if there is none.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return age0(m.lastBase) }},
 	{"last_segment_age_seconds", "Time since the last changes were stored; absent if there are none.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return age0(m.lastSegment) }},
-	{"lag_seconds", "Age of the newest state that this writer stored; a time in the future counts as old.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return age0(m.until) }},
+	{"lag_seconds", "Age of the newest state that this writer stored or found; a time in the future counts as old.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return age0(m.until) }},
 	{"archived_revision", "Last revision in the archive.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return m.revision, m.revision > 0 }},
 	{"restorable_from_revision", "First revision that can be restored from this writer's backups.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return m.floor, m.floor > 0 }},
 	{"lag_revisions", "Revisions that etcd has and the archive does not have yet.", prometheus.GaugeValue, func(m *metrics) (float64, bool) { return max(m.head-m.revision, 0), m.revision > 0 }},

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"io"
 	"testing"
 	"time"
 
@@ -19,5 +20,17 @@ func TestLagOfATimeAhead(t *testing.T) {
 	}
 	if lag < time.Hour.Seconds() {
 		t.Errorf("the lag is %g seconds, want about two hours", lag)
+	}
+}
+
+func TestLagWhileUploadsFail(t *testing.T) {
+	m := &metrics{revision: 100}
+	m.see(backup.Notice{Time: time.Now(), Timeline: &backup.TimelineNotice{Until: time.Now().Add(-time.Hour)}})
+	m.see(backup.Notice{Err: io.ErrClosedPipe, Waiting: 3, Captured: 140})
+	least := map[string]float64{"lag_seconds": 3600, "lag_revisions": 40, "segments_waiting": 3}
+	for _, d := range metricDescriptions {
+		if got, shown := d.value(m); least[d.name] > 0 && (!shown || got < least[d.name]) {
+			t.Errorf("%s is %g (shown: %t), want at least %g", d.name, got, shown, least[d.name])
+		}
 	}
 }
