@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -173,7 +174,7 @@ func viewHistory(s *render.Screen, found objectHistory) {
 		return
 	}
 	for _, edit := range found.Changes {
-		when := "-"
+		when := fmt.Sprintf("%-20s", "time not recorded")
 		if !edit.At.IsZero() {
 			when = render.Time(edit.At)
 		}
@@ -195,6 +196,11 @@ func viewHistory(s *render.Screen, found objectHistory) {
 func shortValue(value any) string {
 	if value == nil {
 		return "none"
+	}
+	switch value.(type) {
+	case map[string]any, []any:
+		text, _ := json.Marshal(value) // it was decoded from JSON
+		value = string(text)
 	}
 	const most = 80
 	text := strings.ReplaceAll(fmt.Sprint(value), "\n", "⏎")

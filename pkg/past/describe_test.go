@@ -32,3 +32,20 @@ func TestDeletingWithGracePeriod(t *testing.T) {
 		t.Errorf("got %+v, want deleting at noon", edit)
 	}
 }
+
+func TestUndeletedIsNotCreated(t *testing.T) {
+	const pod = `{"apiVersion":"v1","kind":"Pod","metadata":{"uid":%q,"creationTimestamp":"2026-01-01T13:00:00Z"}}`
+	for uid, want := range map[string]string{"old": "undeleted", "new": "created"} {
+		var gone, back Change
+		gone.ModRevision, gone.Deleted = 5, true
+		back.CreateRevision, back.ModRevision, back.Value = 6, 6, fmt.Appendf(nil, pod, uid)
+		changes := func(yield func(Change, error) bool) { _ = yield(gone, nil) && yield(back, nil) }
+		var last Edit
+		for edit := range edits(changes, func(int64) (*KeyValue, error) { return &KeyValue{Value: fmt.Appendf(nil, pod, "old")}, nil }) {
+			last = edit
+		}
+		if last.Action != want || last.At.IsZero() != (uid == "old") {
+			t.Errorf("with the %s UID: %+v, want %s", uid, last, want)
+		}
+	}
+}

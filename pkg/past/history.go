@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -20,7 +21,7 @@ import (
 type Edit struct {
 	Revision int64     `json:"revision"`
 	At       time.Time `json:"at,omitzero"` // by the clock of the API server or of the archive's writer; zero if unknown
-	Action   string    `json:"action"`      // "created", "changed", "deleting", "deleted"
+	Action   string    `json:"action"`      // "created", "changed", "deleting", "deleted", "undeleted"
 	// By is the name that the client reports, for example "kubectl-edit", or "" if it is unknown. It is not a user:
 	// only an audit log has users.
 	By         string  `json:"by,omitempty"`
@@ -46,9 +47,10 @@ func History(ctx context.Context, s Source, key string, from, to int64) iter.Seq
 func edits(changes iter.Seq2[Change, error], at func(revision int64) (*KeyValue, error)) iter.Seq2[Edit, error] {
 	return func(yield func(Edit, error) bool) {
 		var before *unstructured.Unstructured
+		var uid types.UID // of the object that the key had last
 		first := true
 		for change, err := range changes {
-			if err == nil && first && !change.Deleted && change.CreateRevision < change.ModRevision {
+			if err == nil && first && (change.Deleted || change.CreateRevision < change.ModRevision) {
 				var kv *KeyValue
 				if kv, err = at(change.ModRevision - 1); kv != nil {
 					before, _ = registry.Decode(kv.Value) // if it is encrypted, the changed fields are unknown
@@ -59,6 +61,12 @@ func edits(changes iter.Seq2[Change, error], at func(revision int64) (*KeyValue,
 				return
 			}
 			edit, after := describe(change, before)
+			if before != nil {
+				uid = before.GetUID()
+			}
+			if edit.Action == "created" && after != nil && uid != "" && after.GetUID() == uid { // its time and client are the old ones
+				edit.Action, edit.At, edit.By = "undeleted", change.At, ""
+			}
 			if !yield(edit, nil) {
 				return
 			}
