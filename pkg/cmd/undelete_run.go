@@ -297,8 +297,8 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		}
 		select {
 		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		case <-ctx.Done(): // the objects are back, and the user has skipped the check
+			return nil
 		}
 		over := !time.Now().Before(end)
 		missing, err := plan.Missing(ctx, shown, mapper)
