@@ -109,7 +109,7 @@ func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target 
 		return err
 	}
 	if kv == nil {
-		return fmt.Errorf("%s did not exist at revision %d", nameOfTarget(target), revision)
+		return fmt.Errorf("%s did not exist at revision %d: choose a later time with --at", nameOfTarget(target), revision)
 	}
 	then, err := registry.Decode(kv.Value)
 	if err != nil {
