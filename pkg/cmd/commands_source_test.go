@@ -156,7 +156,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["sameWay"] = []string{"recover", "status"}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
-	values[`strings.Join(m.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}
+	values[`strings.Join(v.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}
 	seen := map[string]bool{}
 	for _, file := range goFiles(t, "..") {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {
