@@ -168,6 +168,9 @@ func (s *session) follow(ctx context.Context) error {
 			last.UTC().Format(time.RFC3339))})
 	}
 	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax}
+	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
+		s.writer = segment.WriterID(s.options.Random())
+	}
 	s.up = newUploader()
 	s.up.archive, s.up.identity, s.up.writer = s.options.Archive, s.identity, s.writer
 	s.up.notify = s.notify

@@ -56,8 +56,8 @@ func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail 
 		return fmt.Errorf("%w: %s", ErrBaseNeeded, detail)
 	}
 	if spare := s.tip.spare; spare != nil && s.canUse(spare) {
-		s.timeline, s.tip = spare.timeline.ID, spare
 		s.notifyTimeline(spare.timeline, false)
+		s.timeline, s.tip = spare.timeline.ID, spare
 		return nil
 	}
 	t, err := s.newTimeline(ctx, reason, detail)

@@ -116,8 +116,11 @@ func (u *uploader) drain(ctx context.Context) error {
 func (u *uploader) put(ctx context.Context, timeline store.TimelineID, e *segment.Envelope, body sealedBody) error {
 	return retry(ctx, u.failed, func(ctx context.Context) error {
 		err := u.archive.PutSegment(ctx, timeline, e, body.file.reader())
-		if errors.Is(err, store.ErrExists) { // someone has planted an object with this name, so choose another name
-			e.Writer = segment.WriterID(rand.Uint32())
+		if errors.Is(err, store.ErrExists) {
+			// The object is planted, or it is ours and can't be read now. Go on as another writer: readers compare
+			// neighbors only if they have the same one, so they may then use either copy.
+			u.writer = segment.WriterID(rand.Uint32())
+			e.Writer = u.writer
 		}
 		return err
 	})

@@ -52,4 +52,7 @@ func TestPlantedNameOfTheNextSegment(t *testing.T) {
 			t.Fatalf("after %q the archive has %+v, want %d of one size", upload.value, c.Segments, upload.stored)
 		}
 	}
+	if u.writer == 1 {
+		t.Error("the next segment has the writer of the other object, so readers would compare it with that one")
+	}
 }
