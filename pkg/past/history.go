@@ -43,34 +43,40 @@ func History(ctx context.Context, s Source, key string, from, to int64) iter.Seq
 }
 
 // edits describes changes by comparing each with the one before it. at returns the object at a revision, or nil if that
-// is unknown. It is called only for the first change.
+// is unknown. It may be expensive, and is called only for the state before the first change.
 func edits(changes iter.Seq2[Change, error], at func(revision int64) (*KeyValue, error)) iter.Seq2[Edit, error] {
 	return func(yield func(Edit, error) bool) {
 		var before *unstructured.Unstructured
-		var uid types.UID // of the object that the key had last
-		first := true
+		var uid types.UID     // of the object that the key had last
+		var first, last int64 // revisions of the first and the previous change
 		for change, err := range changes {
-			if err == nil && first && (change.Deleted || change.CreateRevision < change.ModRevision) {
-				var kv *KeyValue
-				if kv, err = at(change.ModRevision - 1); kv != nil {
-					before, _ = registry.Decode(kv.Value) // if it is encrypted, the changed fields are unknown
-				}
+			created := !change.Deleted && change.CreateRevision == change.ModRevision
+			var kv *KeyValue
+			switch {
+			case err != nil || change.Deleted:
+			case last == 0 && !created:
+				kv, err = at(change.ModRevision - 1)
+			case last != 0 && last == first && created: // the first change was a deletion
+				kv, _ = at(last - 1) // without it, an undeleted object is shown as created
 			}
 			if err != nil {
 				yield(Edit{}, err)
 				return
 			}
-			edit, after := describe(change, before)
+			if kv != nil {
+				before, _ = registry.Decode(kv.Value) // if it is encrypted, the changed fields are unknown
+			}
 			if before != nil {
 				uid = before.GetUID()
 			}
-			if edit.Action == "created" && after != nil && uid != "" && after.GetUID() == uid { // its time and client are the old ones
+			edit, after := describe(change, before)
+			if created && after != nil && uid != "" && after.GetUID() == uid { // its time and client are the old ones
 				edit.Action, edit.At, edit.By = "undeleted", change.At, ""
 			}
 			if !yield(edit, nil) {
 				return
 			}
-			before, first = after, false
+			before, first, last = after, cmp.Or(first, change.ModRevision), change.ModRevision
 		}
 	}
 }
