@@ -281,7 +281,7 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 	for end := time.Now().Add(u.wait); ; {
 		if garbage != nil {
 			gone, err := garbage.Gone(ctx)
-			if err != nil {
+			if err != nil && ctx.Err() == nil {
 				u.notice(restartManager, err)
 			}
 			if gone || err != nil {
@@ -297,11 +297,13 @@ func (u *undeleter) stay(ctx context.Context, plan *undelete.Plan, garbage *unde
 		}
 		select {
 		case <-time.After(pause):
-		case <-ctx.Done(): // the objects are back, and the user has skipped the check
-			return nil
+		case <-ctx.Done():
 		}
 		over := !time.Now().Before(end)
 		missing, err := plan.Missing(ctx, shown, mapper)
+		if ctx.Err() != nil {
+			return nil // the objects are back, and the user has skipped the check
+		}
 		if apierrors.IsForbidden(err) {
 			u.notice("note: this can't check that they stay: %v; in a minute, look for them with kubectl get", err)
 			return nil
