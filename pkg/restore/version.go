@@ -7,6 +7,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
 
@@ -20,7 +21,8 @@ func (p *Plan) setVersion(options Options) error {
 	if p.TargetVersion == "" {
 		p.TargetVersion = minor(p.Snapshot.Contents.StorageVersion)
 	}
-	if p.TargetVersion == "" {
+	// A new cluster has the lowest version until its leader has heard from all members.
+	if p.TargetVersion == "" && p.Snapshot.Version != version.MinClusterVersion {
 		p.TargetVersion = minor(p.Snapshot.Version)
 	}
 	if p.TargetVersion == "" && options.TargetVersion == "" {
