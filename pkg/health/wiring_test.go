@@ -441,6 +441,8 @@ func backupsCases() []checkCase {
 		{id: "H57", name: "job of tomorrow", change: jobs(backupJob(-24*time.Hour, 6*time.Hour)), level: Warning, says: "is in the future", fix: "set the clocks"},
 		{id: "H57", name: "job without an interval", change: jobs(backupJob(26*time.Hour, 0)), level: Warning, says: "how often it is due is not known"},
 		{id: "H57", name: "job that never succeeded", change: jobs(BackupJob{Kind: "CronJob", Namespace: "a", Name: "b"}), level: Warning, says: "CronJob a/b has never succeeded"},
+		{id: "H57", name: "job of a tenant", change: jobs(BackupJob{Kind: "agent", Namespace: "shop", Name: "b", LastSuccess: noon}), level: Warning, says: "none is in kube-system"},
+		{id: "H57", name: "agent that is not ready", change: jobs(BackupJob{Kind: "agent", Namespace: "kube-system", Name: "b"}), level: Warning, says: "never succeeded", fix: "kubectl describe pod b"},
 		{id: "H57", name: "none", change: jobs(), level: Warning, says: "Velero, can't be seen", fix: "kubectl etcd backup --follow"},
 		{id: "H57", name: "none of the events'", level: Info, says: "only events would be lost", change: func(f *Facts) {
 			asEvents(f)

@@ -70,6 +70,11 @@ func (f *Facts) judgeJobs(limits Limits, o *outcome) {
 		for _, job := range k.Jobs.Value {
 			judgeJob(job, f.At, limits, o)
 		}
+		// Any tenant can create a job that looks like a backup.
+		if k.Serves != "events" && !slices.ContainsFunc(k.Jobs.Value, func(job BackupJob) bool { return job.Namespace == "kube-system" }) {
+			o.warn("the backup jobs may be for another etcd, because none is in kube-system")
+			o.fixSummary("move your job to kube-system, or check the backups themselves: %s", command.New(command.Cluster, "health", "--archive", "LOCATION"))
+		}
 	default:
 		sayNoBackup(k, o)
 	}
@@ -109,6 +114,9 @@ func judgeJob(job BackupJob, at time.Time, limits Limits, o *outcome) {
 }
 
 func fixJob(job BackupJob, o *outcome) {
+	if job.Kind == "agent" {
+		job.Kind = "Pod"
+	}
 	if o.level.AtLeast(Warning) {
 		o.fixSummary("take a backup now: %s; to see why the job failed: kubectl describe %s %s -n %s",
 			backupNow, command.Quote(strings.ToLower(job.Kind)), command.Quote(job.Name), command.Quote(job.Namespace))
