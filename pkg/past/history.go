@@ -69,6 +69,9 @@ func edits(changes iter.Seq2[Change, error], at func(revision int64) (*KeyValue,
 			if before != nil {
 				uid = before.GetUID()
 			}
+			if created {
+				before = nil
+			}
 			edit, after := describe(change, before)
 			if created && after != nil && uid != "" && after.GetUID() == uid { // its time and client are the old ones
 				edit.Action, edit.At, edit.By = "undeleted", change.At, ""
