@@ -121,7 +121,7 @@ func TestRecoverBySSH(t *testing.T) {
 	for _, n := range shared.Nodes() {
 		shell(t, n, "rm -rf /var/lib/etcd/* && pkill -9 -x etcd && pkill -9 -x kube-apiserver")
 	}
-	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot)
+	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot).wantStderr(t, "may run twice")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
 	w.await(original) // no data says that the writer has moved, so two may run for a moment
