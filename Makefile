@@ -15,7 +15,7 @@ TESTCLUSTER = bin/testcluster
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: build test-cluster-tool ## show the main tasks on a real cluster: status, backup, a mistake, the restore
+demo: build test-cluster-tool ## show the main tasks on a real cluster: status, undelete, backup, recover
 	@test/demo/demo.sh
 
 docs: build test-cluster-tool ## draw the pictures in docs/images from real runs on a cluster of three nodes; needs script(1)

@@ -37,26 +37,33 @@ export KUBECONFIG
 cd "$work"
 ln -s "$certs" certs
 
-say "How is etcd? No flag, nothing is created ($(date -u +%T))"
+say "Check etcd ($(date -u +%T))"
 run kubectl etcd status
 
-say "Something precious, and a backup"
+say "Delete a namespace by mistake"
+run kubectl create namespace shop
+run kubectl create secret generic password -n shop --from-literal=password=demo
+uid=$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')
+run kubectl delete namespace shop
+
+say "Bring it back, without a backup"
+run kubectl etcd undelete namespace/shop --yes --wait 0
+run kubectl get secrets -n shop
+test "$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')" = "$uid"
+
+say "Take a backup"
 run kubectl create configmap precious --from-literal=worth=everything
 run export ETCDCTL_CACERT=certs/ca.crt ETCDCTL_CERT=certs/client.crt ETCDCTL_KEY=certs/client.key
 run kubectl etcd backup -f snapshot.db
 
-say "The mistake"
+say "Make more mistakes"
 run kubectl delete configmap precious
 run kubectl create configmap mistake
 
-say "Restore: the data directory, checked against the snapshot"
-run kubectl etcd restore --from-file snapshot.db --out-dir restored
+say "Take the whole cluster back to the backup"
+run kubectl etcd recover snapshot.db --yes
 
-say "The same for a script, which types the steps on the node word for word"
-run 'kubectl etcd restore --from-file snapshot.db --out-dir typed -o json > steps.json'
-run "testcluster walk --cluster $name steps.json"
-
-say "The mistake is gone, what was precious is back ($(date -u +%T))"
+say "The mistakes are undone ($(date -u +%T))"
 run kubectl get configmaps
 kubectl get configmap precious >/dev/null
 if kubectl get configmap mistake >/dev/null 2>&1; then
