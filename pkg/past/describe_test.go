@@ -41,7 +41,10 @@ func TestUndeletedIsNotCreated(t *testing.T) {
 		back.CreateRevision, back.ModRevision, back.Value = 6, 6, fmt.Appendf(nil, pod, uid)
 		changes := func(yield func(Change, error) bool) { _ = yield(gone, nil) && yield(back, nil) }
 		var last Edit
-		for edit := range edits(changes, func(int64) (*KeyValue, error) { return &KeyValue{Value: fmt.Appendf(nil, pod, "old")}, nil }) {
+		for edit, err := range edits(changes, func(int64) (*KeyValue, error) { return &KeyValue{Value: fmt.Appendf(nil, pod, "old")}, nil }) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			last = edit
 		}
 		if last.Action != want || last.At.IsZero() != (uid == "old") {
