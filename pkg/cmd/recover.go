@@ -232,6 +232,7 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	if left, _ := o.Node.Look(ctx, nil); left.Revision < review.Revision { // unreadable data has revision 0
 		o.notice("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
 			strings.Join(review.Members, ", "))
+		o.warnOfMovedPods(review)
 	}
 	screen := o.planScreen()
 	viewReview(screen, review, o.hintFlags)

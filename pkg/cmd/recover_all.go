@@ -116,15 +116,24 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan)))
 }
 
-// warnOfMovedPods warns if no node has data that says where the pods run now.
-func (o *recoverOptions) warnOfMovedPods(plan *recoverPlan) {
+// knowsPods reports whether a node has data that says where the pods run now.
+func (plan *recoverPlan) knowsPods() bool {
 	needed := plan.Backup.Revision
 	if plan.archive != nil && remote.Quorum(plan.Nodes) { // the archive was read after the nodes
 		needed = min(needed, int64(plan.archive.plan.Chain.Base.Info.Last))
 	}
-	if !slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision >= needed }) {
-		o.notice("warning: a pod that has moved since the backup may run twice for a moment, because no node has newer data; if that would damage a shared volume, stop the application on its node first")
+	return slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision >= needed })
+}
+
+// warnOfMovedPods says what may happen to pods if no node has newer data than the backup.
+func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
+	where := "a new or unreachable node"
+	if backup.EncryptedPods {
+		where = "another node"
+	} else {
+		o.notice("warning: don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced")
 	}
+	o.notice("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
 }
 
 // choose completes a plan with the source that the user has named, or else with the one that loses the
@@ -171,7 +180,9 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 		if err := o.refuseOwner(plan.Backup.Owner); err != nil {
 			return err
 		}
-		o.warnOfMovedPods(plan)
+		if !plan.knowsPods() {
+			o.warnOfMovedPods(plan.Backup)
+		}
 		plan.Sources = append(plan.Sources, recoverSource{name, plan.Backup.Revision, true})
 		plan.jobs, err = remote.Restore(nodes, job, plan.Backup)
 	default:

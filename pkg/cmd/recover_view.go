@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -79,14 +80,19 @@ func viewReview(s *render.Screen, r *recover.Review, flags command.Flags) {
 	if len(r.Deleting) == 0 {
 		return
 	}
-	names := strings.Join(r.Deleting[:min(len(r.Deleting), 10)], ", ")
-	if len(r.Deleting) > 10 {
-		names += fmt.Sprintf(" and %d more", len(r.Deleting)-10)
-	}
-	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": in this backup, Kubernetes is deleting " + names + ", and will go on. To prevent that, restore an earlier state."})
+	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": in this backup, Kubernetes is deleting " + firstNames(r.Deleting) + ", and will go on. To prevent that, restore an earlier state."})
 	if r.Before > 0 {
 		s.Line(render.Cell{Text: "  " + command.Again("--to-revision", fmt.Sprint(r.Before)).Without("--latest", "--to-time").With(flags)})
 	}
+}
+
+// firstNames lists up to ten names, and counts the others.
+func firstNames(all []string) string {
+	names := strings.Join(all[:min(len(all), 10)], ", ")
+	if len(all) > 10 {
+		names += fmt.Sprintf(" and %d more", len(all)-10)
+	}
+	return names
 }
 
 // viewRecovered shows what works after a recovery, and what needs attention.
@@ -107,6 +113,17 @@ func viewRecovered(s *render.Screen, p *recover.Proof) {
 	}
 	for _, node := range p.Silent {
 		s.Say(4, render.Cell{Text: "  "}, s.State(node+" does not report: see whether the node and its kubelet run", render.Warn))
+	}
+	var unasked []string
+	for _, node := range slices.Sorted(maps.Keys(p.Strays)) {
+		if pods := p.Strays[node]; len(pods) > 0 {
+			s.Say(4, render.Cell{Text: "  "}, s.State(node+" still ran pods that Kubernetes no longer knows ("+firstNames(pods)+"): if they stay, run there: systemctl restart kubelet", render.Warn))
+		} else if !slices.Contains(p.Silent, node) {
+			unasked = append(unasked, node)
+		}
+	}
+	if len(unasked) > 0 {
+		s.Say(4, render.Cell{Text: "  "}, s.State("can't see which pods run on "+firstNames(unasked)+": look there for pods that Kubernetes no longer knows: crictl pods", render.Warn))
 	}
 	for _, node := range p.Unknown {
 		s.Say(4, render.Cell{Text: "  "}, s.State(node+" joined the cluster later: to add it again, restart its kubelet: systemctl restart kubelet", render.Warn))

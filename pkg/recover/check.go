@@ -28,6 +28,8 @@ type Review struct {
 	Owner *discover.Owner `json:"owner,omitempty"`
 	// Foreign is set if the snapshot's Kubernetes had a different certificate authority from this node's.
 	Foreign bool `json:"foreign,omitempty"`
+	// EncryptedPods is set if pods can't be fenced.
+	EncryptedPods bool `json:"encryptedPods,omitempty"`
 	// Deleting lists the namespaces, definitions and volumes whose deletion had begun and would continue. Before is the
 	// last revision before any of these deletions, or 0 if the snapshot doesn't go back that far.
 	Deleting []string `json:"deleting,omitempty"`
@@ -43,7 +45,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	if file.Contents.Partial {
 		return nil, ErrPartial
 	}
-	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members)}
+	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members), EncryptedPods: n.encryptsPods()}
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err
@@ -84,6 +86,25 @@ func (r *Review) findDeletions(ctx context.Context, data past.Source) error {
 	}
 	slices.Sort(r.Deleting)
 	return nil
+}
+
+// blank reports whether a database has none of kubeadm's own objects. If kubeadm's first node loses its data, it starts
+// such a cluster by itself. Restoring that would stop every pod.
+func blank(ctx context.Context, path string) bool {
+	if info, err := os.Stat(path); err != nil || info.Size() > 64<<20 { // too large to be blank, and slow to read
+		return false
+	}
+	data, err := past.OpenSnapshot(ctx, path)
+	if err != nil {
+		return false
+	}
+	defer data.Close() //nolint:errcheck // only read
+	for _, prefix := range []string{kubeadmKeys, kubeadmConfig} {
+		for range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
+			return false
+		}
+	}
+	return true
 }
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.

@@ -3,7 +3,6 @@ package recover
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,11 +24,13 @@ const (
 	definitionKeys = "/registry/apiextensions.k8s.io/customresourcedefinitions/"
 	volumeKeys     = "/registry/persistentvolumes/"
 	serviceKeys    = "/registry/services/specs/"
+	kubeadmKeys    = "/registry/clusterrolebindings/kubeadm:"
+	kubeadmConfig  = "/registry/configmaps/kube-system/kubeadm-config"
 	requestKeys    = "/registry/certificatesigningrequests/"
 )
 
 // correct fixes the parts of the restored state that must not be rolled back, before any API server reads them. Every
-// node does this based on its own old data.
+// node does this based on its own old data. If the first node has none, it fences pods instead.
 //
 // A controlled pod that has since been deleted would run again alongside its replacement, and both might write to one
 // volume. Volumes are still attached where they were last, not where they were in the snapshot. And the old leaders are
@@ -42,9 +43,10 @@ func (r *run) correct(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, done()) }()
 	r.mu.Lock()
 	c := corrector{client: client, restored: r.journal.NewRevision}
-	newest := true
+	own, newest, corrected := r.journal.State, true, false
 	for _, s := range r.seen {
-		newest = newest && s.Old <= r.journal.State.Old
+		newest = newest && s.Old <= own.Old
+		corrected = corrected || s.Phase >= Serving
 	}
 	r.mu.Unlock()
 	for _, name := range controllerPods {
@@ -57,20 +59,19 @@ func (r *run) correct(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	path := database(r.old())
-	if !exists(path) {
-		return nil
-	}
-	old, err := past.OpenSnapshot(ctx, path)
-	if err != nil {
-		r.say("can't read the old data, to find pods that were deleted since: %s", err)
-		return nil
+	old := r.openOld(ctx, own.Plan.Revision)
+	if old == nil {
+		if corrected || own.Plan.Survivor {
+			return nil
+		}
+		if r.encryptsPods() {
+			r.say("warning: pods are encrypted, so one that has moved since the backup may run twice for a moment")
+			return nil
+		}
+		r.say("pods with volumes may have moved since the backup; none starts until the kubelets have caught up")
+		return c.fence(ctx)
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
-	_, head, err := old.Bounds(ctx)
-	if err != nil || head < r.journal.State.Plan.Revision {
-		return err
-	}
 	if _, c.keys, err = r.encryption(); err != nil {
 		r.say("can't decrypt pods, to find those that were deleted since: %s", err)
 	}
@@ -78,6 +79,24 @@ func (r *run) correct(ctx context.Context) (err error) {
 		return err
 	}
 	return c.takeAttachments(ctx, old)
+}
+
+// openOld returns this node's old data, or nil unless it can be read and reaches a revision.
+func (r *run) openOld(ctx context.Context, revision int64) *past.Records {
+	path := database(r.old())
+	if !exists(path) || blank(ctx, path) {
+		return nil
+	}
+	old, err := past.OpenSnapshot(ctx, path)
+	if err != nil {
+		r.say("can't read the old data, to find pods that were deleted since: %s", err)
+		return nil
+	}
+	if _, head, err := old.Bounds(ctx); err != nil || head < revision {
+		_ = old.Close() // only read
+		return nil
+	}
+	return old
 }
 
 // corrector changes what was restored.
@@ -182,30 +201,6 @@ func each(ctx context.Context, client *clientv3.Client, prefix string, visit fun
 			return nil
 		}
 	}
-}
-
-// kubeletsBack reports whether nine out of ten nodes have renewed their leases with the new cluster.
-func (r *run) kubeletsBack(ctx context.Context) (back bool, err error) {
-	client, done, err := r.Etcd(ctx)
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, done()) }()
-	silent, all, err := silentNodes(ctx, client, r.journal.NewRevision)
-	return len(silent)*10 <= all, err
-}
-
-// silentNodes returns the nodes whose kubelets have not renewed their leases since a revision, and the total number of
-// nodes.
-func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (silent []string, all int, err error) {
-	err = each(ctx, client, leaseKeys, func(key string, _ []byte, revision int64) error {
-		all++
-		if revision <= since {
-			silent = append(silent, strings.TrimPrefix(key, leaseKeys))
-		}
-		return nil
-	})
-	return silent, all, err
 }
 
 // newerCorrects reports whether a node with newer old data still has to correct the restored state. It goes first,

@@ -115,6 +115,8 @@ func runAPIServer(args []string) error {
 		if err := ready(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, "{}") // no node has pods
 	})
 	server := &http.Server{Addr: *v["listen"], Handler: handler, ReadHeaderTimeout: time.Second}
 	return server.ListenAndServeTLS(*v["cert"], *v["key"])
@@ -219,6 +221,10 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
+const adminConfig = `current-context: c
+contexts: [{name: c, context: {cluster: c}}]
+clusters: [{name: c, cluster: {insecure-skip-tls-verify: true}}]`
+
 // newPlane starts a control plane. The first nodes keep everything in the folders listed in disks.
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
@@ -247,6 +253,7 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 		}}
 		put(t, n.Kubernetes, map[string]string{
 			"pki/ca.crt": string(authority.PEM), "pki/etcd/ca.key": string(shared), "pki/cert": string(pair.CertPEM), "pki/key": string(pair.KeyPEM),
+			"admin.conf": adminConfig,
 			"manifests/etcd.yaml": manifest(t, etcdPod, "--name="+name, "--data-dir="+n.DataDir, "--client="+n.client, "--peer="+url(peer),
 				"--metrics="+url(metrics), "--cluster="+strings.Join(members, ",")),
 			"manifests/kube-apiserver.yaml": manifest(t, apiServerPod, "--etcd="+n.client, "--listen="+n.APIServer, "--node="+name,
@@ -260,7 +267,7 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 		kubelet.Go(func() { n.kubelet(ctx) })
 		t.Cleanup(func() { cancel(); kubelet.Wait() })
 	}
-	write(t, p.nodes[0].open(), namespaceKeys+"default")
+	write(t, p.nodes[0].open(), namespaceKeys+"default", kubeadmConfig)
 	for _, n := range p.nodes {
 		n.open()
 	}

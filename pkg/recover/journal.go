@@ -19,6 +19,8 @@ type Journal struct {
 	// NewRevision is the revision after which the new cluster starts writing.
 	NewRevision int64   `json:"newRevision,omitempty"`
 	Events      []Event `json:"events"`
+	// Strays is kept for [Proof.Strays].
+	Strays map[string][]string `json:"strayPods,omitempty"`
 	// Before is the ID of the most recent previous recovery that was not abandoned, and Kept is the folder with its old
 	// data.
 	Before string `json:"before,omitempty"`

@@ -50,7 +50,7 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		}
 		var dir string
 		l.Undoable, dir = journal.undoable()
-		if old, err := snapshot.ReadDataDir(ctx, database(dir)); err == nil && dir != "" {
+		if old, err := snapshot.ReadDataDir(ctx, database(dir)); err == nil && dir != "" && !blank(ctx, database(dir)) {
 			l.Old = old.Revision
 		}
 	}

@@ -34,11 +34,14 @@ type Proof struct {
 	Outside  []string `json:"outside,omitempty"`
 	Pending  []string `json:"pendingRequests,omitempty"` // CertificateSigningRequests that wait for approval
 	Problems []string `json:"problems,omitempty"`        // what does not work
+	// Strays has the nodes that still ran unknown pods when the controllers started, and these pods. A node
+	// without pods could not be asked.
+	Strays map[string][]string `json:"strayPods,omitempty"`
 }
 
 // Prove tests that the control plane works after the recovery recorded in a journal.
 func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, error) {
-	p := &Proof{}
+	p := &Proof{Strays: j.Strays}
 	if err := p.compare(ctx, members); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	}
@@ -103,7 +106,7 @@ func (n *Node) kubernetes() (coreclient.CoreV1Interface, error) {
 	if err != nil {
 		return nil, fmt.Errorf("no pod was created to test Kubernetes: %w", err)
 	}
-	config.Timeout = 10 * time.Second
+	config.Timeout, config.QPS, config.Burst = 10*time.Second, 200, 200
 	return coreclient.NewForConfig(config)
 }
 

@@ -92,6 +92,8 @@ type run struct {
 	idle      string // the ID of the finished recovery after which this node waits for another one
 	following string // the plan's ID
 	since     since
+	kubelets  kubelets
+	graces    map[string]time.Duration // by namespace
 	said      string
 	broken    error // why this node's API server does not work, although others do
 }
@@ -226,6 +228,9 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	if _, err := restore.Salvage(ctx, dir, 0, r.SnapshotPath()); err != nil {
 		return err
 	}
+	if blank(ctx, r.SnapshotPath()) {
+		return fmt.Errorf("%s has only the empty cluster that etcd started after its data was lost; recover from a backup", dir)
+	}
 	file, err := snapshot.Open(ctx, r.SnapshotPath())
 	if err != nil {
 		return err
@@ -292,7 +297,7 @@ func (r *run) adopt(plan *Plan) error {
 		}
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision)}
-	r.journal.NewRevision, r.journal.Events = 0, nil
+	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
 	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
 		r.journal.State.Known = data.Revision
 	}
@@ -387,7 +392,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	own = r.journal.State
 	r.seen[own.Member] = own
 	if r.following != own.Plan.ID {
-		r.following, r.since = own.Plan.ID, since{}
+		r.following, r.since, r.kubelets = own.Plan.ID, since{}, nil
 	}
 	late := r.Unattended && r.late(passed(&r.since.began))
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {

@@ -110,6 +110,19 @@ func TestSurvivor(t *testing.T) {
 	p.wantKeys(configMaps+"saved", configMaps+"none")
 }
 
+// TestBlankSurvivor: the empty cluster that a node has started without its data is not restored.
+func TestBlankSurvivor(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 2)
+	if _, err := p.nodes[0].open().Delete(t.Context(), kubeadmConfig); err != nil {
+		t.Fatal(err)
+	}
+	p.nodes[1].lose()
+	if err := p.nodes[0].recover(Options{Survivor: true}).wait(t); err == nil || !strings.Contains(err.Error(), "only the empty cluster") {
+		t.Errorf("it ends with %v", err)
+	}
+}
+
 // TestAllLost recovers from nothing but a snapshot. It does so twice, to check that no revision is reused.
 func TestAllLost(t *testing.T) {
 	t.Parallel()

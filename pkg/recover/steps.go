@@ -109,7 +109,8 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase = Answering
 		return true, nil
 	case Finish:
-		return r.finish(ctx, s)
+		s.Phase = Done
+		return r.finish(ctx)
 	case VoteBack:
 		if s.Phase >= Stopped {
 			r.say("giving up: this node goes back to the old data when most others do")
@@ -129,11 +130,13 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 }
 
 // inUse reports whether the API server of any node has answered.
-func (r *run) inUse() bool {
+func (r *run) inUse() bool { return r.anyReached(Answering) }
+
+func (r *run) anyReached(phase Phase) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.seen {
-		if s.Phase >= Answering {
+		if s.Phase >= phase {
 			return true
 		}
 	}
@@ -144,7 +147,7 @@ func (r *run) inUse() bool {
 // takes a restore, because a client may have seen the new data.
 func (r *run) noAnswer(ctx context.Context, plan *Plan, why error) error {
 	asked := passed(&r.since.asked)
-	if !r.late(asked) || plan.Undoes != "" || !exists(database(r.old())) {
+	if !r.late(asked) || plan.Undoes != "" || !exists(database(r.old())) || blank(ctx, database(r.old())) {
 		if asked < time.Minute {
 			return nil
 		}
@@ -264,21 +267,6 @@ func (r *run) sameData(own string) error {
 		}
 	}
 	return nil
-}
-
-// finish starts the controllers when the kubelets are back, so that no healthy node looks dead to them.
-func (r *run) finish(ctx context.Context, s *State) (done bool, err error) {
-	if r.broken == nil && passed(&r.since.answered) < time.Minute {
-		r.say("the API server answers; waiting for the kubelets")
-		if back, err := r.kubeletsBack(ctx); err != nil || !back {
-			return false, err
-		}
-	}
-	if err := r.release(controllerPods...); err != nil {
-		return false, err
-	}
-	s.Phase = Done
-	return true, nil
 }
 
 // sayWaiting names the nodes that this one waits for.

@@ -94,12 +94,10 @@ func TestRecoverByPods(t *testing.T) {
 	})
 }
 
-// TestRecoverBySSH has no working API server: first with one survivor, which is undone, then with no data at all.
+// TestRecoverBySSH has no working API server, and one survivor. Then the recovery is undone.
 func TestRecoverBySSH(t *testing.T) {
-	kubectl(t, "create", "configmap", "-n", "default", "before")
-	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
+	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "after", "--ignore-not-found") })
 	w := startWorkload(t)
-	snapshot := takeBackup(t).Path
 	w.change()
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 	recoverWith(t, allBySSH+" --yes", 1).wantStderr(t, "etcd has a quorum", "undelete")
@@ -117,14 +115,38 @@ func TestRecoverBySSH(t *testing.T) {
 	wantRecovered(t, recoverWith(t, "undo "+allBySSH+" --yes", 0).stdout)
 	wantConfigMap(t, "after", true)
 	w.want(changed)
+}
+
+// TestRecoverAllLost has only a snapshot, so no data says that the writer has moved. It must not start beside its
+// successor, and the pod that has not moved must keep running.
+func TestRecoverAllLost(t *testing.T) {
+	kubectl(t, "create", "configmap", "-n", "default", "before")
+	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
+	w := startWorkload(t)
+	container := func() string {
+		return kubectl(t, "get", "pods", "-n", "default", "-l", "app=sleeper", "-o", "jsonpath={.items[*].status.containerStatuses[*].containerID}")
+	}
+	kubectl(t, "rollout", "status", "-n", "default", "deployment/sleeper")
+	stayed, snapshot := container(), takeBackup(t).Path
+	w.grace = 30 // so that an overlap is likely, whichever kubelet is first
+	w.change()
+	kubectl(t, "create", "configmap", "-n", "default", "after")
 
 	for _, n := range shared.Nodes() {
 		shell(t, n, "rm -rf /var/lib/etcd/* && pkill -9 -x etcd && pkill -9 -x kube-apiserver")
 	}
-	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot).wantStderr(t, "may run twice")
+	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot).wantStderr(t, "to a new or unreachable node", "to stop pods")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
-	w.await(original) // no data says that the writer has moved, so two may run for a moment
+	w.want(original)
+	if now := container(); now != stayed {
+		t.Errorf("the container %s was replaced by %s", stayed, now)
+	}
+	if selectors := kubectl(t, "get", "pods", "-A", "-o", "jsonpath={.items[*].spec.nodeSelector}"); strings.Contains(selectors, "recovering") {
+		t.Errorf("pods are still fenced: %s", selectors)
+	}
+	recoverWith(t, "undo "+allBySSH+" --yes", 1) // there is nothing to go back to
+	wantConfigMap(t, "before", true)
 }
 
 // recoverMainOfTwo restores the main etcd. The one for Events runs on, and its snapshot is refused.

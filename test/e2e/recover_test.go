@@ -89,6 +89,9 @@ func wantRecovered(t *testing.T, proofs string) {
 			t.Errorf("%q is missing, or there more than once", want)
 		}
 	}
+	if strings.Contains(proofs, "no longer knows") {
+		t.Error("not all kubelets have caught up")
+	}
 	waitReady(t)
 	eventually(t, time.Minute, "all members answer in time", func() error { // every client reads everything again
 		if got := runWithCerts(t, "status"); !strings.Contains(got.stdout, "healthy: 3 of 3 members") {

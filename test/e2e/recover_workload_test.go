@@ -25,6 +25,7 @@ spec:
     metadata: {labels: {app: sleeper}}
     spec:
       terminationGracePeriodSeconds: 0
+      volumes: [{name: disk, hostPath: {path: /tmp}}]
       tolerations: [{operator: Exists}]
       containers: [{name: sleeper, image: ` + cluster.BusyboxImage + `, imagePullPolicy: Never, command: [/bin/busybox, sleep, "98765"]}]
 `
@@ -55,6 +56,7 @@ spec:
 type workload struct {
 	t      *testing.T
 	volume string
+	grace  int // how many seconds the writer goes on when it is told to stop, after a change
 }
 
 // workloadState is the number of sleepers, and the node of the writer.
@@ -69,7 +71,7 @@ var original, changed = workloadState{1, "node1"}, workloadState{3, "node2"}
 // recovery if its namespace is restored.
 func startWorkload(t *testing.T) *workload {
 	t.Helper()
-	w := &workload{t, t.TempDir()}
+	w := &workload{t, t.TempDir(), 1}
 	create(t, sleeper+"---\n"+fmt.Sprintf(writer, original.node, w.volume))
 	t.Cleanup(func() {
 		kubectl(t, "delete", "-n", "default", "deployment/sleeper", "statefulset/writer", "--wait=false")
@@ -87,7 +89,8 @@ func startWorkload(t *testing.T) *workload {
 func (w *workload) change() {
 	w.t.Helper()
 	kubectl(w.t, "scale", "-n", "default", "deployment/sleeper", fmt.Sprint("--replicas=", changed.replicas))
-	kubectl(w.t, "patch", "-n", "default", "statefulset/writer", "-p", `{"spec":{"template":{"spec":{"nodeName":"`+changed.node+`"}}}}`)
+	kubectl(w.t, "patch", "-n", "default", "statefulset/writer", "-p",
+		fmt.Sprintf(`{"spec":{"template":{"spec":{"nodeName":%q,"terminationGracePeriodSeconds":%d}}}}`, changed.node, w.grace))
 	w.want(changed)
 }
 

@@ -15,7 +15,7 @@ const journeys = "^(TestStatusNeedsNothing|TestStatusThroughTheTunnel|TestBackup
 // long are the longest of the others.
 const (
 	past     = "^(TestUndelete.*|TestHistoryAndRevert|TestAtShowsWhatTheServerShows|TestEncryptedAtRest)$"
-	recovery = "^TestRecover[SB].*$"
+	recovery = "^TestRecover[ABS].*$"
 	matrix   = "^TestRecoverInterrupted$"
 	long     = "^(TestExamples|TestEventsCluster)$"
 )

@@ -1,0 +1,195 @@
+package recover
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+)
+
+// How long the controllers wait for a kubelet after the API server has answered. A stray is a pod that runs on a node
+// although the restored state doesn't have it there.
+const (
+	silenceLimit = time.Minute      // for it to renew its lease
+	relistLimit  = 70 * time.Second // for it to notice a stray
+	minGrace     = 30 * time.Second // then for the stray to stop
+	maxGrace     = 10 * time.Minute
+)
+
+// kubelets has the nodes that may still run strays, and the strays last seen on each: none if it has not answered.
+type kubelets map[string][]string
+
+// finish starts the controllers when the kubelets have caught up. Before that, healthy nodes would look dead to the
+// controllers, and a pod that they create might share a volume with a stray.
+func (r *run) finish(ctx context.Context) (done bool, err error) {
+	done, err = r.unfenceAfterKubelets(ctx, passed(&r.since.answered))
+	if unable := err != nil || r.broken != nil; !done && (!unable || !r.anyReached(Done)) {
+		return false, err
+	}
+	if done { // otherwise another node has done it
+		r.mu.Lock()
+		r.journal.Strays = maps.Clone(r.kubelets)
+		r.mu.Unlock()
+	}
+	return true, r.release(controllerPods...)
+}
+
+func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (done bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+waited) // each try has more time, for very many pods
+	defer cancel()
+	client, disconnect, err := r.Etcd(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, disconnect()) }()
+	if done, err = r.caughtUp(ctx, client, waited); !done {
+		return false, err
+	}
+	return unfence(ctx, client)
+}
+
+// caughtUp reports whether nine out of ten kubelets have renewed their leases and none runs a stray, or whether they were
+// waited for long enough.
+func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time.Duration) (bool, error) {
+	if r.kubelets == nil {
+		r.say("the API server answers; waiting for the kubelets")
+		all := kubelets{}
+		err := each(ctx, client, nodeKeys, func(key string, _ []byte, _ int64) error {
+			if name := strings.TrimPrefix(key, nodeKeys); !slices.Contains(r.journal.State.Plan.Lost, name) {
+				all[name] = nil
+			}
+			return nil
+		})
+		if err != nil {
+			return false, err
+		}
+		if r.graces, err = graces(ctx, client); err != nil {
+			return false, err
+		}
+		r.kubelets = all
+	}
+	if api, err := r.kubernetes(); err == nil { // the proof says why not
+		r.kubelets.ask(ctx, api)
+	}
+	silent, all, err := silentNodes(ctx, client, r.journal.NewRevision)
+	if err != nil {
+		return false, err
+	}
+	var limit time.Duration
+	if len(silent)*10 > all {
+		limit = silenceLimit
+	}
+	for _, node := range slices.Sorted(maps.Keys(r.kubelets)) {
+		for _, stray := range r.kubelets[node] {
+			namespace, _, _ := strings.Cut(stray, "/")
+			if waited < relistLimit+max(r.graces[namespace], minGrace) {
+				r.say("waiting for %s to stop pods that are not in the restored state", node)
+				return false, nil
+			}
+		}
+		if limit = max(limit, silenceLimit); !slices.Contains(silent, node) {
+			limit = relistLimit + minGrace
+		}
+	}
+	return waited >= limit, nil
+}
+
+// graces returns for each namespace how long its pods with volumes may take to stop. Their successors probably take as
+// long.
+func graces(ctx context.Context, client *clientv3.Client) (map[string]time.Duration, error) {
+	longest := map[string]time.Duration{}
+	return longest, eachMovable(ctx, client, func(_ string, _ []byte, pod *corev1.Pod) error {
+		if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
+			longest[pod.Namespace] = max(longest[pod.Namespace], min(time.Duration(*seconds), maxGrace/time.Second)*time.Second)
+		}
+		return nil
+	})
+}
+
+// ask asks as many kubelets as answer in a few seconds, and removes those without strays.
+func (k kubelets) ask(ctx context.Context, api coreclient.CoreV1Interface) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	var (
+		mu     sync.Mutex
+		asking errgroup.Group
+	)
+	asking.SetLimit(32)
+	for _, node := range slices.Collect(maps.Keys(k)) { // in random order, so that dead nodes don't always come first
+		asking.Go(func() error {
+			found, err := strays(ctx, api, node)
+			if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if k[node] = found; found == nil {
+				delete(k, node)
+			}
+			return nil
+		})
+	}
+	_ = asking.Wait() // these nodes are asked again
+}
+
+// strays returns the pods that a node runs although the API server doesn't have them there.
+func strays(ctx context.Context, api coreclient.CoreV1Interface, node string) (names []string, err error) {
+	body, err := api.RESTClient().Get().AbsPath("/api/v1/nodes/" + node + "/proxy/runningpods/").Stream(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close() //nolint:errcheck // only read
+	var running struct {
+		Items []struct {
+			Metadata struct{ Namespace, Name, UID string }
+		}
+	}
+	if err := json.NewDecoder(io.LimitReader(body, 4<<20)).Decode(&running); err != nil {
+		return nil, err
+	}
+	known, err := api.Pods("").List(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(), ResourceVersion: "0"})
+	if err != nil {
+		return nil, err
+	}
+	wanted := map[string]bool{}
+	for _, pod := range known.Items {
+		wanted[string(pod.UID)] = pod.Status.Phase != corev1.PodFailed // a restarted kubelet rejects fenced pods that still run
+	}
+	for _, item := range running.Items {
+		switch pod := item.Metadata; {
+		case strings.HasSuffix(pod.Name, "-"+node) && !strings.Contains(pod.UID, "-"): // a static pod, whose UID is a hash
+		case pod.Namespace == metav1.NamespaceSystem && strings.HasPrefix(pod.Name, relay.ShellName+"-"):
+		case len(names) < 500 && !wanted[pod.UID]:
+			name := pod.Namespace + "/" + pod.Name
+			names = append(names, name[:min(len(name), 320)])
+		}
+	}
+	return names, nil
+}
+
+// silentNodes returns the nodes whose kubelets have not renewed their leases since a revision, and the total number of
+// nodes.
+func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (silent []string, all int, err error) {
+	err = each(ctx, client, leaseKeys, func(key string, _ []byte, revision int64) error {
+		all++
+		if revision <= since {
+			silent = append(silent, strings.TrimPrefix(key, leaseKeys))
+		}
+		return nil
+	})
+	return silent, all, err
+}

@@ -1,0 +1,69 @@
+package recover
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+)
+
+func TestCaughtUp(t *testing.T) {
+	t.Parallel()
+	pod := func(name, uid string) string {
+		return fmt.Sprintf(`{"metadata":{"namespace":"kube-system","name":%q,"uid":%q}}`, name, uid)
+	}
+	pages := map[string][]string{
+		"/api/v1/nodes/clean/proxy/runningpods/": {pod("web", "1"), pod("etcd-clean", "2"), pod("kubectl-etcd-recover-x", "3")},
+		"/api/v1/podsspec.nodeName=clean":        {pod("web", "1")},
+		"/api/v1/nodes/stale/proxy/runningpods/": {pod("db-stale", "new-uid")},
+		"/api/v1/podsspec.nodeName=stale":        {pod("db-stale", "old-uid")},
+	}
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		pods, ok := pages[r.URL.Path+r.FormValue("fieldSelector")]
+		if !ok {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(pods, ","))
+	}))
+	defer server.Close()
+	n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
+	put(t, n.Kubernetes, map[string]string{"admin.conf": adminConfig})
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	slow := podWith("StatefulSet", "stale", claim)
+	slow.Namespace, slow.Spec.TerminationGracePeriodSeconds = "kube-system", new(int64(1<<62))
+	etcdtest.Put(t, client, podKeys+"slow", string(registrytest.Stored(t, slow)))
+
+	for _, c := range []struct {
+		adds   string
+		waited time.Duration
+		want   string
+	}{
+		{"clean", 0, "true map[]"},
+		{"lost", 0, "true map[]"},
+		{"dead", 0, "false map[dead:[]]"},
+		{"dead", silenceLimit, "true map[dead:[]]"},
+		{"firewalled", silenceLimit, "false map[dead:[] firewalled:[]]"},
+		{"firewalled", relistLimit + minGrace, "true map[dead:[] firewalled:[]]"},
+		{"stale", maxGrace, "false map[dead:[] firewalled:[] stale:[kube-system/db-stale]]"},
+		{"stale", relistLimit + maxGrace, "true map[dead:[] firewalled:[] stale:[kube-system/db-stale]]"},
+	} {
+		write(t, client, nodeKeys+c.adds)
+		if c.adds == "dead" {
+			write(t, client, leaseKeys+c.adds) // before NewRevision
+		}
+		r := &run{Node: n, journal: &Journal{NewRevision: 1000, State: State{Plan: &Plan{Lost: []string{"lost"}}}}}
+		r.Notice = func(command.Text) {}
+		done, err := r.caughtUp(t.Context(), client, c.waited)
+		if got := fmt.Sprint(done, r.kubelets); err != nil || got != c.want {
+			t.Errorf("with %s after %s: %s, want %s (%v)", c.adds, c.waited, got, c.want, err)
+		}
+	}
+}
