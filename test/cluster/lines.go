@@ -28,6 +28,8 @@ type Line struct {
 	// Loss is the percentage of packets that are lost in each direction. So nearly twice as many
 	// round trips fail.
 	Loss float64
+	// Damage is the percentage of packets whose data is changed in a way that TCP does not notice.
+	Damage float64
 }
 
 func (l Line) validate() error {
@@ -39,7 +41,7 @@ func (l Line) validate() error {
 
 // each returns the setting for each of the two directions.
 func (l Line) each() wire.Setting {
-	return wire.Setting{Delay: l.RTT / 2, Jitter: l.Jitter, Loss: l.Loss / 100}
+	return wire.Setting{Delay: l.RTT / 2, Jitter: l.Jitter, Loss: l.Loss / 100, Damage: l.Damage / 100}
 }
 
 // Line changes the connection between a and b and their pods. Open connections survive. The change

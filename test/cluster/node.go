@@ -37,6 +37,12 @@ func (n *Node) Dir() string { return filepath.Join(n.cluster.dir, n.Name) }
 // Dir lists.
 func (n *Node) Path(inNode string) string { return filepath.Join(n.Dir(), "fs", inNode) }
 
+// Root returns where the host sees all files of the running node, also those on its own mounts.
+func (n *Node) Root() (string, error) {
+	pid, err := n.initPid()
+	return fmt.Sprintf("/proc/%d/root", pid), err
+}
+
 // boot starts the node's first process, and returns when containerd is ready.
 func (n *Node) boot(ctx context.Context) error {
 	if err := os.MkdirAll(n.Dir(), 0o700); err != nil {

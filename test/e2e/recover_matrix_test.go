@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,8 +21,9 @@ func TestRecoverInterrupted(t *testing.T) {
 	ssh, victim, other := sshFolder(t), node(t, "node1"), node(t, "node2")
 	args := takeBackup(t).Path + " " + allBySSH + " --yes"
 	var (
-		caller *exec.Cmd
-		wait   func() result
+		caller  *exec.Cmd
+		wait    func() result
+		reached recover.Phase
 	)
 	call := func(t *testing.T) {
 		caller = recoverCommand(ssh, args)
@@ -33,57 +35,84 @@ func TestRecoverInterrupted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, fault := range []struct {
-		name  string
-		cause func(*testing.T)
-	}{
-		{"the caller is killed", func(t *testing.T) {
+	// interrupt causes a fault after each step from the first one on, and wants the new state in the end.
+	interrupt := func(t *testing.T, first recover.Phase, cause func()) result {
+		forgetRecoveries(t)
+		kubectl(t, "create", "configmap", "-n", "default", "after")
+		call(t)
+		t.Cleanup(func() { _ = caller.Process.Kill() })
+		for phase := first; phase < recover.Done; phase++ {
+			reached = awaitPhase(t, victim, phase, 4*time.Minute)
+			if reached < phase {
+				_ = caller.Process.Kill()
+				t.Fatalf("%s does not come to %s:\n%s", victim.Name, phase, wait().stderr)
+			}
+			if reached == recover.Done {
+				break
+			}
+			t.Logf("when %s is %s", victim.Name, reached)
+			cause()
+		}
+		got := wait()
+		t.Log(got.stderr + got.stdout)
+		got.wantExit(t, 0)
+		wantRecovered(t, got.stdout)
+		wantConfigMap(t, "after", false)
+		return got
+	}
+	// endure lets a fault last for five seconds, but not beyond the next step, which gets its own.
+	endure := func(t *testing.T) { awaitPhase(t, victim, reached+1, 5*time.Second) }
+	fault := func(name string, test func(*testing.T)) {
+		if !t.Run(name, test) {
+			t.FailNow()
+		}
+	}
+	fault("the caller is killed", func(t *testing.T) {
+		interrupt(t, recover.Joined, func() {
 			must(t, caller.Process.Kill())
 			wait()
 			call(t)
-		}},
-		{"the processes on all nodes are killed", func(t *testing.T) {
+		})
+	})
+	fault("the processes on all nodes are killed", func(t *testing.T) {
+		interrupt(t, recover.Joined, func() {
 			for _, n := range shared.Nodes() {
 				shell(t, n, "pkill -9 -f '^../kubectl-etcd recover serve' || test "+n.Name+" != "+victim.Name)
 			}
-		}},
-		{"the network between two nodes is cut", func(t *testing.T) {
+		})
+	})
+	fault("the network between two nodes is cut", func(t *testing.T) {
+		interrupt(t, recover.Joined, func() {
 			must(t, victim.Cut(t.Context(), other))
-			time.Sleep(5 * time.Second)
+			endure(t)
 			must(t, victim.Mend(t.Context()))
-		}},
-		{"a node loses power", func(t *testing.T) {
+		})
+	})
+	fault("the network damages data", func(t *testing.T) {
+		damage := func(percent float64) {
+			for _, n := range []*cluster.Node{node(t, "node0"), other} {
+				must(t, shared.Line(t.Context(), victim, n, cluster.Line{Damage: percent}))
+			}
+		}
+		interrupt(t, recover.Joined, func() {
+			damage(50)
+			endure(t)
+			damage(0)
+		})
+		shell(t, victim, "grep -rq 'bad record MAC' /var/log/pods") // the damage got past TCP
+	})
+	fault("a disk fills up", func(t *testing.T) { // before the data is prepared, that is a refusal: see below
+		useSmallDisk(t, victim)
+		interrupt(t, recover.Prepared, func() {
+			shell(t, victim, "cat /dev/zero >/run/disk/ballast || sleep 5; rm /run/disk/ballast")
+		}).wantStderr(t, "no space left")
+	})
+	fault("a node loses power", func(t *testing.T) {
+		interrupt(t, recover.Joined, func() {
 			must(t, victim.Stop(t.Context(), cluster.Machine))
 			must(t, victim.Start(t.Context(), cluster.Machine))
-		}},
-	} {
-		passed := t.Run(fault.name, func(t *testing.T) {
-			forgetRecoveries(t)
-			kubectl(t, "create", "configmap", "-n", "default", "after")
-			call(t)
-			t.Cleanup(func() { _ = caller.Process.Kill() })
-			for phase := recover.Joined; phase < recover.Done; phase++ {
-				reached := awaitPhase(victim, phase)
-				if reached < phase {
-					_ = caller.Process.Kill()
-					t.Fatalf("%s does not come to %s:\n%s", victim.Name, phase, wait().stderr)
-				}
-				if reached == recover.Done {
-					break
-				}
-				t.Logf("when %s is %s", victim.Name, reached)
-				fault.cause(t)
-			}
-			got := wait()
-			t.Log(got.stderr + got.stdout)
-			got.wantExit(t, 0)
-			wantRecovered(t, got.stdout)
-			wantConfigMap(t, "after", false)
 		})
-		if !passed {
-			return
-		}
-	}
+	})
 
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "after") })
@@ -127,6 +156,29 @@ func TestRecoverInterrupted(t *testing.T) {
 	})
 }
 
+// useSmallDisk moves etcd's data, the manifests, the journal and the job of a node to /run/disk, until the test ends.
+func useSmallDisk(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	move := func(script string) {
+		ctx := context.WithoutCancel(t.Context())
+		if err := n.Stop(ctx, cluster.Kubelet); err != nil {
+			t.Fatal(err)
+		}
+		shell(t, n, "set -e; while pkill -9 -x etcd; do sleep 0.2; done; for d in /var/lib/etcd /etc/kubernetes "+remote.Home+"; do "+script+"; done")
+		if err := n.Start(ctx, cluster.Kubelet); err != nil {
+			t.Fatal(err)
+		}
+		waitReady(t)
+	}
+	forgetRecoveries(t)
+	shell(t, n, "mkdir -p /run/disk && mount -t tmpfs -o size=1g tmpfs /run/disk")
+	move("mkdir -p $d /run/disk$d; cp -a $d/. /run/disk$d; mount --bind /run/disk$d $d")
+	t.Cleanup(func() {
+		move("umount -l $d; rm -rf $d/member $d/recover $d/job; cp -a /run/disk$d/. $d")
+		shell(t, n, "umount -l /run/disk")
+	})
+}
+
 // damagingSSH returns a folder with an ssh that changes one byte of its input, if its command contains script.
 func damagingSSH(t *testing.T, ssh, script string) string {
 	t.Helper()
@@ -142,9 +194,14 @@ case "$*" in *%[2]q*) ;; *) exec %[1]q "$@" ;; esac
 }
 
 // awaitPhase waits until a node's journal has at least this phase, and returns the one that it has.
-func awaitPhase(n *cluster.Node, phase recover.Phase) recover.Phase {
-	for deadline := time.Now().Add(4 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if j, _ := recover.ReadJournal(n.Path(recover.Kubernetes)); j != nil && j.State.Plan != nil && j.State.Phase >= phase {
+func awaitPhase(t *testing.T, n *cluster.Node, phase recover.Phase, limit time.Duration) recover.Phase {
+	t.Helper()
+	root, err := n.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if j, _ := recover.ReadJournal(root + recover.Kubernetes); j != nil && j.State.Plan != nil && j.State.Phase >= phase {
 			return j.State.Phase
 		}
 	}

@@ -11,11 +11,15 @@ type Setting struct {
 	Delay  time.Duration `json:"delay"`  // of every frame
 	Jitter time.Duration `json:"jitter"` // largest random difference from Delay, in both directions
 	Loss   float64       `json:"loss"`   // share of the frames that are lost, 0 to 1
+	Damage float64       `json:"damage"` // share of the frames with data that are changed, 0 to 1
 }
 
 // maxHeld is how many frames a wire holds before it drops new ones, like a router: 24 MB of full
 // frames, or 100 ms at 2 Gbit/s.
 const maxHeld = 16384
+
+// maxHeaders is more than the headers of Ethernet, IP and TCP.
+const maxHeaders = 100
 
 // held is a delayed frame.
 type held struct {
@@ -62,6 +66,9 @@ func (q *queue) push(now time.Time, frame []byte) bool {
 	q.last = due
 	slot := &q.ring[(q.first+q.count)%len(q.ring)]
 	slot.due, slot.frame = due, append(slot.frame[:0], frame...)
+	if n := len(frame); n > maxHeaders && q.setting.Damage > 0 && q.random.Float64() < q.setting.Damage {
+		slot.frame[n-1], slot.frame[n-3] = frame[n-3], frame[n-1] // TCP's checksum, a sum of 16-bit words, stays right
+	}
 	q.count++
 	return true
 }

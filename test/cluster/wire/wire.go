@@ -1,4 +1,4 @@
-// Package wire delays and drops packets between test nodes, for kernels without netem.
+// Package wire delays, drops and damages packets between test nodes, for kernels without netem.
 //
 // A wire is one direction with its own network device. Everything that the kernel sends out of the
 // device is held by the wire and later written back into the same device. tc decides which packets
