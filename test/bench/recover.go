@@ -15,6 +15,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -22,68 +23,100 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// benchRecover measures for how long no API server answers while three nodes are restored: by recover, and by the steps
-// that restore prints, run without a pause.
+// benchRecover measures for how long no API server answers while three nodes are restored: by recover, by the steps
+// that restore prints, and by those that Talos documents. Steps are run without a pause.
 func benchRecover(ctx context.Context, plugin string) (err error) {
-	c, err := cluster.Up(ctx, cluster.Options{Name: "bench-recover", Nodes: 3, Log: os.Stderr})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.Down(context.WithoutCancel(ctx))) }()
 	if plugin, err = filepath.Abs(plugin); err != nil {
 		return err
 	}
 	if err := os.Setenv("PATH", filepath.Dir(plugin)+":"+os.Getenv("PATH")); err != nil { // for the steps
 		return err
 	}
-	b, filled := bench{cluster: c, plugin: plugin}, 0
-	call := func(stdout io.Writer, args ...string) error {
-		cmd := exec.CommandContext(ctx, plugin, args...)
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig()), stdout, os.Stderr
-		return cmd.Run()
-	}
 	for _, mb := range []int{50, 500} {
-		file, mib := filepath.Join(c.Dir(), fmt.Sprint(mb, ".db")), mb*1e6>>20
-		if err := b.fill(ctx, mib-filled); err != nil {
-			return err
-		}
-		filled = mib
-		if _, err := b.byPlugin(ctx, file); err != nil {
-			return err
-		}
-		info, err := os.Stat(file)
-		if err != nil {
-			return err
-		}
-		size := fmt.Sprint(info.Size()/1e6, " MB, ")
-		if err := timeOutage(ctx, c, size+"recover", func() error { return call(os.Stderr, "recover", file, "--yes") }); err != nil {
-			return err
-		}
-		err = timeOutage(ctx, c, size+"printed steps", func() error {
-			var out bytes.Buffer
-			if err := call(&out, b.certs("restore", file, "--live", "--out-dir", file+".restored", "-o", "json")...); err != nil {
-				return err
-			}
-			steps, err := walk.Read(&out)
-			if err != nil {
-				return err
-			}
-			return walk.Steps(ctx, c, steps, io.Discard)
-		})
-		if err != nil {
+		if err := benchRecoverOf(ctx, plugin, mb); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
+	c, err := cluster.Up(ctx, cluster.Options{Name: "bench-recover", Nodes: 3, Log: os.Stderr})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Down(context.WithoutCancel(ctx))) }()
+	b, file := bench{cluster: c, plugin: plugin}, filepath.Join(c.Dir(), "snapshot.db")
+	call := func(stdout io.Writer, args ...string) error {
+		cmd := exec.CommandContext(ctx, plugin, args...)
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig()), stdout, os.Stderr
+		return cmd.Run()
+	}
+	if err := b.fill(ctx, mb*1e6>>20); err != nil {
+		return err
+	}
+	if _, err := b.byPlugin(ctx, file); err != nil {
+		return err
+	}
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	size := fmt.Sprint(info.Size()/1e6, " MB, ")
+	if err := timeOutage(ctx, c, size+"recover", func() error { return call(os.Stderr, "recover", file, "--yes") }); err != nil {
+		return err
+	}
+	err = timeOutage(ctx, c, size+"printed steps", func() error {
+		var out bytes.Buffer
+		if err := call(&out, b.certs("restore", file, "--live", "--out-dir", file+".restored", "-o", "json")...); err != nil {
+			return err
+		}
+		steps, err := walk.Read(&out)
+		if err != nil {
+			return err
+		}
+		return walk.Steps(ctx, c, steps, io.Discard)
+	})
+	if err != nil {
+		return err
+	}
+	return timeOutage(ctx, c, size+"Talos' steps, up to the first node", func() error { return talosSteps(ctx, c, plugin, file) })
+}
+
+// talosSteps follows Talos' procedure on our nodes: reset all without grace, and bootstrap one from the snapshot. It is
+// not Talos, and leaves out what would take longer there: a real boot, pulling images, and the other nodes' joining.
+func talosSteps(ctx context.Context, c *cluster.Cluster, plugin, file string) error {
+	first := c.Nodes()[0]
+	if err := first.Stop(ctx, cluster.Kubelet); err != nil { // so that etcd waits for the bootstrap
+		return err
+	}
+	for _, n := range c.Nodes() {
+		if err := errors.Join(n.Stop(ctx, cluster.Machine), os.RemoveAll(n.Path("/var/lib/etcd/member"))); err != nil {
+			return err
+		}
+	}
+	if err := first.Start(ctx, cluster.Machine); err != nil {
+		return err
+	}
+	dir := first.Path("/var/lib/etcd")
+	restore := exec.CommandContext(ctx, plugin, "restore", file, "--data-dir", dir+"/one", "--member", first.Name,
+		"--initial-cluster", fmt.Sprintf("%s=https://%s:2380", first.Name, first.IP))
+	if out, err := restore.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return errors.Join(os.Rename(dir+"/one/member", dir+"/member"), first.Start(ctx, cluster.Kubelet))
+}
+
 // timeOutage prints the longest time between two successful reads through the load balancer while do runs.
 func timeOutage(ctx context.Context, c *cluster.Cluster, what string, do func() error) error {
+	if err := c.WaitReady(ctx); err != nil {
+		return err
+	}
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig())
 	if err != nil {
 		return err
 	}
-	config.Timeout = time.Second
+	config.Timeout, config.QPS = time.Second, -1
 	client, err := coreclient.NewForConfig(config)
 	if err != nil {
 		return err
@@ -103,10 +136,13 @@ func timeOutage(ctx context.Context, c *cluster.Cluster, what string, do func() 
 		}
 	})
 	err = do()
-	took := time.Since(began)
 	if err == nil {
-		err = c.WaitReady(ctx)
+		err = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 5*time.Minute, true, func(ctx context.Context) (bool, error) {
+			_, err := client.Namespaces().Get(ctx, "default", metav1.GetOptions{})
+			return err == nil, nil
+		})
 	}
+	took := time.Since(began)
 	stop()
 	reading.Wait()
 	if err != nil {
