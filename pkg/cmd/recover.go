@@ -55,6 +55,7 @@ type recoverOptions struct {
 	newest  bool           // the archive is restored only if no node has newer data
 	file    *snapshot.File // of --from-file
 	telling sync.Mutex
+	allLost bool // no node had data to go back to
 }
 
 // newRecoverCommand builds "kubectl etcd recover".

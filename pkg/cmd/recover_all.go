@@ -78,7 +78,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if err := o.agreed(ctx, o.withLost("Kubernetes stops, and starts again with "+chosen.Name+". All later changes are lost."), o.yes); err != nil {
 		return err
 	}
-	started = true
+	started, o.allLost = true, !remote.Quorum(nodes) && !slices.ContainsFunc(nodes, (*remote.Node).HasData)
 	return o.finish(remote.Run(ctx, plan.jobs, o.tell))
 }
 
@@ -267,8 +267,9 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	case proof == nil:
 		o.notice("%s", command.Textf("the nodes have finished; check the result: %s", seeStatus).With(o.hintFlags))
 		return nil
+	case !o.allLost:
+		o.notice("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))
 	}
-	o.notice("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))
 	return o.printProof(proof)
 }
 

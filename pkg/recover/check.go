@@ -45,6 +45,9 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	if file.Contents.Partial {
 		return nil, ErrPartial
 	}
+	if blank(ctx, path) {
+		return nil, errBlank
+	}
 	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members), EncryptedPods: n.encryptsPods()}
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
@@ -88,8 +91,10 @@ func (r *Review) findDeletions(ctx context.Context, data past.Source) error {
 	return nil
 }
 
-// blank reports whether a database has none of kubeadm's own objects. If kubeadm's first node loses its data, it starts
-// such a cluster by itself. Restoring that would stop every pod.
+var errBlank = errors.New("this data has only the empty cluster that etcd starts after its data is lost; use a backup from before that")
+
+// blank reports whether a database has neither kubeadm's role bindings nor a Deployment. If kubeadm's first node loses its
+// data, it starts such a cluster by itself. Restoring that would stop every pod.
 func blank(ctx context.Context, path string) bool {
 	if info, err := os.Stat(path); err != nil || info.Size() > 64<<20 { // too large to be blank, and slow to read
 		return false
@@ -99,12 +104,13 @@ func blank(ctx context.Context, path string) bool {
 		return false
 	}
 	defer data.Close() //nolint:errcheck // only read
-	for _, prefix := range []string{kubeadmKeys, kubeadmConfig} {
+	has := func(prefix string) bool {
 		for range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
-			return false
+			return true
 		}
+		return false
 	}
-	return true
+	return has(namespaceKeys) && !has(kubeadmKeys) && !has(deploymentKeys) || !has("/") // the API server may have another prefix
 }
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.

@@ -25,7 +25,7 @@ const (
 	volumeKeys     = "/registry/persistentvolumes/"
 	serviceKeys    = "/registry/services/specs/"
 	kubeadmKeys    = "/registry/clusterrolebindings/kubeadm:"
-	kubeadmConfig  = "/registry/configmaps/kube-system/kubeadm-config"
+	deploymentKeys = "/registry/deployments/"
 	requestKeys    = "/registry/certificatesigningrequests/"
 )
 
@@ -208,9 +208,14 @@ func each(ctx context.Context, client *clientv3.Client, prefix string, visit fun
 func (r *run) newerCorrects() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	own := r.journal.State
 	for _, s := range r.seen {
-		if s.Old > r.journal.State.Old && s.Phase < Serving {
-			return passed(&r.since.quorum) < 10*time.Second
+		limit := 10 * time.Second
+		if own.Old < own.Plan.Revision && s.Old >= own.Plan.Revision { // this node could only fence
+			limit = time.Minute
+		}
+		if s.Old > own.Old && s.Phase < Serving && passed(&r.since.quorum) < limit {
+			return true
 		}
 	}
 	return false

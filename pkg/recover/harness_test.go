@@ -267,7 +267,7 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 		kubelet.Go(func() { n.kubelet(ctx) })
 		t.Cleanup(func() { cancel(); kubelet.Wait() })
 	}
-	write(t, p.nodes[0].open(), namespaceKeys+"default", kubeadmConfig)
+	write(t, p.nodes[0].open(), namespaceKeys+"default", kubeadmKeys+"cluster-admins")
 	for _, n := range p.nodes {
 		n.open()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -36,14 +37,17 @@ type kubelets map[string][]string
 // finish starts the controllers when the kubelets have caught up. Before that, healthy nodes would look dead to the
 // controllers, and a pod that they create might share a volume with a stray.
 func (r *run) finish(ctx context.Context) (done bool, err error) {
-	done, err = r.unfenceAfterKubelets(ctx, passed(&r.since.answered))
-	if unable := err != nil || r.broken != nil; !done && (!unable || !r.anyReached(Done)) {
-		return false, err
-	}
-	if done { // otherwise another node has done it
+	waited := passed(&r.since.answered)
+	switch done, err = r.unfenceAfterKubelets(ctx, waited); {
+	case done:
 		r.mu.Lock()
 		r.journal.Strays = maps.Clone(r.kubelets)
 		r.mu.Unlock()
+	case (err != nil || r.broken != nil) && r.anyReached(Done): // another node has done it
+	case err != nil && waited > relistLimit+maxGrace:
+		r.broken = fmt.Errorf("the data is restored, but etcd fails on %s; repair it, and delete any pods with the node selector %s: %w", r.Member, fenceLabel, err)
+	default:
+		return false, err
 	}
 	return true, r.release(controllerPods...)
 }
@@ -85,27 +89,43 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 	if api, err := r.kubernetes(); err == nil { // the proof says why not
 		r.kubelets.ask(ctx, api)
 	}
+	if r.awaitsStrays(waited) {
+		return false, nil
+	}
 	silent, all, err := silentNodes(ctx, client, r.journal.NewRevision)
 	if err != nil {
 		return false, err
 	}
-	var limit time.Duration
-	if len(silent)*10 > all {
-		limit = silenceLimit
+	for node := range r.kubelets {
+		if !slices.Contains(silent, node) { // it works, but may have strays that we can't see
+			return waited >= relistLimit+minGrace, nil
+		}
 	}
-	for _, node := range slices.Sorted(maps.Keys(r.kubelets)) {
-		for _, stray := range r.kubelets[node] {
+	silent = slices.DeleteFunc(silent, func(node string) bool { return slices.Contains(r.journal.State.Plan.Lost, node) })
+	return waited >= silenceLimit || len(r.kubelets) == 0 && len(silent)*10 <= all, nil
+}
+
+// awaitsStrays reports whether this node or another one sees a stray that may still stop.
+func (r *run) awaitsStrays(waited time.Duration) bool {
+	nodes := slices.Sorted(maps.Keys(r.kubelets))
+	at := slices.IndexFunc(nodes, func(node string) bool {
+		return slices.ContainsFunc(r.kubelets[node], func(stray string) bool {
 			namespace, _, _ := strings.Cut(stray, "/")
-			if waited < relistLimit+max(r.graces[namespace], minGrace) {
-				r.say("waiting for %s to stop pods that are not in the restored state", node)
-				return false, nil
-			}
-		}
-		if limit = max(limit, silenceLimit); !slices.Contains(silent, node) {
-			limit = relistLimit + minGrace
+			return waited < relistLimit+max(r.graces[namespace], minGrace)
+		})
+	})
+	if at >= 0 {
+		r.say("waiting for %s to stop pods that are not in the restored state", nodes[at])
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.journal.State.SeesStrays = at >= 0
+	for _, s := range r.seen {
+		if len(nodes) > 0 && s.SeesStrays && !s.finished() && time.Since(r.heard[s.Member]) < patience && waited < relistLimit+maxGrace {
+			return true
 		}
 	}
-	return waited >= limit, nil
+	return at >= 0
 }
 
 // graces returns for each namespace how long its pods with volumes may take to stop. Their successors probably take as

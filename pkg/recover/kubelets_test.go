@@ -56,7 +56,7 @@ func TestCaughtUp(t *testing.T) {
 		{"stale", relistLimit + maxGrace, "true map[dead:[] firewalled:[] stale:[kube-system/db-stale]]"},
 	} {
 		write(t, client, nodeKeys+c.adds)
-		if c.adds == "dead" {
+		if c.adds == "dead" || c.adds == "lost" {
 			write(t, client, leaseKeys+c.adds) // before NewRevision
 		}
 		r := &run{Node: n, journal: &Journal{NewRevision: 1000, State: State{Plan: &Plan{Lost: []string{"lost"}}}}}
@@ -65,5 +65,20 @@ func TestCaughtUp(t *testing.T) {
 		if got := fmt.Sprint(done, r.kubelets); err != nil || got != c.want {
 			t.Errorf("with %s after %s: %s, want %s (%v)", c.adds, c.waited, got, c.want, err)
 		}
+	}
+}
+
+// TestStraysOfAnotherNode: a node that can't ask a kubelet waits as long as one that can.
+func TestStraysOfAnotherNode(t *testing.T) {
+	r := &run{
+		journal: &Journal{}, kubelets: kubelets{"worker": nil},
+		seen:  map[string]State{"node1": {Member: "node1", Phase: Answering, SeesStrays: true}},
+		heard: map[string]time.Time{"node1": time.Now()},
+	}
+	if !r.awaitsStrays(5 * time.Minute) {
+		t.Error("it does not wait")
+	}
+	if clear(r.heard); r.awaitsStrays(5 * time.Minute) {
+		t.Error("it waits for a node that is gone")
 	}
 }

@@ -104,6 +104,8 @@ type State struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// Data identifies what the node has prepared: it must be the same everywhere.
 	Data string `json:"data,omitempty"`
+	// SeesStrays is set while the node waits for pods to stop. Other nodes may be unable to see them.
+	SeesStrays bool `json:"seesStrays,omitempty"`
 	// Trouble is why the last step has to be tried again.
 	Trouble string `json:"trouble,omitempty"`
 	// Refusal is why this node can't take part. All nodes then end with nothing changed.

@@ -57,6 +57,20 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
+func TestBlank(t *testing.T) {
+	t.Parallel()
+	for keys, want := range map[string]bool{
+		"": true, namespaceKeys + "default": true, "/other/namespaces/default": false,
+		namespaceKeys + "default " + kubeadmKeys + "get-nodes": false, namespaceKeys + "default " + deploymentKeys + "shop/web": false,
+	} {
+		client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+		write(t, client, strings.Fields(keys)...)
+		if got := blank(t.Context(), takeSnapshot(t, client)); got != want {
+			t.Errorf("with %q: %t", keys, got)
+		}
+	}
+}
+
 // TestLateCorrection: a node may be so late that the restored cluster is in use. What was written there stays.
 func TestLateCorrection(t *testing.T) {
 	t.Parallel()

@@ -95,7 +95,7 @@ type run struct {
 	kubelets  kubelets
 	graces    map[string]time.Duration // by namespace
 	said      string
-	broken    error // why this node's API server does not work, although others do
+	broken    error // what does not work on this node, although the data is restored
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
@@ -228,9 +228,6 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	if _, err := restore.Salvage(ctx, dir, 0, r.SnapshotPath()); err != nil {
 		return err
 	}
-	if blank(ctx, r.SnapshotPath()) {
-		return fmt.Errorf("%s has only the empty cluster that etcd started after its data was lost; recover from a backup", dir)
-	}
 	file, err := snapshot.Open(ctx, r.SnapshotPath())
 	if err != nil {
 		return err
@@ -242,6 +239,9 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) error {
 	if file.Contents.Partial {
 		return ErrPartial
+	}
+	if blank(ctx, file.Path) {
+		return errBlank
 	}
 	plan.ID, plan.From, plan.Lost, plan.Port = restore.NewToken(), r.Member, r.Lost, r.Port
 	plan.SHA256, plan.Revision = file.SHA256, file.Contents.Revision

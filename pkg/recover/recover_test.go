@@ -114,7 +114,7 @@ func TestSurvivor(t *testing.T) {
 func TestBlankSurvivor(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 2)
-	if _, err := p.nodes[0].open().Delete(t.Context(), kubeadmConfig); err != nil {
+	if _, err := p.nodes[0].open().Delete(t.Context(), kubeadmKeys+"cluster-admins"); err != nil {
 		t.Fatal(err)
 	}
 	p.nodes[1].lose()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,14 +47,18 @@ func TestReceive(t *testing.T) {
 
 	const key, shop = "/registry/namespaces/shop", `{"kind":"Namespace","apiVersion":"v1","metadata":{"name":"shop"`
 	etcdtest.Put(t, client, key, shop+"}}")
+	if _, err := receive(t.Context(), node, Backup{}, bytes.NewReader(sent(io.EOF))); err == nil || !strings.Contains(err.Error(), "only the empty cluster") {
+		t.Errorf("only a namespace: %v", err)
+	}
+	etcdtest.Put(t, client, "/registry/deployments/shop/web", "{}")
 	record, _ := proto.Marshal(&mvccpb.KeyValue{
-		Key: []byte(key), Value: []byte(shop + `,"deletionTimestamp":"2026-01-01T00:00:00Z"}}`), CreateRevision: 3, ModRevision: 4, Version: 2,
+		Key: []byte(key), Value: []byte(shop + `,"deletionTimestamp":"2026-01-01T00:00:00Z"}}`), CreateRevision: 3, ModRevision: 5, Version: 2,
 	})
-	deletion := segment.Change{Revision: 4, Lower: time.Now(), Upper: time.Now(), Events: []segment.Event{{Record: record}}}
+	deletion := segment.Change{Revision: 5, Lower: time.Now(), Upper: time.Now(), Events: []segment.Event{{Record: record}}}
 	whole := sent(io.EOF, segment.Lease{ID: 1, TTL: 60}, segment.Leases{IDs: []segment.LeaseID{1}}, segment.Leases{}, segment.Compact{Revision: 2},
-		deletion, segment.Progress{Revision: 4, Time: time.Now()})
-	review, err := receive(t.Context(), node, Backup{Revision: 4}, bytes.NewReader(whole))
-	if err != nil || review.Revision != 4 || !slices.Equal(review.Deleting, []string{"namespace/shop"}) || review.Before != 3 {
+		deletion, segment.Progress{Revision: 5, Time: time.Now()})
+	review, err := receive(t.Context(), node, Backup{Revision: 5}, bytes.NewReader(whole))
+	if err != nil || review.Revision != 5 || !slices.Equal(review.Deleting, []string{"namespace/shop"}) || review.Before != 4 {
 		t.Fatalf("%+v, %v", review, err)
 	}
 
@@ -64,7 +69,7 @@ func TestReceive(t *testing.T) {
 		damaged = append(damaged, flipped, whole[:at])
 	}
 	for i, stream := range damaged {
-		got, err := receive(t.Context(), node, Backup{Revision: 4}, bytes.NewReader(stream))
+		got, err := receive(t.Context(), node, Backup{Revision: 5}, bytes.NewReader(stream))
 		if left, _ := os.ReadDir(inbox(node)); err == nil || len(left) > 0 {
 			t.Errorf("damaged stream %d: %+v, and left %v", i, got, left)
 		}
