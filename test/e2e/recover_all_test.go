@@ -135,6 +135,10 @@ func TestRecoverAllLost(t *testing.T) {
 	for _, n := range shared.Nodes() {
 		shell(t, n, "rm -rf /var/lib/etcd/* && pkill -9 -x etcd && pkill -9 -x kube-apiserver")
 	}
+	eventually(t, 3*time.Minute, "node0 has started an empty cluster", func() error {
+		_, err := node(t, "node0").Run(t.Context(), "grep -qa /registry/namespaces/default /var/lib/etcd/member/snap/db")
+		return err
+	})
 	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot).wantStderr(t, "to a new or unreachable node", "to stop pods")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
@@ -145,8 +149,20 @@ func TestRecoverAllLost(t *testing.T) {
 	if selectors := kubectl(t, "get", "pods", "-A", "-o", "jsonpath={.items[*].spec.nodeSelector}"); strings.Contains(selectors, "recovering") {
 		t.Errorf("pods are still fenced: %s", selectors)
 	}
-	recoverWith(t, "undo "+allBySSH+" --yes", 1) // there is nothing to go back to
+	recoverWith(t, "undo "+allBySSH+" --yes", 1).wantStderr(t, "nothing to undo")
 	wantConfigMap(t, "before", true)
+}
+
+// TestRecoverAnOwnersCluster marks the nodes as Cluster API does.
+func TestRecoverAnOwnersCluster(t *testing.T) {
+	const mark = "cluster.x-k8s.io/cluster-name"
+	kubectl(t, "annotate", "nodes", "--all", mark+"=prod")
+	t.Cleanup(func() { kubectl(t, "annotate", "nodes", "--all", mark+"-") })
+	snapshot, before := takeBackup(t).Path, controlPlaneRestarts(t)
+	recoverWith(t, snapshot+" "+allBySSH+" --yes", 1).wantStderr(t, "KubeadmControlPlane manages etcd")
+	if after := controlPlaneRestarts(t); after != before {
+		t.Errorf("the control plane was restarted:\n%s\n%s", before, after)
+	}
 }
 
 // recoverMainOfTwo restores the main etcd. The one for Events runs on, and its snapshot is refused.

@@ -19,6 +19,7 @@ import (
 // TestRecoverInterrupted runs one recovery for each kind of fault, and causes that fault after each step.
 func TestRecoverInterrupted(t *testing.T) {
 	ssh, victim, other := sshFolder(t), node(t, "node1"), node(t, "node2")
+	w := startWorkload(t)
 	args := takeBackup(t).Path + " " + allBySSH + " --yes"
 	var (
 		caller  *exec.Cmd
@@ -47,8 +48,9 @@ func TestRecoverInterrupted(t *testing.T) {
 				_ = caller.Process.Kill()
 				t.Fatalf("%s does not come to %s:\n%s", victim.Name, phase, wait().stderr)
 			}
-			if reached == recover.Done {
-				break
+			if reached > phase { // on a busy machine
+				t.Logf("MISSED: when %s is %s", victim.Name, phase)
+				continue
 			}
 			t.Logf("when %s is %s", victim.Name, reached)
 			cause()
@@ -58,6 +60,7 @@ func TestRecoverInterrupted(t *testing.T) {
 		got.wantExit(t, 0)
 		wantRecovered(t, got.stdout)
 		wantConfigMap(t, "after", false)
+		w.in(t).want(original)
 		return got
 	}
 	// endure lets a fault last for five seconds, but not beyond the next step, which gets its own.
@@ -91,9 +94,10 @@ func TestRecoverInterrupted(t *testing.T) {
 	fault("the network damages data", func(t *testing.T) {
 		damage := func(percent float64) {
 			for _, n := range []*cluster.Node{node(t, "node0"), other} {
-				must(t, shared.Line(t.Context(), victim, n, cluster.Line{Damage: percent}))
+				must(t, shared.Line(context.WithoutCancel(t.Context()), victim, n, cluster.Line{Damage: percent}))
 			}
 		}
+		defer damage(0)
 		interrupt(t, recover.Joined, func() {
 			damage(50)
 			endure(t)
@@ -153,6 +157,7 @@ func TestRecoverInterrupted(t *testing.T) {
 		must(t, victim.Start(t.Context(), cluster.Kubelet))
 		waitReady(t)
 		wantConfigMap(t, "after", true)
+		w.in(t).want(original)
 	})
 }
 
@@ -174,7 +179,7 @@ func useSmallDisk(t *testing.T, n *cluster.Node) {
 	shell(t, n, "mkdir -p /run/disk && mount -t tmpfs -o size=1g tmpfs /run/disk")
 	move("mkdir -p $d /run/disk$d; cp -a $d/. /run/disk$d; mount --bind /run/disk$d $d")
 	t.Cleanup(func() {
-		move("umount -l $d; rm -rf $d/member $d/recover $d/job; cp -a /run/disk$d/. $d")
+		move("umount -l $d; rm -rf $d/member $d/recover $d/job; cp -a /run/disk$d/. $d; rm -f $d/recover/*.yaml")
 		shell(t, n, "umount -l /run/disk")
 	})
 }

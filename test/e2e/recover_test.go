@@ -168,4 +168,7 @@ func TestRecoverSurvivor(t *testing.T) {
 		t.Errorf("the pods %v were replaced by %v", running, now)
 	}
 	w.change() // no earlier state was restored, so only a new change shows that the controllers work
+
+	recoverAs(t, "Undo on each node", "")
+	w.want(original)
 }

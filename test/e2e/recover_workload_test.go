@@ -85,6 +85,9 @@ func startWorkload(t *testing.T) *workload {
 	return w
 }
 
+// in returns the workload for a subtest.
+func (w *workload) in(t *testing.T) *workload { return &workload{t, w.volume, w.grace} }
+
 // change scales the Deployment, and moves the StatefulSet's pod to another node.
 func (w *workload) change() {
 	w.t.Helper()
