@@ -1,12 +1,17 @@
 package recover
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -80,5 +85,21 @@ func TestStraysOfAnotherNode(t *testing.T) {
 	}
 	if clear(r.heard); r.awaitsStrays(5 * time.Minute) {
 		t.Error("it waits for a node that is gone")
+	}
+}
+
+// TestFinishWithoutEtcd: if etcd fails in the last step, the controllers are held back only for a limited time.
+func TestFinishWithoutEtcd(t *testing.T) {
+	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}}
+	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) { return nil, nil, io.ErrClosedPipe }
+	for _, pod := range controllerPods {
+		put(t, r.Kubernetes, map[string]string{"recover/" + pod + ".yaml": "", "manifests/other.yaml": ""})
+	}
+	if done, err := r.finish(t.Context()); done || !errors.Is(err, io.ErrClosedPipe) || exists(r.manifest(controllerPods[0])) {
+		t.Fatalf("at first: %t, %v", done, err)
+	}
+	r.since.answered = time.Now().Add(-relistLimit - maxGrace - time.Second)
+	if done, err := r.finish(t.Context()); !done || err != nil || !errors.Is(r.broken, io.ErrClosedPipe) || !exists(r.manifest(controllerPods[0])) {
+		t.Errorf("later: %t, %v, and it ends with %v", done, err, r.broken)
 	}
 }
