@@ -56,7 +56,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	}
 	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
 	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
-	if err != nil {
+	if err != nil || own.Plan.GivenUp { // no kubelet has followed the data that is given up
 		return err
 	}
 	old := r.openOld(ctx, own.Plan.Revision)
@@ -81,7 +81,8 @@ func (r *run) correct(ctx context.Context) (err error) {
 	return c.takeAttachments(ctx, old)
 }
 
-// openOld returns this node's old data, or nil unless it can be read and reaches a revision.
+// openOld returns this node's old data, or nil unless it can be read and was written after a revision. Its own revision
+// doesn't show that: someone may have restored the same snapshot here by hand, and raised it.
 func (r *run) openOld(ctx context.Context, revision int64) *past.Records {
 	path := database(r.old())
 	if !exists(path) || blank(ctx, path) {
@@ -92,11 +93,13 @@ func (r *run) openOld(ctx context.Context, revision int64) *past.Records {
 		r.say("can't read the old data, to find pods that were deleted since: %s", err)
 		return nil
 	}
-	if _, head, err := old.Bounds(ctx); err != nil || head < revision {
-		_ = old.Close() // only read
-		return nil
+	for kv, err := range old.Range(ctx, past.Span{From: "/", End: "0", KeysOnly: true}, 0) {
+		if err == nil && kv.ModRevision > revision {
+			return old
+		}
 	}
-	return old
+	_ = old.Close() // only read
+	return nil
 }
 
 // corrector changes what was restored.
