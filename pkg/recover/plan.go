@@ -102,6 +102,8 @@ type State struct {
 	Floor int64 `json:"floorRevision,omitempty"`
 	// Damaged means that the old data can't be restored, however new it is.
 	Damaged bool `json:"damaged,omitempty"`
+	// CantUndo is set while a node that should go back, but has no usable old data, waits for one that has.
+	CantUndo bool `json:"cantUndo,omitempty"`
 	// Data identifies what the node has prepared: it must be the same everywhere.
 	Data string `json:"data,omitempty"`
 	// SeesStrays is set while the node waits for pods to stop. Other nodes may be unable to see them.

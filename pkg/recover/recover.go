@@ -7,6 +7,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ var (
 	ErrRefused = errors.New("nothing was changed")
 	// ErrReturned is returned when the nodes have gone back to the old data.
 	ErrReturned = errors.New("the recovery was given up; the old data is back")
+	// ErrNoOldData is returned when there is no recovery that could be undone.
+	ErrNoOldData = errors.New("there is nothing to undo: no node has usable data from before a recovery")
 	// ErrLate is returned when a recovery can't be abandoned because the other nodes have already moved on.
 	ErrLate = errors.New("it was too late to give up: the recovery is finished")
 )
@@ -86,7 +89,8 @@ type run struct {
 	journal *Journal
 	seen    map[string]State
 	heard   map[string]time.Time
-	other   error // another recovery got in the way
+	other   error  // another recovery got in the way
+	givenUp string // the ID of a recovery that another node has given up
 
 	undoing   string // the ID of the finished recovery that this node was told to undo
 	idle      string // the ID of the finished recovery after which this node waits for another one
@@ -137,7 +141,7 @@ func (r *run) begin(ctx context.Context) error {
 	if r.journal == nil {
 		r.journal = &Journal{State: State{Member: r.Member}}
 	}
-	r.journal.Node = *r.Node
+	r.journal.Node, r.journal.State.CantUndo = *r.Node, false
 	if err := os.MkdirAll(r.data(), 0o700); err != nil {
 		return err
 	}
@@ -154,7 +158,7 @@ func (r *run) begin(ctx context.Context) error {
 			return err
 		} else if err != nil {
 			r.say("this node's old data can't be used, so it waits for another node's: %s", err)
-			r.idle = plan.ID
+			r.idle, r.journal.State.CantUndo = plan.ID, true
 		}
 		return nil
 	case r.Survivor && (plan == nil || r.journal.State.finished()):
@@ -340,6 +344,9 @@ func (r *run) hear(s State) {
 		return
 	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving && own.Phase != Returned: // the recovery being undone had progressed further
 		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
+	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase == Serving && s.Plan.GivenUp && !own.CantUndo: // this node's old data may be newer
+		r.givenUp = own.Plan.ID
+		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
 			r.other = err
@@ -366,9 +373,13 @@ func (r *run) loop(ctx context.Context) error {
 		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != "" || len(own.Plan.Members) == 1); {
 		case alone && r.Back:
 			return r.release(allPods...)
+		case alone && own.CantUndo && r.noneCanUndo(ctx, own):
+			return ErrNoOldData
 		case alone && r.Unattended && r.late(passed(&r.since.began)):
 			return fmt.Errorf("%w: no other node has connected to port %d", ErrRefused, r.Port)
 		case alone && r.Unattended:
+		case alone && own.CantUndo:
+			r.say("waiting for a node that has old data; run on all others, as root: %s", command.New(command.Nothing, "recover", "undo", "--on-node"))
 		case alone:
 			r.say("waiting for the node that has the snapshot")
 		default:
@@ -382,13 +393,26 @@ func (r *run) loop(ctx context.Context) error {
 	}
 }
 
+// noneCanUndo reports whether all other nodes have said that they have no old data either.
+func (r *run) noneCanUndo(ctx context.Context, own State) bool {
+	r.mu.Lock()
+	none := !slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool { return m.Name != r.Member && !r.seen[m.Name].CantUndo })
+	r.mu.Unlock()
+	r.exchange(ctx, own) // also if it is the last time, so that no node is left waiting for this one
+	return none
+}
+
+// exchange tells the other nodes this one's state, and records theirs.
+func (r *run) exchange(ctx context.Context, own State) {
+	for _, s := range r.peers.tellAll(ctx, own) {
+		r.answer(s)
+	}
+}
+
 // advance exchanges states with the other nodes, and does the next step. If the recovery has ended, err is its result.
 func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
-	states := r.peers.tellAll(ctx, own)
+	r.exchange(ctx, own)
 	r.mu.Lock()
-	for _, s := range states {
-		r.hear(s)
-	}
 	own = r.journal.State
 	r.seen[own.Member] = own
 	if r.following != own.Plan.ID {
@@ -398,18 +422,18 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
 		late = r.late(passed(&r.since.stopped))
 	}
-	step := next(own.Plan, own.Member, r.seen, r.Back || late)
+	step := next(own.Plan, own.Member, r.seen, r.givesUp(own.Plan) || late)
 	r.mu.Unlock()
 	r.do(ctx, step)
 	switch {
 	case step != Rest || !r.rest(own.Plan):
 		return false, nil
-	case own.Phase == Returned && !r.Back:
+	case own.Phase == Returned && !r.givesUp(own.Plan):
 		return true, r.gaveUp(own.Plan)
-	case own.Phase == Done && r.Back:
+	case own.Phase == Done && r.givesUp(own.Plan):
 		return true, ErrLate
-	case own.Phase == Done && own.Plan.GivenUp:
-		return true, ErrReturned
+	case own.Phase == Done && own.Plan.GivenUp && !r.Back:
+		return true, cmp.Or(r.broken, ErrReturned)
 	}
 	return true, r.broken
 }

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
@@ -228,13 +229,10 @@ func TestGiveUp(t *testing.T) {
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
-// TestNoAPIServer restores data on which no API server starts. The old data comes back by itself.
-func TestNoAPIServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits until the nodes give up")
-	}
-	t.Parallel()
-	p := newPlane(t, 3)
+// poisoned is a plane with a snapshot on which no API server starts.
+func poisoned(t *testing.T) (p *plane, snapshot string) {
+	t.Helper()
+	p = newPlane(t, 3)
 	client := p.nodes[0].open()
 	for _, n := range p.nodes { // API servers that are already running are unaffected
 		for api := (*clientv3.GetResponse)(nil); api == nil || api.Count == 0; time.Sleep(10 * time.Millisecond) {
@@ -242,11 +240,19 @@ func TestNoAPIServer(t *testing.T) {
 		}
 	}
 	write(t, client, "/poison")
-	snapshot := takeSnapshot(t, client)
+	snapshot = takeSnapshot(t, client)
 	if _, err := client.Delete(t.Context(), "/poison"); err != nil {
 		t.Fatal(err)
 	}
-	write(t, client, configMaps+"after")
+	return p, snapshot
+}
+
+// TestNoAPIServer restores data on which no API server starts. The old data comes back by itself, with the pods that the
+// snapshot doesn't have.
+func TestNoAPIServer(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	etcdtest.Put(t, p.nodes[0].open(), podKeys+"after", string(registrytest.Stored(t, podWith("ReplicaSet", "worker0", claim))))
 	patient := Options{GiveUpAfter: 15 * time.Second}
 	first := patient
 	first.Snapshot = snapshot
@@ -255,7 +261,92 @@ func TestNoAPIServer(t *testing.T) {
 			t.Errorf("node%d ends with %v", i, err)
 		}
 	}
+	p.wantKeys(podKeys+"after", "/poison")
+}
+
+// TestNoAPIServerAndNoOldData: the recovery ends although there is nothing to go back to, so another backup can be tried.
+func TestNoAPIServerAndNoOldData(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	write(t, p.nodes[0].open(), configMaps+"good")
+	good := takeSnapshot(t, p.nodes[0].open())
+	for _, n := range p.nodes {
+		n.lose()
+	}
+	patient := Options{GiveUpAfter: 15 * time.Second}
+	first := patient
+	first.Snapshot = snapshot
+	for i, part := range p.interrupt(nil, first, patient, patient) {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), "the data is restored, but the API server") {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.recover(Options{Snapshot: good}, Options{}, Options{})
+	p.wantKeys(configMaps+"good", "/poison")
+}
+
+// TestGiveUpToTheNewestData: the node that gives up first has been down for a while, so its old data must not win.
+func TestGiveUpToTheNewestData(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	stale := p.nodes[2]
+	stale.open()
+	stale.mu.Lock()
+	stale.pods[etcdPod].kill()
+	stale.pods[etcdPod], _ = launch(controllerPods[0]) // so that its kubelet doesn't start etcd again
+	stale.mu.Unlock()
+	write(t, p.nodes[0].open(), configMaps+"after")
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 15 * time.Second}) {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
 	p.wantKeys(configMaps+"after", "/poison")
+}
+
+// TestUndoWhileNoAPIServerStarts: undo neither waits for the time to give up, nor gives up the way back.
+func TestUndoWhileNoAPIServerStarts(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	write(t, p.nodes[0].open(), configMaps+"after")
+	parts := p.interrupt([]string{"starting the API server"}, Options{Snapshot: snapshot}, Options{}, Options{})
+	parts[0].kill()
+	if err := p.nodes[0].recover(Options{Back: true, GiveUpAfter: time.Hour}).wait(t); err != nil {
+		t.Error(err)
+	}
+	p.wantKeys(configMaps+"after", "/poison")
+}
+
+// TestNoAPIServerWithEitherData has a fault that no data can fix. The recovery ends, and says so.
+func TestNoAPIServerWithEitherData(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 1)
+	n := p.nodes[0]
+	snapshot := takeSnapshot(t, n.open())
+	write(t, n.open(), configMaps+"after")
+	n.APIServer = n.Host + ":1"
+	err := n.recover(Options{Snapshot: snapshot, GiveUpAfter: 10 * time.Second}).wait(t)
+	if err == nil || !strings.Contains(err.Error(), "the old data is back, but the API server of node0") || !exists(n.manifest(controllerPods[0])) {
+		t.Errorf("it ends with %v", err)
+	}
+	p.wantKeys(configMaps+"after", configMaps+"none")
+}
+
+// TestUndoWithoutOldData: the nodes don't wait for each other if none has anything to go back to.
+func TestUndoWithoutOldData(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	for _, n := range p.nodes {
+		n.lose()
+	}
+	p.recover(Options{Snapshot: snapshot}, Options{}, Options{})
+	parts := p.interrupt(nil, Options{Back: true}, Options{Back: true}, Options{Back: true})
+	for i, part := range parts {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrNoOldData.Error()) {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
 // TestLost leaves out a node that is switched off.

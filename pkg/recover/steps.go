@@ -96,18 +96,8 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Vote = Forward
 		return true, nil
 	case StartAPIServer:
-		r.say("starting the API server")
-		if err := r.release(apiServerPod); err != nil {
-			return false, err
-		}
-		if err := r.answers(ctx); err != nil {
-			if !r.late(passed(&r.since.asked)) || !r.inUse() {
-				return false, r.noAnswer(ctx, s.Plan, err)
-			}
-			r.broken = fmt.Errorf("the data is restored, but the API server of %s does not answer; read its log in /var/log/pods there: %w", r.Member, err)
-		}
 		s.Phase = Answering
-		return true, nil
+		return r.startAPIServer(ctx, s)
 	case Finish:
 		s.Phase = Done
 		return r.finish(ctx)
@@ -127,35 +117,6 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	}
 	r.sayWaiting(s.Plan)
 	return false, err
-}
-
-// inUse reports whether the API server of any node has answered.
-func (r *run) inUse() bool { return r.anyReached(Answering) }
-
-func (r *run) anyReached(phase Phase) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, s := range r.seen {
-		if s.Phase >= phase {
-			return true
-		}
-	}
-	return false
-}
-
-// noAnswer waits for an API server that is starting. If none answers for too long, the old data is brought back. This
-// takes a restore, because a client may have seen the new data.
-func (r *run) noAnswer(ctx context.Context, plan *Plan, why error) error {
-	asked := passed(&r.since.asked)
-	if !r.late(asked) || plan.Undoes != "" || !exists(database(r.old())) || blank(ctx, database(r.old())) {
-		if asked < time.Minute {
-			return nil
-		}
-		return why
-	}
-	r.say("no API server answers: %s", why)
-	r.say("restoring the old data")
-	return r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID, GivenUp: true})
 }
 
 // stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.

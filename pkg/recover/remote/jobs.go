@@ -14,8 +14,6 @@ import (
 var (
 	// ErrNoData means that there is no quorum, and no node has data to start from.
 	ErrNoData = errors.New("no node has usable data of etcd")
-	// ErrNoOldData means that there is no recovery that could be undone.
-	ErrNoOldData = errors.New("there is nothing to undo: no node has data from before a recovery")
 	// ErrCorrupt means that the members have different data, so the newest is not known to be right.
 	ErrCorrupt = errors.New("etcd has the alarm CORRUPT, so it is not known which node has the right data")
 	// ErrNodes means that the nodes are not those of one cluster.
@@ -130,7 +128,7 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 	nodes = slices.SortedStableFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Compare(b.Old, a.Old) })
 	first := nodes[0]
 	if first.Old <= 1 || first.State.Plan == nil {
-		return nil, ErrNoOldData
+		return nil, recover.ErrNoOldData
 	}
 	var members []string
 	if first.Revision < first.New {

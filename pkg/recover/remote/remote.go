@@ -131,6 +131,6 @@ type failure string
 func (f failure) Error() string { return string(f) }
 
 func (f failure) Is(target error) bool {
-	known := []error{recover.ErrReturned, recover.ErrRefused, recover.ErrLate, recover.ErrOther, recover.ErrQuorum}
+	known := []error{recover.ErrReturned, recover.ErrRefused, recover.ErrLate, recover.ErrOther, recover.ErrQuorum, recover.ErrNoOldData}
 	return slices.ContainsFunc(known, func(err error) bool { return errors.Is(err, target) && strings.HasPrefix(string(f), err.Error()) })
 }

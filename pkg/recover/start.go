@@ -1,0 +1,93 @@
+package recover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// startTime is how long etcd or an API server may take to start before that is worth a message.
+const startTime = time.Minute
+
+// startAPIServer waits for this node's API server. If none answers for too long, the old data is brought back. If that is
+// impossible, the recovery ends without one, so that another one can follow.
+func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err error) {
+	r.say("starting the API server")
+	if err := r.release(apiServerPod); err != nil {
+		return false, err
+	}
+	why := r.answers(ctx)
+	if why == nil {
+		return true, nil
+	}
+	asked := passed(&r.since.asked)
+	r.mu.Lock()
+	late := r.late(asked) || r.givenUp == own.Plan.ID || r.givesUp(own.Plan) && asked > startTime
+	r.mu.Unlock()
+	switch {
+	case !late && asked < startTime:
+		return false, nil
+	case !late:
+		return false, why
+	case r.inUse():
+	case !own.CantUndo:
+		r.say("no API server answers: %s", why)
+		r.offerOld(ctx, own.Plan)
+		return false, nil
+	case r.anotherMayUndo(own.Plan):
+		return false, nil
+	}
+	r.broken = fmt.Errorf("the data is restored, but the API server of %s does not answer; read its log in /var/log/pods there: %w", r.Member, why)
+	if own.Plan.GivenUp {
+		r.broken = fmt.Errorf("%w, but the API server of %s does not answer with that either; read its log in /var/log/pods there: %w", ErrReturned, r.Member, why)
+	}
+	return true, nil
+}
+
+// givesUp reports whether the user has told this node to give up a plan. The plan that does so is not given up in turn.
+func (r *run) givesUp(plan *Plan) bool { return r.Back && !plan.GivenUp }
+
+// offerOld proposes to restore this node's old data, or records that it can't. A rename would not do, because a client may
+// have seen the new data. Every node does this before it joins another's proposal, so that the newest data wins.
+func (r *run) offerOld(ctx context.Context, plan *Plan) {
+	if plan.Undoes == "" {
+		err := r.salvage(ctx, r.old(), &Plan{Undoes: plan.ID, GivenUp: true})
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			r.say("restoring the old data")
+			return
+		}
+		r.say("this node's old data can't be used: %s", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.journal.State.CantUndo = r.journal.State.Plan.ID == plan.ID
+}
+
+// anotherMayUndo reports whether a node that answers has not yet tried its old data.
+func (r *run) anotherMayUndo(plan *Plan) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(plan.Members, func(m restore.Target) bool {
+		return m.Name != r.Member && !r.seen[m.Name].CantUndo && time.Since(r.heard[m.Name]) < patience
+	})
+}
+
+// inUse reports whether the API server of any node has answered.
+func (r *run) inUse() bool { return r.anyReached(Answering) }
+
+func (r *run) anyReached(phase Phase) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.seen {
+		if s.Phase >= phase {
+			return true
+		}
+	}
+	return false
+}
