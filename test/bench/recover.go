@@ -52,6 +52,9 @@ func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
 		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig()), stdout, os.Stderr
 		return cmd.Run()
 	}
+	if err := useDefaultTimeout(ctx, c); err != nil {
+		return err
+	}
 	if err := b.fill(ctx, mb*1e6>>20); err != nil {
 		return err
 	}
@@ -81,6 +84,20 @@ func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
 		return err
 	}
 	return timeOutage(ctx, c, size+"Talos' steps, up to the first node", func() error { return talosSteps(ctx, c, plugin, file) })
+}
+
+// useDefaultTimeout gives the API servers kubeadm's request timeout. With the test cluster's shorter one, they stop faster
+// than a user's do.
+func useDefaultTimeout(ctx context.Context, c *cluster.Cluster) error {
+	for _, n := range c.Nodes() {
+		if _, err := n.SetFlags(cluster.APIServer, "--request-timeout=1m"); err != nil {
+			return err
+		}
+		if err := errors.Join(n.Runs(ctx, cluster.APIServer), c.WaitReady(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // talosSteps follows Talos' procedure on our nodes: reset all without grace, and bootstrap one from the snapshot. It is
