@@ -3,7 +3,12 @@ package docs
 
 import _ "embed"
 
-// Recovery is the way from one surviving member back to three.
+// Recovery has one command for each situation in which a control plane must be restored.
 //
 //go:embed recovery.md
 var Recovery string
+
+// RecoveryByHand is the way from one surviving member back to three, without that command.
+//
+//go:embed recovery-by-hand.md
+var RecoveryByHand string

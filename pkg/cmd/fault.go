@@ -286,7 +286,7 @@ func plainHints(err error) []command.Text {
 		{past.ErrNoClock, command.Textf("replace the time with a revision number, below the current one; this shows the current one: %s", seeRevision)},
 		{registry.ErrEncrypted, command.Textf("copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s", command.Again("--encryption-config", "FILE"))},
 		{registry.ErrNoKeys, command.Textf("copy the file from a control plane node again, and pass the copy: %s", command.Again("--encryption-config", "FILE"))},
-		{recover.ErrUnsupported, command.Textf("do the steps by hand: %s", recoverySteps)},
+		{recover.ErrUnsupported, command.Textf("do the steps by hand: %s", recoveryByHand)},
 		{recover.ErrQuorum, command.Textf("to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "snapshot.db"))},
 		{recover.ErrOther, command.Textf("see what this node takes part in: %s; to end that: %s",
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},

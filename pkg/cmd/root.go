@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/docs"
 )
 
 // The groups of the root's help.
@@ -60,7 +62,9 @@ func newRootCommand(s *session) *cobra.Command {
 		newBackupCommand(s), newBackupsCommand(s), newRestoreCommand(s), newUndeleteCommand(s), newRevertCommand(s), newHistoryCommand(s), newDiffCommand(s), newExportCommand(s),
 		newVerifyCommand(s), newPruneCommand(s), newKeygenCommand(s), newAgentCommand(s),
 		newDefragCommand(s), newCompactCommand(s), newAlarmCommand(s), newMemberCommand(s),
-		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newRelayCommand(s), newRecoverCommand(s), newRecoveryTopic(), newSnapshotCommand(s),
+		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newRelayCommand(s), newRecoverCommand(s), newSnapshotCommand(s),
+		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
+		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
 	)
 	s.addFlags(root.PersistentFlags())
 	addHiddenKubeFlags(s, root.PersistentFlags())

@@ -54,8 +54,8 @@ func Lines(root string, names ...string) ([]Line, error) {
 	return lines, nil
 }
 
-// walked are documents whose fenced commands are run in order by a separate test.
-var walked = []string{"docs/recovery.md"} // TestRecovery
+// walked are documents whose fenced commands are run by tests of their own: TestRecover*.
+var walked = []string{"docs/recovery.md", "docs/recovery-by-hand.md"}
 
 // reader reads a document.
 type reader struct {

@@ -208,7 +208,7 @@ func helpExamples(t *testing.T) (lines []string) {
 }
 
 // typedOnPages returns the commands that readers are told to type in README.md,
-// CONTRIBUTING.md and docs; TestRecovery covers those in recovery.md.
+// CONTRIBUTING.md and docs; the tests of recover cover those in recovery*.md.
 func typedOnPages(t *testing.T) (lines []string) {
 	t.Helper()
 	all, err := docs.Lines("../..")

@@ -37,8 +37,7 @@ func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 	t.Helper()
 	nodes := shared.Nodes()
 	args, waits := make([]string, len(nodes)), make([]func() result, len(nodes))
-	text, _, _ := strings.Cut(docs.Recovery, byHand)
-	for _, step := range walk.Document(text) {
+	for _, step := range walk.Document(docs.Recovery) {
 		for i, n := range nodes {
 			if step.Title == section && slices.Contains(step.On, n.Name) {
 				args[i] = strings.Replace(strings.TrimPrefix(step.Commands[0], "kubectl-etcd recover "), "snapshot.db", snapshot, 1) + " --yes"

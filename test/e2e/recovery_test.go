@@ -14,15 +14,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// byHand is where docs/recovery.md starts describing recovery without "kubectl
-// etcd recover".
-const byHand = "\n# By hand"
-
 // TestRecovery loses the etcd of two of three nodes and does, verbatim except for
-// addresses, what `kubectl etcd help recovery` says to do by hand, and the steps that its
+// addresses, what `kubectl etcd help recovery-by-hand` says, and the steps that its
 // commands print.
 func TestRecovery(t *testing.T) {
-	help := run(t, "help", "recovery")
+	help := run(t, "help", "recovery-by-hand")
 	help.wantExit(t, 0)
 	document := documentOf(t, help.stdout)
 	kubectl(t, "create", "configmap", "-n", "default", "saved", "--from-literal=by=the-survivor")
@@ -62,13 +58,12 @@ func TestRecovery(t *testing.T) {
 // help text, has the markers for where to run printed steps.
 func documentOf(t *testing.T, help string) []walk.Step {
 	t.Helper()
-	text := docs.Recovery
+	text := docs.RecoveryByHand
 	for line := range strings.Lines(help) {
 		if !strings.Contains(text, line) {
-			t.Errorf("docs/recovery.md lacks a line of the help: %s", line)
+			t.Errorf("docs/recovery-by-hand.md lacks a line of the help: %s", line)
 		}
 	}
-	_, text, _ = strings.Cut(text, byHand)
 	for i, n := range shared.Nodes() {
 		text = strings.ReplaceAll(text, fmt.Sprintf("https://10.0.0.%d:", i+1), "https://"+n.IP+":")
 	}

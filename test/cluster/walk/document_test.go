@@ -26,13 +26,14 @@ func TestDocument(t *testing.T) {
 // Above each block of commands, a reader sees where to run it, in every document that shows the
 // text.
 func TestRecoverySaysWhere(t *testing.T) {
-	blocks := strings.Count(docs.Recovery, "**On your own machine:**\n\n```sh\n")
-	for _, step := range Document(docs.Recovery) {
+	text := docs.Recovery + docs.RecoveryByHand
+	blocks := strings.Count(text, "**On your own machine:**\n\n```sh\n")
+	for _, step := range Document(text) {
 		if step.ID != PrintedSteps {
 			blocks++
 		}
 	}
-	if fences := strings.Count("\n"+docs.Recovery, "\n```"); blocks == 0 || fences != 2*blocks {
+	if fences := strings.Count(text, "\n```"); blocks == 0 || fences != 2*blocks {
 		t.Errorf("%d blocks say on which nodes, and there are %d", blocks, fences/2)
 	}
 }
