@@ -294,6 +294,7 @@ func plainHints(err error) []command.Text {
 		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release that you use here (%s), and pass its kubectl-etcd: %s", command.New(command.Nothing, "version"), command.Again("--program", "FILE"))},
 		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
 		{recover.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
+		{recover.ErrUndone, command.Textf("nothing to do; see whether etcd works: %s", seeStatus)},
 		{remote.ErrCorrupt, command.Textf("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node"))},
 		{remote.ErrNodes, command.Textf("name each running control plane node once: %s", command.Again("--ssh", "root@NODE0,root@NODE1,root@NODE2").Without("--lost"))},
 		{remote.ErrUnknown, command.Textf("make sure that all nodes run, then go on with it: %s", sameAgain)},

@@ -47,7 +47,7 @@ var sentinels = map[string]error{
 	"past.ErrForgotten": past.ErrForgotten, "past.ErrTooMany": past.ErrTooMany, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
-	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate,
+	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
 	"recover.ErrPartial": recover.ErrPartial, "remote.ErrProgram": remote.ErrProgram, "remote.ErrNoData": remote.ErrNoData,
 	"recover.ErrNoOldData": recover.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrNoKeys": registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,

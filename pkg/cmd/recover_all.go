@@ -165,7 +165,7 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 		name = "the data from before the recovery"
 		if last := old.State; old.Old > 1 && last.Phase == recover.Returned && last.Plan.Undoes == "" {
 			if o.yes && !o.dryRun {
-				return withHint(errors.New("the last recovery was given up, so it is already undone"),
+				return withHint(recover.ErrUndone,
 					"nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
 			}
 			o.notice("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")

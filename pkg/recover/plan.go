@@ -117,6 +117,9 @@ type State struct {
 // UnderWay reports whether the node takes part in a recovery that it has not finished.
 func (s State) UnderWay() bool { return s.Plan != nil && !s.finished() }
 
+// Undone reports whether the node has restored its old data by itself, because no API server answered.
+func (s State) Undone() bool { return s.Phase == Done && s.Plan != nil && s.Plan.GivenUp }
+
 func (s State) finished() bool { return s.Phase == Done || s.Phase == Returned }
 
 // Step is what a node does next.

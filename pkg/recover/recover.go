@@ -46,6 +46,8 @@ var (
 	ErrReturned = errors.New("the recovery was given up; the old data is back")
 	// ErrNoOldData is returned when there is no recovery that could be undone.
 	ErrNoOldData = errors.New("there is nothing to undo: no node has usable data from before a recovery")
+	// ErrUndone is returned for an undo of a recovery that has undone itself. It would restore the data that failed.
+	ErrUndone = errors.New("the last recovery was given up, so it is already undone")
 	// ErrLate is returned when a recovery can't be abandoned because the other nodes have already moved on.
 	ErrLate = errors.New("it was too late to give up: the recovery is finished")
 )
@@ -151,6 +153,8 @@ func (r *run) begin(ctx context.Context) error {
 		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
 		r.Back = false
 		return nil // continue with the earlier instructions
+	case r.Back && !r.Abandon && r.journal.State.Undone():
+		return ErrUndone
 	case r.Back && !r.Abandon && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
 		id, dir := r.journal.undoable()
 		r.Back, r.undoing = false, id // undoing is a recovery too: others have seen the new data

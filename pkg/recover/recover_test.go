@@ -262,6 +262,9 @@ func TestNoAPIServer(t *testing.T) {
 		}
 	}
 	p.wantKeys(podKeys+"after", "/poison")
+	if err := p.nodes[0].recover(Options{Back: true}).wait(t); err == nil || !strings.Contains(err.Error(), ErrUndone.Error()) {
+		t.Errorf("undo ends with %v", err)
+	}
 }
 
 // TestNoAPIServerAndNoOldData: the recovery ends although there is nothing to go back to, so another backup can be tried.

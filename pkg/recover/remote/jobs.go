@@ -130,6 +130,9 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 	if first.Old <= 1 || first.State.Plan == nil {
 		return nil, recover.ErrNoOldData
 	}
+	if first.State.Undone() {
+		return nil, recover.ErrUndone
+	}
 	var members []string
 	if first.Revision < first.New {
 		for _, m := range first.State.Plan.Members {

@@ -42,6 +42,7 @@ func TestJobs(t *testing.T) {
 		{"only the backup knows them", func(a, b, c *Node, _ *Job) { empty(a); empty(b); empty(c) }, backup, "can't reach the node of replaced; nothing was changed"},
 		{"undo", func(_, b, _ *Node, _ *Job) { b.Old = 700 }, Undo, "b:back a:back c:back"},
 		{"nothing to undo", func(_, _, _ *Node, _ *Job) {}, Undo, recover.ErrNoOldData.Error()},
+		{"already undone", func(_, b, _ *Node, _ *Job) { b.Old, b.State.Plan = 700, &recover.Plan{GivenUp: true} }, Undo, recover.ErrUndone.Error()},
 		{"go on", func(a, b, _ *Node, _ *Job) { a.State, b.State.Plan = recover.State{Plan: next}, next }, resume, "a:begun b:begun c"},
 		{"give up only this one", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: next}, true }, resume, "a:back"},
 		{"go on with an undo", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: undo}, true }, resume, "a:begun b:back c:back"},
