@@ -581,6 +581,29 @@ func TestOneAPIServerBroken(t *testing.T) {
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
+// TestOneEtcdBroken: a majority works with the restored data, so the recovery ends, and names the node.
+func TestOneEtcdBroken(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	p.nodes[2].mu.Lock() // its kubelet starts nothing any more
+	defer p.nodes[2].mu.Unlock()
+	for _, running := range p.nodes[2].pods {
+		running.kill()
+	}
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
+		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "etcd does not work on node2") {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	for _, pod := range allPods {
+		if !exists(p.nodes[2].manifest(pod)) {
+			t.Errorf("%s can't start when the kubelet is back", pod)
+		}
+	}
+	p.nodes = p.nodes[:2]
+	p.wantKeys(configMaps+"before", configMaps+"after")
+}
+
 // TestOnceAlone: a node that was the only member in its last recovery waits for the next one.
 func TestOnceAlone(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package recover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,19 @@ import (
 
 // startTime is how long etcd or an API server may take to start before that is worth a message.
 const startTime = time.Minute
+
+// noEtcd waits for this node's etcd. If the other nodes work without it for too long, the recovery ends without it.
+func (r *run) noEtcd(own *State) (done bool, err error) {
+	switch waited := passed(&r.since.started); {
+	case r.late(waited) && r.inUse():
+		r.broken = fmt.Errorf("the data is restored, but etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
+		own.Phase = Answering
+		return true, r.release(apiServerPod)
+	case waited > startTime:
+		return false, errors.New("etcd does not work yet: check the kubelet, and etcd's log in /var/log/pods")
+	}
+	return false, nil
+}
 
 // startAPIServer waits for this node's API server. If none answers for too long, the old data is brought back. If that is
 // impossible, the recovery ends without one, so that another one can follow.

@@ -82,8 +82,11 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase = Started
 		return true, r.release(etcdPod)
 	case Serve:
-		if err := r.release(etcdPod); err != nil || !r.healthy(ctx) {
+		if err := r.release(etcdPod); err != nil {
 			return false, err
+		}
+		if !r.healthy(ctx) {
+			return r.noEtcd(s)
 		}
 		r.say("etcd has a quorum")
 		if r.newerCorrects() {
