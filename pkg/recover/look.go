@@ -58,6 +58,9 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 	if err == nil {
 		l.Members, l.Revision = names(data.Members), data.Revision
 	}
+	if err == nil && len(l.Members) == 1 && l.Revision < restore.DefaultBump && blank(ctx, database(n.DataDir)) {
+		l.Quorum, err = false, errBlank
+	}
 	if err == nil && !l.Quorum {
 		reason, _ := get(ctx, http.DefaultClient, n.Health+"?exclude=NOSPACE&serializable=true") // etcd may be down
 		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))

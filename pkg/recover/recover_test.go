@@ -124,6 +124,25 @@ func TestBlankSurvivor(t *testing.T) {
 	}
 }
 
+// TestLookAtABlankCluster: if the only control plane node has lost its data, its etcd works, but that is no quorum.
+func TestLookAtABlankCluster(t *testing.T) {
+	t.Parallel()
+	n := newPlane(t, 1).nodes[0]
+	put(t, n.Kubernetes, map[string]string{"pki/etcd/ca.crt": ""})
+	look := func(want bool) {
+		t.Helper()
+		takeSnapshot(t, n.open()) // etcd commits first
+		if l, err := n.Look(t.Context(), nil); err != nil || l.Quorum != want || (l.Damage == "") != want {
+			t.Errorf("quorum %t, want %t (%s, %v)", l.Quorum, want, l.Damage, err)
+		}
+	}
+	look(true)
+	if _, err := n.open().Delete(t.Context(), kubeadmKeys+"cluster-admins"); err != nil {
+		t.Fatal(err)
+	}
+	look(false)
+}
+
 // TestAllLost recovers from nothing but a snapshot. It does so twice, to check that no revision is reused.
 func TestAllLost(t *testing.T) {
 	t.Parallel()
