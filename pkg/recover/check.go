@@ -146,11 +146,7 @@ func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, er
 // encryption returns the path of the encryption config of this node's API server, and its keys. The path is empty if
 // there is no config.
 func (n *Node) encryption() (file string, keys registry.Keys, err error) {
-	manifest := n.manifest(apiServerPod)
-	if !exists(manifest) {
-		manifest = n.held(apiServerPod)
-	}
-	pod, err := readManifest(manifest)
+	pod, err := n.pod(apiServerPod)
 	if err != nil {
 		return "", nil, err
 	}

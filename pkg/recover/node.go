@@ -134,6 +134,20 @@ func (n *Node) CheckFree(size int64) error {
 	return restore.CheckFree("the new data", 2*min(size, math.MaxInt64/2), n.DataDir)
 }
 
+var etcdTag = regexp.MustCompile(`:v?(3\.[4-7])\.[^/]*$`)
+
+// etcdVersion returns the minor version of this node's etcd, or "" if its image doesn't say.
+func (n *Node) etcdVersion() string {
+	pod, err := n.pod(etcdPod)
+	if err != nil || len(pod.Spec.Containers) == 0 {
+		return ""
+	}
+	if tag := etcdTag.FindStringSubmatch(pod.Spec.Containers[0].Image); tag != nil {
+		return tag[1]
+	}
+	return ""
+}
+
 var apiServerFlag = regexp.MustCompile(`--(advertise-address|secure-port)=([0-9a-fA-F.:]+)`)
 
 func apiServerAddress(manifest string) (string, error) {
@@ -209,6 +223,14 @@ func move(from, to string) error {
 		return err
 	}
 	return errors.Join(durable.SyncDir(filepath.Dir(from)), durable.SyncDir(filepath.Dir(to)))
+}
+
+// pod reads a manifest, whether or not it is held.
+func (n *Node) pod(name string) (*corev1.Pod, error) {
+	if exists(n.manifest(name)) {
+		return readManifest(n.manifest(name))
+	}
+	return readManifest(n.held(name))
 }
 
 func readManifest(path string) (*corev1.Pod, error) {

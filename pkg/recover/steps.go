@@ -187,7 +187,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,
-		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true,
+		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(),
 	})
 	if err != nil {
 		return "", err
