@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,8 @@ import (
 
 // ErrUnknown means that the jobs were started, and it is not known how they end.
 var ErrUnknown = errors.New("the recovery may still be running on the nodes")
+
+var errLeftBehind = errors.New("another node has finished without it")
 
 const (
 	heartbeat = 2 * time.Second  // how often a node writes to a caller that follows it
@@ -79,6 +82,11 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 		lost      = make([]error, len(nodes))
 	)
 	limit := 3*cmp.Or(giveUpAfter, time.Hour) + straggler // allow time for etcd, then for the API server to fail, and then for a start from the old data
+	// A node that was cut off while the others finished can't learn what they have decided, until they are started again.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	leftBehind := time.AfterFunc(math.MaxInt64, func() { cancel(errLeftBehind) })
+	defer leftBehind.Stop()
 	for i, n := range nodes {
 		following.Go(func() {
 			f := follower{Node: n, notice: notice, heard: time.Now()}
@@ -86,6 +94,8 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 				if results[i], lost[i] = f.read(ctx); results[i] != nil {
 					if results[i].weight() == unexpected { // the other nodes may wait for a long time
 						notice(n.Member + ": error: " + results[i].Error)
+					} else {
+						leftBehind.Reset(2 * straggler)
 					}
 					firstEnd.CompareAndSwap(nil, new(time.Now()))
 					return
@@ -106,7 +116,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 	}
 	following.Wait()
 	if i := slices.Index(results, nil); i >= 0 {
-		return nil, fmt.Errorf("%w: no answer from %s: %w", ErrUnknown, nodes[i].Member, cmp.Or(ctx.Err(), lost[i]))
+		return nil, fmt.Errorf("%w: no answer from %s: %w", ErrUnknown, nodes[i].Member, cmp.Or(context.Cause(ctx), lost[i]))
 	}
 	for i, r := range results {
 		proof = cmp.Or(proof, r.Proof)

@@ -2,9 +2,11 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestStartLead(t *testing.T) {
@@ -35,4 +37,25 @@ func TestStartLead(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestLeftBehind has a node that answers the caller, but waits for a node that has ended.
+func TestLeftBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ended := &Node{shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
+			_, err := io.WriteString(out, `{"Result":{}}`+"\n")
+			return err
+		}}
+		waiting := &Node{shell: func(ctx context.Context, _ string, _ io.Reader, out io.Writer) error {
+			for ; ctx.Err() == nil; sleep(ctx, heartbeat) {
+				_, _ = io.WriteString(out, "{}\n")
+			}
+			return ctx.Err()
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if _, err := Follow(ctx, []*Node{ended, waiting}, time.Minute, func(string) {}); !errors.Is(err, ErrUnknown) || !errors.Is(err, errLeftBehind) {
+			t.Errorf("it ends with %v", err)
+		}
+	})
 }
