@@ -302,6 +302,8 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	switch {
+	case journal.UnderWay() && len(journal.State.Plan.Among(o.Lost)) > 0:
+		text = lostMeanwhile
 	case journal.UnderWay() && !o.Back && (o.Snapshot == "" || journal.State.Phase != recover.Joined): // until then, another snapshot replaces the plan
 		return ""
 	case o.Back && finished:
@@ -315,6 +317,9 @@ func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	}
 	return o.withLost(text)
 }
+
+// lostMeanwhile is what --lost does to a recovery that has begun with that node.
+const lostMeanwhile = "The recovery that is under way is given up, unless most nodes already have the new data."
 
 func (o *recoverOptions) withLost(text string) string {
 	if len(o.Lost) > 0 {

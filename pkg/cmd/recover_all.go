@@ -47,7 +47,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if len(unseen) > 0 && remote.Quorum(nodes) && !o.dryRun {
 		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
 		proof, err := remote.Follow(ctx, unseen, o.GiveUpAfter, o.tell)
-		return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, unseen[0].State.Plan)))
+		return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, unseen[0].State.Plan, o.Lost)))
 	}
 
 	plan, started := &recoverPlan{Nodes: nodes}, false
@@ -106,14 +106,18 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 	if o.dryRun {
 		return nil
 	}
+	question := ""
 	if !o.Back && busy.Request != job.Request { // somebody else may have started this recovery
-		if err := o.agreed(ctx, "Finish the recovery that is under way? It stops Kubernetes, and replaces its data.", o.yes); err != nil {
-			return err
-		}
-		job.Request = busy.Request
+		question, job.Request = "Finish the recovery that is under way? It stops Kubernetes, and replaces its data.", busy.Request
+	}
+	if len(busy.State.Plan.Among(o.Lost)) > 0 {
+		question = o.withLost(lostMeanwhile)
+	}
+	if err := o.agreed(ctx, question, o.yes || question == ""); err != nil {
+		return err
 	}
 	proof, err := remote.Run(ctx, remote.Resume(nodes, job), o.tell)
-	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan)))
+	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan, o.Lost)))
 }
 
 // knowsPods reports whether a node has data that says where the pods run now.

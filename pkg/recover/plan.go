@@ -35,6 +35,11 @@ func (p *Plan) matches(other *Plan) bool {
 	return p.SHA256 == other.SHA256 || p.Undoes != "" && p.Undoes == other.Undoes
 }
 
+// Among returns those of the members that take part in the plan.
+func (p *Plan) Among(members []string) []string {
+	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return !p.has(name) })
+}
+
 func (p *Plan) has(member string) bool {
 	return slices.ContainsFunc(p.Members, func(m restore.Target) bool { return m.Name == member })
 }

@@ -385,6 +385,42 @@ func TestLost(t *testing.T) {
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
+// TestLostMeanwhile loses two of three nodes while the third is stopped. It can't decide alone, until it is told that they
+// are switched off. Then it has its old data, and a recovery without them works.
+func TestLostMeanwhile(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	n := p.nodes[0]
+	for _, lost := range p.nodes[1:] {
+		lost.mu.Lock() // its kubelet does nothing any more, so the recovery can't go further
+		defer lost.mu.Unlock()
+	}
+	parts := p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{})
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		if j, _ := ReadJournal(n.Kubernetes); j != nil && j.State.Phase == Stopped {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("node0 does not stop:\n%s", &parts[0].said)
+		}
+	}
+	for _, part := range parts {
+		part.kill()
+	}
+	for _, lost := range p.nodes[1:] {
+		for _, running := range lost.pods {
+			running.kill()
+		}
+	}
+	p.nodes = p.nodes[:1]
+	lost := []string{"node1", "node2"}
+	if err := n.recover(Options{Lost: lost}).wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+		t.Fatalf("it ends with %v", err)
+	}
+	p.recover(Options{Survivor: true, Lost: lost})
+	p.wantKeys(configMaps+"after", configMaps+"none")
+}
+
 // TestUndoUnderWay gives up by hand, on one node, while the others wait for each other.
 func TestUndoUnderWay(t *testing.T) {
 	t.Parallel()

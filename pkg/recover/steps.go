@@ -133,7 +133,7 @@ func (r *run) stop() (done bool, err error) {
 func (r *run) goBack(s *State) (done bool, err error) {
 	if s.Phase >= Stopped {
 		r.say("putting the old data back")
-		if done, err = r.hold(etcdPod); !done {
+		if done, err = r.stop(); !done {
 			return false, err
 		}
 		if err := r.reinstall(); err != nil {

@@ -150,7 +150,7 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 func Resume(nodes []*Node, common Job) (jobs []Job) {
 	plan := UnderWay(nodes).State.Plan
 	giveUp := common.Back && plan.Undoes == ""
-	common.Members, common.Lost, common.Port = plan.Members, plan.Lost, plan.Port
+	common.Members, common.Lost, common.Port = plan.Members, slices.Concat(plan.Lost, plan.Among(common.Lost)), plan.Port
 	for _, n := range nodes {
 		j := common.part(n)
 		switch {
@@ -185,13 +185,13 @@ func Check(nodes []*Node, lost []string) error {
 	return nil
 }
 
-// Unreached returns ErrUnknown if a member of the plan, which may be nil, is not among the nodes.
-func Unreached(nodes []*Node, plan *recover.Plan) error {
+// Unreached returns ErrUnknown if a member of the plan, which may be nil, is neither among the nodes nor lost.
+func Unreached(nodes []*Node, plan *recover.Plan, lost []string) error {
 	if plan == nil {
 		return nil
 	}
 	for _, m := range plan.Members {
-		if !has(nodes, m.Name) {
+		if !has(nodes, m.Name) && !slices.Contains(lost, m.Name) {
 			return fmt.Errorf("%w: %s was not reached", ErrUnknown, m.Name)
 		}
 	}
