@@ -192,8 +192,8 @@ func (n *Node) hold(pods ...string) (stopped bool, err error) {
 			return false, err
 		}
 	}
-	running, err := n.running(pods...)
-	return !running, err
+	running, err := n.processes(pods...)
+	return err == nil && len(running) == 0, err
 }
 
 // release gives the manifests back to the kubelet.
@@ -245,27 +245,26 @@ func readManifest(path string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// running reports whether any of the held pods is still running, that is, whether a process has the command line from
-// the pod's manifest.
-func (n *Node) running(pods ...string) (bool, error) {
+// processes returns the IDs of the processes that have a command line from the manifest of one of these held pods.
+func (n *Node) processes(pods ...string) (pids []int, err error) {
 	var commands []string
 	for _, pod := range pods {
 		manifest, err := readManifest(n.held(pod))
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		for _, c := range manifest.Spec.Containers {
 			commands = append(commands, strings.Join(append(c.Command, c.Args...), "\x00")+"\x00")
 		}
 	}
-	processes, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	if err != nil {
-		return false, err
-	}
-	return slices.ContainsFunc(processes, func(name string) bool {
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, name := range files {
 		command, err := os.ReadFile(name) // an error means the process has exited
-		return err == nil && slices.Contains(commands, string(command))
-	}), nil
+		if pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(name))); err == nil && pid > 0 && slices.Contains(commands, string(command)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, err
 }
 
 // install replaces the old data with the new, and keeps the old. The locations of the directories show how far it got.

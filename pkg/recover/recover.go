@@ -105,7 +105,7 @@ type run struct {
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
-type since struct{ began, waiting, stopped, started, quorum, asked, answered, done time.Time }
+type since struct{ began, waiting, stopped, closed, started, quorum, asked, answered, done time.Time }
 
 // passed records the time of its first call, and returns the time elapsed since then.
 func passed(first *time.Time) time.Duration {
@@ -210,7 +210,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		err = errors.Join(err, failed)
 	}()
 	for began := time.Now(); !r.late(time.Since(began)); {
-		if stopped, err := r.stop(); err != nil || stopped {
+		if stopped, err := r.stop(ctx); err != nil || stopped {
 			if err != nil {
 				return err
 			}

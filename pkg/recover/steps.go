@@ -66,7 +66,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		}
 		r.say("stopping the control plane on this node")
 		passed(&r.since.stopped)
-		if done, err = r.stop(); !done {
+		if done, err = r.stop(ctx); !done {
 			return false, err
 		}
 		if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil {
@@ -114,7 +114,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase, s.Vote = min(s.Phase, Stopped), Back
 		return true, nil
 	case Return:
-		return r.goBack(s)
+		return r.goBack(ctx, s)
 	case Rest: // keep only the files that may be needed again
 		err = errors.Join(os.RemoveAll(r.SnapshotPath()), os.RemoveAll(r.fresh()))
 	}
@@ -122,18 +122,10 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	return false, err
 }
 
-// stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.
-func (r *run) stop() (done bool, err error) {
-	if done, err = r.hold(append([]string{apiServerPod}, controllerPods...)...); !done {
-		return false, err
-	}
-	return r.hold(etcdPod)
-}
-
-func (r *run) goBack(s *State) (done bool, err error) {
+func (r *run) goBack(ctx context.Context, s *State) (done bool, err error) {
 	if s.Phase >= Stopped {
 		r.say("putting the old data back")
-		if done, err = r.stop(); !done {
+		if done, err = r.stop(ctx); !done {
 			return false, err
 		}
 		if err := r.reinstall(); err != nil {
