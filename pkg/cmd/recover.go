@@ -230,9 +230,12 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
-	if left, _ := o.Node.Look(ctx, nil); left.Revision < review.Revision { // unreadable data has revision 0
+	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
+	if left.Revision < review.Revision {
 		o.notice("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
 			strings.Join(review.Members, ", "))
+	}
+	if left.Revision <= review.Revision {
 		o.warnOfMovedPods(review)
 	}
 	screen := o.planScreen()

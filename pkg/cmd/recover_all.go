@@ -126,7 +126,7 @@ func (plan *recoverPlan) knowsPods() bool {
 	if plan.archive != nil && remote.Quorum(plan.Nodes) { // the archive was read after the nodes
 		needed = min(needed, int64(plan.archive.plan.Chain.Base.Info.Last))
 	}
-	return slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision >= needed })
+	return slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision > needed })
 }
 
 // warnOfMovedPods says what may happen to pods if no node has newer data than the backup.
