@@ -83,6 +83,8 @@ func TestRecoveredViews(t *testing.T) {
 		s.Line()
 		viewRecovered(s, &recover.Proof{
 			Members: []string{"node0", "node1"}, Revision: 1000000380, Silent: []string{"worker1"}, Unknown: []string{"worker2"},
+			Strays:  map[string][]string{"worker1": nil, "worker3": {"shop/db-0"}, "worker4": nil},
+			Outside: []string{"volume pvc-1"}, Pending: []string{"csr-1"},
 			Problems: []string{"a test pod was not scheduled: 0/3 nodes are available"},
 		})
 	}))
