@@ -304,10 +304,11 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 // recovery or resumes one, which the user has already asked for.
 func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
+	resumes := journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != recover.Joined) // until then, another snapshot replaces the plan
 	switch {
-	case journal.UnderWay() && len(journal.State.Plan.Among(o.Lost)) > 0:
+	case resumes && len(journal.State.Plan.Among(o.Lost)) > 0:
 		text = lostMeanwhile
-	case journal.UnderWay() && !o.Back && (o.Snapshot == "" || journal.State.Phase != recover.Joined): // until then, another snapshot replaces the plan
+	case resumes && !o.Back:
 		return ""
 	case o.Back && finished:
 		text = "Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost."
@@ -322,7 +323,7 @@ func (o *recoverOptions) question(journal *recover.Journal) (text string) {
 }
 
 // lostMeanwhile is what --lost does to a recovery that has begun with that node.
-const lostMeanwhile = "The recovery that is under way is given up, unless most nodes already have the new data."
+const lostMeanwhile = "The other nodes finish the recovery that is under way if they can, or else go back to the old data."
 
 func (o *recoverOptions) withLost(text string) string {
 	if len(o.Lost) > 0 {

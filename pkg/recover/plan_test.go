@@ -208,3 +208,27 @@ func TestYields(t *testing.T) {
 		}
 	}
 }
+
+// TestWithLost is node a of three, which is told that c is switched off.
+func TestWithLost(t *testing.T) {
+	plan := &Plan{ID: "id", Members: []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	for name, test := range map[string]struct {
+		seen map[string]State
+		want Step
+	}{
+		"no node may start":      {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}}, VoteBack},
+		"two can finish":         {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Started}}, StartEtcd},
+		"the votes are split":    {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, Return},
+		"the new data is in use": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Answering, Vote: Forward}}, StartEtcd},
+		"b has not been heard":   {map[string]State{"a": {Phase: Stopped, Vote: Back}}, Wait},
+		"c answers after all":    {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}, "c": {Phase: Stopped}}, StartEtcd},
+	} {
+		for member, s := range test.seen {
+			s.Member, s.Plan = member, plan
+			test.seen[member] = s
+		}
+		if got := next(plan, "a", withLost(plan, test.seen, []string{"c"}), false); got != test.want {
+			t.Errorf("%s: step %d, want %d", name, got, test.want)
+		}
+	}
+}

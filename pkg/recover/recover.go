@@ -419,7 +419,6 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	r.mu.Lock()
 	own = r.journal.State
 	r.seen[own.Member] = own
-	r.countLost(own)
 	if r.following != own.Plan.ID {
 		r.following, r.since, r.kubelets = own.Plan.ID, since{}, nil
 	}
@@ -427,7 +426,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
 		late = r.late(passed(&r.since.stopped))
 	}
-	step := next(own.Plan, own.Member, r.seen, r.givesUp(own.Plan) || late)
+	step := next(own.Plan, own.Member, withLost(own.Plan, r.seen, r.Lost), r.givesUp(own.Plan) || late)
 	r.mu.Unlock()
 	r.do(ctx, step)
 	switch {
@@ -441,16 +440,6 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 		return true, cmp.Or(r.broken, ErrReturned)
 	}
 	return true, r.broken
-}
-
-// countLost records a vote against the recovery for each node that was lost after it began, and has been switched off.
-// The others could never decide without it. A recovery whose API server has answered needs no more votes.
-func (r *run) countLost(own State) {
-	for _, name := range own.Plan.Among(r.Lost) {
-		if r.heard[name].IsZero() && name != r.Member && own.Phase < Answering {
-			r.seen[name] = State{Member: name, Plan: own.Plan, Vote: Back}
-		}
-	}
 }
 
 // gaveUp says why the old data is back.

@@ -150,7 +150,8 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 func Resume(nodes []*Node, common Job) (jobs []Job) {
 	plan := UnderWay(nodes).State.Plan
 	giveUp := common.Back && plan.Undoes == ""
-	common.Members, common.Lost, common.Port = plan.Members, slices.Concat(plan.Lost, plan.Among(common.Lost)), plan.Port
+	common.Lost, common.Port = slices.Concat(plan.Lost, plan.Among(common.Lost)), plan.Port
+	common.Members = slices.DeleteFunc(slices.Clone(plan.Members), func(m restore.Target) bool { return slices.Contains(common.Lost, m.Name) })
 	for _, n := range nodes {
 		j := common.part(n)
 		switch {
