@@ -326,6 +326,15 @@ func (n *testNode) reboot() {
 	}
 }
 
+// halt ends all processes of the node. Its kubelet starts nothing until resume is called.
+func (n *testNode) halt() (resume func()) {
+	n.mu.Lock()
+	for _, running := range n.pods {
+		running.kill()
+	}
+	return n.mu.Unlock
+}
+
 // recover starts this node's part in a recovery.
 func (n *testNode) recover(o Options) *process {
 	n.t.Helper()

@@ -346,10 +346,11 @@ func (r *run) hear(s State) {
 	case own.Plan != nil && own.Plan.ID == s.Plan.ID:
 	case !s.Plan.has(r.Member), s.finished(), own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
 		return
-	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase < Serving && own.Phase != Returned: // the recovery being undone had progressed further
-		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
-	case own.Plan != nil && own.Plan.ID == s.Plan.Undoes && own.Phase == Serving && s.Plan.GivenUp && !own.CantUndo: // this node's old data may be newer
-		r.givenUp = own.Plan.ID
+	case own.UnderWay() && own.Plan.ID == s.Plan.Undoes && (own.Phase < Serving || own.Phase == Serving && s.Plan.GivenUp && !own.CantUndo):
+		// This node first has to come as far as the other one did, and offer its own old data, which may be newer.
+		if s.Plan.GivenUp {
+			r.givenUp = own.Plan.ID
+		}
 		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
@@ -435,7 +436,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	case own.Phase == Returned && !r.givesUp(own.Plan):
 		return true, r.gaveUp(own.Plan)
 	case own.Phase == Done && r.givesUp(own.Plan):
-		return true, ErrLate
+		return true, cmp.Or(r.broken, ErrLate)
 	case own.Phase == Done && own.Plan.GivenUp && !r.Back:
 		return true, cmp.Or(r.broken, ErrReturned)
 	}

@@ -326,6 +326,24 @@ func TestGiveUpToTheNewestData(t *testing.T) {
 	p.wantKeys(configMaps+"after", "/poison")
 }
 
+// TestGiveUpWithOneEtcdBroken has two faults: no API server starts on the new data, and one node starts nothing at all.
+func TestGiveUpWithOneEtcdBroken(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	write(t, p.nodes[0].open(), configMaps+"after")
+	defer p.nodes[2].halt()()
+	patient := Options{GiveUpAfter: 20 * time.Second}
+	first := patient
+	first.Snapshot = snapshot
+	for i, part := range p.interrupt(nil, first, patient, patient) {
+		if err := part.wait(t); err == nil || i < 2 && !strings.Contains(err.Error(), ErrReturned.Error()) {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.nodes = p.nodes[:2]
+	p.wantKeys(configMaps+"after", "/poison")
+}
+
 // TestUndoWhileNoAPIServerStarts: undo neither waits for the time to give up, nor gives up the way back.
 func TestUndoWhileNoAPIServerStarts(t *testing.T) {
 	t.Parallel()
@@ -375,11 +393,7 @@ func TestUndoWithoutOldData(t *testing.T) {
 func TestLost(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
-	p.nodes[2].mu.Lock() // its kubelet starts nothing any more
-	defer p.nodes[2].mu.Unlock()
-	for _, running := range p.nodes[2].pods {
-		running.kill()
-	}
+	defer p.nodes[2].halt()()
 	p.nodes = p.nodes[:2]
 	p.recover(Options{}, Options{Snapshot: snapshot, Lost: []string{"node2"}})
 	p.wantKeys(configMaps+"before", configMaps+"after")
@@ -640,11 +654,7 @@ func TestOneAPIServerBroken(t *testing.T) {
 func TestOneEtcdBroken(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
-	p.nodes[2].mu.Lock() // its kubelet starts nothing any more
-	defer p.nodes[2].mu.Unlock()
-	for _, running := range p.nodes[2].pods {
-		running.kill()
-	}
+	defer p.nodes[2].halt()()
 	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
 		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "etcd does not work on node2") {
 			t.Errorf("node%d ends with %v", i, err)

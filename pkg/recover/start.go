@@ -15,7 +15,13 @@ const startTime = time.Minute
 
 // noEtcd waits for this node's etcd. If the other nodes work without it for too long, the recovery ends without it.
 func (r *run) noEtcd(own *State) (done bool, err error) {
+	r.mu.Lock()
+	givenUp := r.givenUp == own.Plan.ID
+	r.mu.Unlock()
 	switch waited := passed(&r.since.started); {
+	case givenUp: // the way back needs this node too
+		own.Phase = Serving
+		return true, nil
 	case r.late(waited) && r.inUse():
 		r.broken = fmt.Errorf("the data is restored, but etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
 		own.Phase = Answering
@@ -83,12 +89,13 @@ func (r *run) offerOld(ctx context.Context, plan *Plan) {
 	r.journal.State.CantUndo = r.journal.State.Plan.ID == plan.ID
 }
 
-// anotherMayUndo reports whether a node that answers has not yet tried its old data.
+// anotherMayUndo reports whether a node that also waits for its API server has not yet tried its old data.
 func (r *run) anotherMayUndo(plan *Plan) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(plan.Members, func(m restore.Target) bool {
-		return m.Name != r.Member && !r.seen[m.Name].CantUndo && time.Since(r.heard[m.Name]) < patience
+		s := r.seen[m.Name]
+		return m.Name != r.Member && s.Phase == Serving && !s.CantUndo && time.Since(r.heard[m.Name]) < patience
 	})
 }
 
