@@ -92,9 +92,10 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 			f := follower{Node: n, notice: notice, heard: time.Now()}
 			for ; ctx.Err() == nil; sleep(ctx, time.Second) {
 				if results[i], lost[i] = f.read(ctx); results[i] != nil {
-					if results[i].weight() == unexpected { // the other nodes may wait for a long time
+					switch results[i].weight() {
+					case unexpected: // the other nodes may wait for a long time
 						notice(n.Member + ": error: " + results[i].Error)
-					} else {
+					case succeeded, returned:
 						leftBehind.Reset(2 * straggler)
 					}
 					firstEnd.CompareAndSwap(nil, new(time.Now()))
