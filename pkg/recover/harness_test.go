@@ -91,6 +91,7 @@ func runAPIServer(args []string) error {
 		return err
 	}
 	if poison, err := client.Get(context.Background(), "/poison"); err != nil || poison.Count > 0 {
+		time.Sleep(2 * time.Second) // a real kubelet pauses between starts
 		return fmt.Errorf("it can't start on this data: %w", err)
 	}
 	ready := func(ctx context.Context) error {
@@ -355,7 +356,7 @@ func (p *process) wait(t *testing.T) error {
 	t.Helper()
 	select {
 	case <-p.ended:
-	case <-time.After(2 * time.Minute):
+	case <-time.After(4 * time.Minute):
 		p.kill()
 		t.Fatalf("it does not end:\n%s", &p.said)
 	}

@@ -272,7 +272,7 @@ func TestNoAPIServer(t *testing.T) {
 	t.Parallel()
 	p, snapshot := poisoned(t)
 	etcdtest.Put(t, p.nodes[0].open(), podKeys+"after", string(registrytest.Stored(t, podWith("ReplicaSet", "worker0", claim))))
-	patient := Options{GiveUpAfter: 15 * time.Second}
+	patient := Options{GiveUpAfter: 30 * time.Second}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, patient, first, patient) {
@@ -295,7 +295,7 @@ func TestNoAPIServerAndNoOldData(t *testing.T) {
 	for _, n := range p.nodes {
 		n.lose()
 	}
-	patient := Options{GiveUpAfter: 15 * time.Second}
+	patient := Options{GiveUpAfter: 30 * time.Second}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, first, patient, patient) {
@@ -318,7 +318,7 @@ func TestGiveUpToTheNewestData(t *testing.T) {
 	stale.pods[etcdPod], _ = launch(controllerPods[0]) // so that its kubelet doesn't start etcd again
 	stale.mu.Unlock()
 	write(t, p.nodes[0].open(), configMaps+"after")
-	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 15 * time.Second}) {
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 			t.Errorf("node%d ends with %v", i, err)
 		}
@@ -332,7 +332,7 @@ func TestGiveUpWithOneEtcdBroken(t *testing.T) {
 	p, snapshot := poisoned(t)
 	write(t, p.nodes[0].open(), configMaps+"after")
 	defer p.nodes[2].halt()()
-	patient := Options{GiveUpAfter: 20 * time.Second}
+	patient := Options{GiveUpAfter: 30 * time.Second}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, first, patient, patient) {
@@ -365,7 +365,7 @@ func TestNoAPIServerWithEitherData(t *testing.T) {
 	snapshot := takeSnapshot(t, n.open())
 	write(t, n.open(), configMaps+"after")
 	n.APIServer = n.Host + ":1"
-	err := n.recover(Options{Snapshot: snapshot, GiveUpAfter: 10 * time.Second}).wait(t)
+	err := n.recover(Options{Snapshot: snapshot, GiveUpAfter: 30 * time.Second}).wait(t)
 	if err == nil || !strings.Contains(err.Error(), "the old data is back, but the API server of node0") || !exists(n.manifest(controllerPods[0])) {
 		t.Errorf("it ends with %v", err)
 	}
