@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 
@@ -22,7 +21,9 @@ func (s *session) atTerminal() bool {
 
 // confirm asks a question, and reports whether the answer is yes.
 func (s *session) confirm(ctx context.Context, question string) (bool, error) {
-	if _, err := fmt.Fprintf(s.ErrOut, "%s [y/N] ", render.Clean(question)); err != nil {
+	screen := s.screenOn(s.ErrOut)
+	screen.Ask(question + " [y/N]")
+	if err := screen.Flush(); err != nil {
 		return false, err
 	}
 	answers := make(chan string, 1)

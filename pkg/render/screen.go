@@ -68,6 +68,13 @@ func (s *Screen) Say(indent int, cells ...Cell) {
 	s.buf.WriteByte('\n')
 }
 
+// Ask adds a question as Say does, and leaves the cursor after it.
+func (s *Screen) Ask(question string) {
+	s.Say(0, Cell{Text: question})
+	s.buf.Truncate(s.buf.Len() - 1)
+	s.buf.WriteByte(' ')
+}
+
 // Text adds an indented paragraph. On a terminal it is wrapped between words.
 func (s *Screen) Text(indent int, text string, tone Tone) {
 	text = clean(text)

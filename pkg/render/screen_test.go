@@ -56,6 +56,15 @@ func TestSayALongWord(t *testing.T) {
 	}
 }
 
+func TestAsk(t *testing.T) {
+	var out bytes.Buffer
+	s := NewScreen(&out, Terminal{TTY: true, Width: 30})
+	s.Ask("Kubernetes stops. All later changes are lost. [y/N]")
+	if err := s.Flush(); err != nil || out.String() != "Kubernetes stops. All later\nchanges are lost. [y/N] " {
+		t.Errorf("%q, %v", &out, err)
+	}
+}
+
 // A command is never wrapped, however narrow the terminal is.
 func TestWhole(t *testing.T) {
 	var out bytes.Buffer
