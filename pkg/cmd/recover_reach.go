@@ -164,11 +164,11 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 			return nil, withHints(err, bySSH)
 		}
 		shells = append(shells, shell)
-		o.notice("%s is reached through a temporary privileged pod (image %s)", pod.Node, shell.Image)
+		o.notice("%s needs a temporary privileged pod (image %s)", pod.Node, shell.Image)
 	}
 	if !o.yes && !o.atTerminal() {
 		return nil, withHints(usagef("these pods need confirmation, and there is no terminal to ask"),
 			command.Textf("to allow them, and all that the command does: %s", command.Again("--yes")), bySSH)
 	}
-	return shells, o.agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? Nothing is stopped yet.", main.Namespace), o.yes)
+	return shells, o.agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? That stops nothing.", main.Namespace), o.yes)
 }

@@ -110,7 +110,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 				}
 				if !f.away && ctx.Err() == nil {
 					f.away = true
-					notice(fmt.Sprintf("%s: can't be reached, but its recovery continues; waiting until %s", n.Member, f.heard.Add(limit).Format("15:04")))
+					notice(fmt.Sprintf("%s: no connection for now, but it goes on; trying until %s", n.Member, f.heard.Add(limit).Format("15:04 MST")))
 				}
 			}
 		})
