@@ -56,7 +56,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	}
 	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
 	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
-	if err != nil || own.Plan.GivenUp { // no kubelet has followed the data that is given up
+	if err != nil || own.Plan.GivenUp { // no controller has moved a pod since the old data was set aside
 		return err
 	}
 	old := r.openOld(ctx, own.Plan.Revision)

@@ -421,7 +421,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	own = r.journal.State
 	r.seen[own.Member] = own
 	if r.following != own.Plan.ID {
-		r.following, r.since, r.kubelets = own.Plan.ID, since{}, nil
+		r.following, r.since, r.kubelets, r.broken = own.Plan.ID, since{}, nil, nil
 	}
 	late := r.Unattended && r.late(passed(&r.since.began))
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
@@ -429,7 +429,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	}
 	step := next(own.Plan, own.Member, withLost(own.Plan, r.seen, r.Lost), r.givesUp(own.Plan) || late)
 	r.mu.Unlock()
-	r.do(ctx, step)
+	r.do(ctx, step, own)
 	switch {
 	case step != Rest || !r.rest(own.Plan):
 		return false, nil

@@ -16,12 +16,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// do runs a step as far as currently possible, and records the progress in the journal.
-func (r *run) do(ctx context.Context, step Step) {
-	r.mu.Lock()
-	next := r.journal.State // only this goroutine changes it, once there is a plan that has been joined
-	r.mu.Unlock()
-	before := next
+// do runs a step as far as currently possible, and records the progress in the journal. before is the state for which the
+// step was chosen.
+func (r *run) do(ctx context.Context, step Step, before State) {
+	next := before
 	next.Trouble = ""
 	done, err := r.try(ctx, step, &next)
 	var refused refusal
