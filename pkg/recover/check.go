@@ -105,7 +105,7 @@ func blank(ctx context.Context, path string) bool {
 	}
 	defer data.Close() //nolint:errcheck // only read
 	has := func(prefix string) bool {
-		for range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
+		for range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) { //nolint:errcheck // unreadable data is not blank
 			return true
 		}
 		return false

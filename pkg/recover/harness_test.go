@@ -117,7 +117,7 @@ func runAPIServer(args []string) error {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, "{}") // no node has pods
+		_, _ = fmt.Fprint(w, "{}") // no node has pods
 	})
 	server := &http.Server{Addr: *v["listen"], Handler: handler, ReadHeaderTimeout: time.Second}
 	return server.ListenAndServeTLS(*v["cert"], *v["key"])

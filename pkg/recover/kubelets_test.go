@@ -36,7 +36,7 @@ func TestCaughtUp(t *testing.T) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(pods, ","))
+		_, _ = fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(pods, ","))
 	}))
 	defer server.Close()
 	n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
