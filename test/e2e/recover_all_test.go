@@ -7,11 +7,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
 const allBySSH = "--ssh root@node0,root@node1,root@node2"
@@ -151,6 +153,26 @@ func TestRecoverAllLost(t *testing.T) {
 	}
 	recoverWith(t, "undo "+allBySSH+" --yes", 1).wantStderr(t, "nothing to undo")
 	wantConfigMap(t, "before", true)
+}
+
+// TestRecoverBadBackup restores an object that no API server can read, so none becomes ready. The old data comes back by
+// itself, with the pods that were created after the backup.
+func TestRecoverBadBackup(t *testing.T) {
+	w := startWorkload(t)
+	const key = " /registry/clusterroles/unreadable"
+	shell(t, node(t, "node0"), cluster.Etcdctl+" put"+key+" garbage")
+	snapshot := takeBackup(t).Path
+	shell(t, node(t, "node0"), cluster.Etcdctl+" del"+key)
+	w.change()
+	running := sleepers(t)
+
+	recoverWith(t, snapshot+" "+allBySSH+" --yes --give-up-after 90s", 7).wantStderr(t, "no API server answers", "the old data is back")
+	waitReady(t)
+	w.want(changed)
+	if now := sleepers(t); !slices.Equal(now, running) {
+		t.Errorf("the pods %v were replaced by %v", running, now)
+	}
+	recoverWith(t, "undo "+allBySSH+" --yes", 1).wantStderr(t, "already undone")
 }
 
 // TestRecoverAnOwnersCluster marks the nodes as Cluster API does.

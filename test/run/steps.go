@@ -36,7 +36,7 @@ func rest() []step {
 	return []step{
 		{"the journeys into the past", 17 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
 		{"the other journeys", 29 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
-		{"the journeys of recover", 25 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
+		{"the journeys of recover", 30 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
 		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
 		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}, again: true}}},
