@@ -21,6 +21,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -316,8 +317,8 @@ func (n *Node) healthy(ctx context.Context) bool {
 	return err == nil && bytes.Contains(body, []byte(`"health":"true"`))
 }
 
-// answers returns nil when the node's own API server answers requests. Whether it lets this program in says nothing
-// about the state that it serves.
+// answers returns nil when the node's own API server is ready. It may refuse anonymous requests, and the administrator's
+// certificate may have expired: neither says anything about the state that it serves.
 func (n *Node) answers(ctx context.Context) error {
 	authority, err := os.ReadFile(filepath.Join(n.Kubernetes, "pki", "ca.crt"))
 	if err != nil {
@@ -328,8 +329,16 @@ func (n *Node) answers(ctx context.Context) error {
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "kubernetes"}, DisableKeepAlives: true,
 	}}
-	_, err = get(ctx, client, "https://"+n.APIServer+"/readyz")
-	return err
+	if _, err := get(ctx, client, "https://"+n.APIServer+"/readyz"); err != nil {
+		return err
+	}
+	if api, err := n.kubernetes(); err == nil { // one that can't read its roles forbids everything, to everyone
+		err = api.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error()
+		if apierrors.IsForbidden(err) || apierrors.IsInternalError(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // get fetches a page. It also returns the body on a server error, because the body may contain the reason.

@@ -1,14 +1,19 @@
 package recover
 
 import (
+	"crypto/tls"
 	"errors"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 // files are the files below a folder: path → content.
@@ -132,5 +137,32 @@ func TestHealthURL(t *testing.T) {
 		if got, err := healthURL(filepath.Join(dir, "etcd.yaml"), 2381); err != nil || got != "http://"+want+":2381/health" {
 			t.Errorf("%s: %s, %v", listens, got, err)
 		}
+	}
+}
+
+// TestAnswers has an API server that refuses anonymous requests.
+func TestAnswers(t *testing.T) {
+	authority := etcdtest.NewAuthority(t, "kubernetes")
+	pair := authority.Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
+	certificate, err := tls.X509KeyPair(pair.CertPEM, pair.KeyPEM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for toAdmin, want := range map[int]bool{http.StatusOK: true, http.StatusUnauthorized: true, http.StatusForbidden: false, http.StatusInternalServerError: false} {
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.TLS.ServerName == "kubernetes" { // the administrator's client uses the address
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			w.WriteHeader(toAdmin)
+		}))
+		server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+		server.StartTLS()
+		n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
+		put(t, n.Kubernetes, map[string]string{"pki/ca.crt": string(authority.PEM), "admin.conf": adminConfig})
+		if err := n.answers(t.Context()); (err == nil) != want {
+			t.Errorf("with status %d for the administrator: %v", toAdmin, err)
+		}
+		server.Close()
 	}
 }
