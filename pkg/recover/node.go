@@ -333,9 +333,11 @@ func (n *Node) answers(ctx context.Context) error {
 		return err
 	}
 	if api, err := n.kubernetes(); err == nil { // one that can't read its roles forbids everything, to everyone
-		err = api.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error()
-		if apierrors.IsForbidden(err) || apierrors.IsInternalError(err) {
-			return err
+		switch err := api.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error(); {
+		case apierrors.IsForbidden(err):
+			return errors.New("the API server forbids even the administrator to read /readyz")
+		case apierrors.IsInternalError(err):
+			return errors.New("the API server says at /readyz that it is not ready")
 		}
 	}
 	return nil

@@ -100,8 +100,8 @@ type run struct {
 	since     since
 	kubelets  kubelets
 	graces    map[string]time.Duration // by namespace
-	said      string
-	broken    error // what does not work on this node, although the data is restored
+	said      []string                 // in the current step
+	broken    error                    // what does not work on this node, although the data is restored
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
@@ -486,10 +486,11 @@ func (r *run) rest(plan *Plan) bool {
 	})
 }
 
+// say tells the user something, unless it did so lately in the same step: a step is tried several times a second.
 func (r *run) say(format string, values ...any) {
 	text := command.Textf(format, values...)
-	if said := text.String(); said != r.said {
-		r.said = said
+	if said := text.String(); !slices.Contains(r.said, said) {
+		r.said = append(r.said[max(0, len(r.said)-10):], said)
 		r.Notice(text)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
@@ -387,6 +388,20 @@ func TestUndoWithoutOldData(t *testing.T) {
 		}
 	}
 	p.wantKeys(configMaps+"before", configMaps+"after")
+}
+
+// TestSaysOnce: a step that keeps failing doesn't flood the screen.
+func TestSaysOnce(t *testing.T) {
+	own := State{Plan: &Plan{}, Phase: Serving}
+	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{State: own}} // it has no manifest to start
+	var said []string
+	r.Notice = func(text command.Text) { said = append(said, text.String()) }
+	for range 5 {
+		r.do(t.Context(), StartAPIServer, own)
+	}
+	if len(said) != 2 {
+		t.Errorf("want the step and its error, got %q", said)
+	}
 }
 
 // TestLost leaves out a node that is switched off.

@@ -47,7 +47,9 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 		r.journal.Events = r.journal.Events[:len(r.journal.Events)-1]
 		r.journal.State = before // other nodes must not see a state that a restart would lose
 		r.say("write the journal: %s; trying again", err)
+		return
 	}
+	r.said = nil
 }
 
 // try runs a step. Any step may already have been run, fully or in part.
