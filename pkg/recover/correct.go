@@ -36,6 +36,9 @@ const (
 // volume. Volumes are still attached where they were last, not where they were in the snapshot. And the old leaders are
 // cleared: otherwise the next controller manager and scheduler would wait for their predecessors' leases to expire.
 func (r *run) correct(ctx context.Context) (err error) {
+	// The quorum ends if other nodes give up meanwhile. Each try has more time, for very many pods.
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+passed(&r.since.quorum))
+	defer cancel()
 	client, done, err := r.Etcd(ctx)
 	if err != nil {
 		return err
