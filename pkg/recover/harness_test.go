@@ -226,12 +226,17 @@ const adminConfig = `current-context: c
 contexts: [{name: c, context: {cluster: c}}]
 clusters: [{name: c, cluster: {insecure-skip-tls-verify: true}}]`
 
+// planes limits how many run at once. With more, two cores may be too slow for the times after which tests give up.
+var planes = make(chan struct{}, 4)
+
 // newPlane starts a control plane. The first nodes keep everything in the folders listed in disks.
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("real etcds start and stop for up to a minute")
 	}
+	planes <- struct{}{}
+	t.Cleanup(func() { <-planes })
 	p := &plane{t: t, port: freePort(t)}
 	peer, client, metrics, api := freePort(t), freePort(t), freePort(t), freePort(t)
 	authority := etcdtest.NewAuthority(t, "kubernetes")
