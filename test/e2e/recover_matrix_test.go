@@ -16,6 +16,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
+// nodeProcess matches the process that does a node's part, for pkill.
+const nodeProcess = "'^../kubectl-etcd recover serve'"
+
 // TestRecoverInterrupted runs one recovery for each kind of fault, and causes that fault after each step.
 func TestRecoverInterrupted(t *testing.T) {
 	ssh, victim, other := sshFolder(t), node(t, "node1"), node(t, "node2")
@@ -80,7 +83,7 @@ func TestRecoverInterrupted(t *testing.T) {
 	fault("the processes on all nodes are killed", func(t *testing.T) {
 		interrupt(t, recover.Joined, func() {
 			for _, n := range shared.Nodes() {
-				shell(t, n, "pkill -9 -f '^../kubectl-etcd recover serve' || test "+n.Name+" != "+victim.Name)
+				shell(t, n, "pkill -9 -f "+nodeProcess+" || test "+n.Name+" != "+victim.Name)
 			}
 		})
 	})
@@ -107,8 +110,13 @@ func TestRecoverInterrupted(t *testing.T) {
 	})
 	fault("a disk fills up", func(t *testing.T) { // before the data is prepared, that is a refusal: see below
 		useSmallDisk(t, victim)
+		frozen := func(script string) { // filling and freeing the disk take longer than some steps
+			shell(t, victim, "pkill -STOP -f "+nodeProcess+"; "+script+"; pkill -CONT -f "+nodeProcess)
+		}
 		interrupt(t, recover.Prepared, func() {
-			shell(t, victim, "cat /dev/zero >/run/disk/ballast || sleep 5; rm /run/disk/ballast")
+			frozen("cat /dev/zero >/run/disk/ballast")
+			endure(t) // etcd frees some space when it stops
+			frozen("rm /run/disk/ballast")
 		}).wantStderr(t, "no space left")
 	})
 	fault("a node loses power", func(t *testing.T) {
