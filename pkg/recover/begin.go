@@ -1,0 +1,194 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// begin creates the journal, and also the plan if this node has the data to restore.
+func (r *run) begin(ctx context.Context) error {
+	if r.journal == nil {
+		r.journal = &Journal{State: State{Member: r.Member}}
+	}
+	r.journal.Node, r.journal.State.CantUndo = *r.Node, false
+	if err := os.MkdirAll(r.data(), 0o700); err != nil {
+		return err
+	}
+	plan, phase := r.journal.State.Plan, r.journal.State.Phase
+	switch {
+	case r.Unattended && plan != nil && plan.ID != r.After,
+		r.Back && plan != nil && plan.Undoes != "" && !r.journal.State.finished():
+		r.Back = false
+		return nil // continue with the earlier instructions
+	case r.Back && !r.Abandon && r.journal.State.Undone():
+		return ErrUndone
+	case r.Back && !r.Abandon && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
+		id, dir := r.journal.undoable()
+		r.Back, r.undoing = false, id // undoing is a recovery too: others have seen the new data
+		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); errors.Is(err, restore.ErrNoSpace) {
+			return err
+		} else if err != nil {
+			r.say("this node's old data can't be used, so it waits for another node's: %s", err)
+			r.idle, r.journal.State.CantUndo = plan.ID, true
+		}
+		return nil
+	case r.Survivor && (plan == nil || r.journal.State.finished()):
+		return r.rescue(ctx)
+	case r.Snapshot == "" || r.Back:
+		if r.journal.State.finished() && !r.Back {
+			r.idle = plan.ID
+		}
+		return nil
+	}
+	file, err := snapshot.Open(ctx, r.Snapshot)
+	switch {
+	case err != nil:
+		return err
+	case plan == nil, phase == Returned, phase == Done && r.Unattended, (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
+		return r.propose(ctx, file, &Plan{Highest: r.Highest})
+	case plan.SHA256 != file.SHA256:
+		return fmt.Errorf("%w, with another snapshot", ErrOther)
+	}
+	if phase == Done {
+		r.say("this snapshot was restored before; to restore it again, delete %s first", r.journal.path())
+	}
+	return nil // the recovery continues
+}
+
+// rescue stops what runs on this node, since etcd has no quorum anyway, and proposes the data of its member.
+func (r *run) rescue(ctx context.Context) (err error) {
+	if r.healthy(ctx) {
+		return ErrQuorum
+	}
+	stopping := *r.journal // r.journal keeps the last recovery, which can be undone until a new one succeeds
+	stopping.State = State{Member: r.Member, Floor: r.journal.State.Floor}
+	if err := stopping.write(); err != nil { // so that undo starts this node's control plane again
+		return err
+	}
+	r.say("stopping this node's control plane, to read all that its etcd has stored")
+	defer func() {
+		if err == nil {
+			return
+		}
+		failed := r.release(allPods...)
+		if failed == nil {
+			failed = r.journal.write()
+		}
+		err = errors.Join(err, failed)
+	}()
+	for began := time.Now(); !r.late(time.Since(began)); {
+		if stopped, err := r.stop(ctx); err != nil || stopped {
+			if err != nil {
+				return err
+			}
+			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true})
+		}
+		if err := pause(ctx, time.Second/4); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: the control plane of %s does not stop; start its kubelet", ErrRefused, r.Member)
+}
+
+// salvage proposes restoring everything in a data directory.
+func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
+	if err := os.Remove(r.SnapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if info, err := os.Stat(database(dir)); err == nil { // Salvage explains a missing file
+		if err := r.CheckFree(info.Size()); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+	}
+	if _, err := restore.Salvage(ctx, dir, 0, r.SnapshotPath()); err != nil {
+		return err
+	}
+	file, err := snapshot.Open(ctx, r.SnapshotPath())
+	if err != nil {
+		return err
+	}
+	return r.propose(ctx, file, plan)
+}
+
+// propose completes a plan for a snapshot.
+func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) error {
+	if file.Contents.Partial {
+		return ErrPartial
+	}
+	if blank(ctx, file.Path) {
+		return errBlank
+	}
+	plan.ID, plan.From, plan.Lost, plan.Port = restore.NewToken(), r.Member, r.Lost, r.Port
+	plan.SHA256, plan.Revision = file.SHA256, file.Contents.Revision
+	members := file.Members
+	if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil && data.Revision >= plan.Revision {
+		// The snapshot may be from before a node was replaced. Older data doesn't count: if kubeadm's first node loses its
+		// data, it starts an empty cluster of one.
+		members = data.Members
+	}
+	for _, m := range members {
+		if m.Name != "" && !slices.Contains(r.Lost, m.Name) {
+			plan.Members = append(plan.Members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+		}
+	}
+	if r.Members != nil {
+		plan.Members = r.Members
+	}
+	if !plan.has(r.Member) {
+		return fmt.Errorf("%w: this node's %s is not among them", restore.ErrMembers, r.Member)
+	}
+	if file.Path != r.SnapshotPath() {
+		if err := r.CheckFree(file.Size); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+		from, err := os.Open(file.Path)
+		if err != nil {
+			return err
+		}
+		defer from.Close() //nolint:errcheck // only read
+		if err := save(ctx, from, r.SnapshotPath()); err != nil {
+			return err
+		}
+	}
+	if plan.Undoes == "" && !r.OverrideOwner {
+		if err := r.checkOwner(ctx, r.SnapshotPath()); err != nil {
+			return err
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.adopt(plan)
+}
+
+// adopt makes a plan this node's own.
+func (r *run) adopt(plan *Plan) error {
+	kept := r.old() + "-before-" + filepath.Base(plan.ID)
+	if r.journal.State.Phase >= Serving {
+		r.journal.Before, r.journal.Kept = r.journal.State.Plan.ID, kept
+	}
+	if exists(r.old()) { // left by an earlier recovery
+		if err := os.Rename(r.old(), kept); err != nil {
+			return err
+		}
+	}
+	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision)}
+	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
+	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
+		r.journal.State.Known = data.Revision
+	}
+	if plan.Survivor && r.journal.State.Known > plan.Revision {
+		_, _, err := restore.LogEnd(r.DataDir)
+		r.journal.State.Damaged = err != nil
+	}
+	r.seen = map[string]State{}
+	return r.journal.write()
+}
