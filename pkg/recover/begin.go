@@ -20,6 +20,9 @@ func (r *run) begin(ctx context.Context) error {
 		r.journal = &Journal{State: State{Member: r.Member}}
 	}
 	r.journal.Node, r.journal.State.CantUndo = *r.Node, false
+	if r.journal.State.finished() && !r.Unattended {
+		r.journal.State.Broken = "" // the user was told, and may have repaired it
+	}
 	if err := os.MkdirAll(r.data(), 0o700); err != nil {
 		return err
 	}

@@ -36,8 +36,8 @@ type kubelets map[string][]string
 
 // finish starts the controllers when the kubelets have caught up. Before that, healthy nodes would look dead to the
 // controllers, and a pod that they create might share a volume with a stray.
-func (r *run) finish(ctx context.Context) (done bool, err error) {
-	if r.broken != nil && r.anyReached(Done) { // another node has done it
+func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
+	if own.Broken != "" && r.anyReached(Done) { // another node has done it
 		return true, r.release(controllerPods...)
 	}
 	waited := passed(&r.since.answered)
@@ -48,7 +48,7 @@ func (r *run) finish(ctx context.Context) (done bool, err error) {
 		r.mu.Unlock()
 	case err != nil && r.anyReached(Done):
 	case err != nil && waited > relistLimit+maxGrace:
-		r.broken = fmt.Errorf("the data is restored, but etcd fails on %s; repair it, and delete any pods with the node selector %s: %w", r.Member, fenceLabel, err)
+		own.Broken = fmt.Sprintf("etcd fails on %s; repair it, and delete any pods with the node selector %s: %v", r.Member, fenceLabel, err)
 	default:
 		return false, err
 	}

@@ -95,11 +95,12 @@ func TestFinishWithoutEtcd(t *testing.T) {
 	for _, pod := range controllerPods {
 		put(t, r.Kubernetes, map[string]string{"recover/" + pod + ".yaml": "", "manifests/other.yaml": ""})
 	}
-	if done, err := r.finish(t.Context()); done || !errors.Is(err, io.ErrClosedPipe) || exists(r.manifest(controllerPods[0])) {
+	var own State
+	if done, err := r.finish(t.Context(), &own); done || !errors.Is(err, io.ErrClosedPipe) || exists(r.manifest(controllerPods[0])) {
 		t.Fatalf("at first: %t, %v", done, err)
 	}
 	r.since.answered = time.Now().Add(-relistLimit - maxGrace - time.Second)
-	if done, err := r.finish(t.Context()); !done || err != nil || !errors.Is(r.broken, io.ErrClosedPipe) || !exists(r.manifest(controllerPods[0])) {
-		t.Errorf("later: %t, %v, and it ends with %v", done, err, r.broken)
+	if done, err := r.finish(t.Context(), &own); !done || err != nil || !strings.Contains(own.Broken, io.ErrClosedPipe.Error()) || !exists(r.manifest(controllerPods[0])) {
+		t.Errorf("later: %t, %v, and it ends with %v", done, err, own.Broken)
 	}
 }

@@ -116,6 +116,8 @@ type State struct {
 	SeesStrays bool `json:"seesStrays,omitempty"`
 	// Trouble is why the last step has to be tried again.
 	Trouble string `json:"trouble,omitempty"`
+	// Broken is what does not work on this node, although the data is restored.
+	Broken string `json:"broken,omitempty"`
 	// Refusal is why this node can't take part. All nodes then end with nothing changed.
 	Refusal string `json:"refusal,omitempty"`
 }

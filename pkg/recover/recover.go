@@ -7,7 +7,6 @@
 package recover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +96,6 @@ type run struct {
 	kubelets  kubelets
 	graces    map[string]time.Duration // by namespace
 	said      []string                 // in the current step
-	broken    error                    // what does not work on this node, although the data is restored
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
@@ -238,7 +236,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	own = r.journal.State
 	r.seen[own.Member] = own
 	if r.following != own.Plan.ID {
-		r.following, r.since, r.kubelets, r.broken = own.Plan.ID, since{}, nil, nil
+		r.following, r.since, r.kubelets = own.Plan.ID, since{}, nil
 	}
 	late := r.Unattended && r.late(passed(&r.since.began))
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
@@ -252,12 +250,16 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 		return false, nil
 	case own.Phase == Returned && !r.givesUp(own.Plan):
 		return true, r.gaveUp(own.Plan)
+	case own.Broken != "" && own.Plan.GivenUp:
+		return true, fmt.Errorf("%w, but %s", ErrReturned, own.Broken)
+	case own.Broken != "":
+		return true, fmt.Errorf("the data is restored, but %s", own.Broken)
 	case own.Phase == Done && r.givesUp(own.Plan):
-		return true, cmp.Or(r.broken, ErrLate)
+		return true, ErrLate
 	case own.Phase == Done && own.Plan.GivenUp && !r.Back:
-		return true, cmp.Or(r.broken, ErrReturned)
+		return true, ErrReturned
 	}
-	return true, r.broken
+	return true, nil
 }
 
 // gaveUp says why the old data is back.

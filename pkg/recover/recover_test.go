@@ -665,6 +665,23 @@ func TestOneAPIServerBroken(t *testing.T) {
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
+// TestKilledAfterItsAPIServerFailed: the next process still reports the failure. Only a call after the end doesn't.
+func TestKilledAfterItsAPIServerFailed(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 1)
+	n := p.nodes[0]
+	write(t, n.open(), leaseKeys+"worker0") // the last step waits for this kubelet
+	o := Options{Snapshot: takeSnapshot(t, n.open()), GiveUpAfter: 30 * time.Second}
+	n.lose()
+	n.APIServer = n.Host + ":1"
+	p.interrupt([]string{"waiting for the kubelets"}, o)[0].kill()
+	write(t, n.open(), leaseKeys+"worker0")
+	if err := n.recover(o).wait(t); err == nil || !strings.Contains(err.Error(), "the API server of node0 does not answer") {
+		t.Errorf("it ends with %v", err)
+	}
+	p.recover(o)
+}
+
 // TestOneEtcdBroken: a majority works with the restored data, so the recovery ends, and names the node.
 func TestOneEtcdBroken(t *testing.T) {
 	t.Parallel()

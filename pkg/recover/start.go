@@ -23,7 +23,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 		own.Phase = Serving
 		return true, nil
 	case r.late(waited) && r.inUse():
-		r.broken = fmt.Errorf("the data is restored, but etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
+		own.Broken = fmt.Sprintf("etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
 		own.Phase = Answering
 		return true, r.release(apiServerPod)
 	case waited > startTime:
@@ -60,10 +60,7 @@ func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err er
 	case r.anotherMayUndo(own.Plan):
 		return false, nil
 	}
-	r.broken = fmt.Errorf("the data is restored, but the API server of %s does not answer; read its log in /var/log/pods there: %w", r.Member, why)
-	if own.Plan.GivenUp {
-		r.broken = fmt.Errorf("%w, but the API server of %s does not answer with that either; read its log in /var/log/pods there: %w", ErrReturned, r.Member, why)
-	}
+	own.Broken = fmt.Sprintf("the API server of %s does not answer; read its log in /var/log/pods there: %v", r.Member, why)
 	return true, nil
 }
 

@@ -103,7 +103,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		return r.startAPIServer(ctx, s)
 	case Finish:
 		s.Phase = Done
-		return r.finish(ctx)
+		return r.finish(ctx, s)
 	case VoteBack:
 		if s.Phase >= Stopped {
 			r.say("giving up: this node goes back to the old data when most others do")
