@@ -723,7 +723,7 @@ var samples = map[string]any{
 		{Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.1:2380"}}}, {Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.2:2380"}}}, {Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.3:2380"}}},
 	}),
 	"AddCommand": etcd.MemberView{Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.2:2380"}}}.AddCommand(),
-	"Port":       2378, "GiveUpAfter": "10m0s", "CheckFree": errors.New("not enough disk space: the new data needs 900 MiB in /var/lib/etcd, which has 200 MiB"), "machine": "arm64", "Op": "look", "program[0]": "meld", "remote.Or": "connection timed out", "remote.err": errors.New("no space left on device"), "recover.Member": "node1", "remote.Member": "node1",
+	"Port":       2378, "GiveUpAfter": "10m0s", "CheckFree": errors.New("not enough disk space: the new data needs 900 MiB in /var/lib/etcd, which has 200 MiB"), "machine": "arm64", "Op": "look", "program[0]": "meld", "remote.Or": "connection timed out", "remote.err": errors.New("no space left on device"), "recover.Member": "node1", "age": "new", "Broken": "etcd does not work on node1", "remote.Member": "node1",
 	// Other names.
 	"why": "it is signed with another key", "state": "StateProbe", "redacted": "ftp://backups", "names[0]": "prod", "cause": "connection reset by peer", "detail": "the archive has none", "what": "restore", "how": "use its own procedure",
 	"voters": 4, "Voters": 3, "Healthy": 2, "alarm": "NOSPACE", "listName": "etcd-node1", "found": "/usr/local/bin/kubectl_complete-etcd", "other": "etcd-node0", "got": "http/1.1", "authority": "x509: unknown authority", "invalid": "x509: certificate has expired",

@@ -36,6 +36,14 @@ func (p *Plan) matches(other *Plan) bool {
 	return p.SHA256 == other.SHA256 || p.Undoes != "" && p.Undoes == other.Undoes
 }
 
+// age is what messages call the data that the plan restores.
+func (p *Plan) age() string {
+	if p.Undoes != "" {
+		return "old"
+	}
+	return "new"
+}
+
 // Among returns those of the members that take part in the plan.
 func (p *Plan) Among(members []string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return !p.has(name) })

@@ -96,7 +96,11 @@ func TestRollBack(t *testing.T) {
 	p.recover(Options{}, Options{Snapshot: snapshot}, Options{}) // the same command again
 	write(t, p.nodes[0].open(), configMaps+"lost")
 
-	p.recover(Options{Back: true}, Options{Back: true}, Options{Back: true})
+	for i, part := range p.interrupt(nil, Options{Back: true}, Options{Back: true}, Options{Back: true}) {
+		if err := part.wait(t); err != nil || !strings.Contains(part.said.String(), "starting etcd with the old data") {
+			t.Errorf("node%d ends with %v:\n%s", i, err, &part.said)
+		}
+	}
 	p.wantKeys(configMaps+"after", configMaps+"lost")
 }
 

@@ -56,7 +56,7 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err error) {
 	switch step {
 	case Prepare:
-		r.say("preparing and checking the new data")
+		r.say("preparing and checking the %s data", s.Plan.age())
 		s.Phase = Prepared
 		s.Data, err = r.prepare(ctx, s.Plan)
 		return err == nil, err
@@ -75,7 +75,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase = Stopped
 		return true, nil
 	case StartEtcd:
-		r.say("starting etcd with the new data")
+		r.say("starting etcd with the %s data", s.Plan.age())
 		if err := r.install(); err != nil {
 			return false, err
 		}
