@@ -1,8 +1,12 @@
 package recover
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -59,5 +63,20 @@ func TestNewerCorrects(t *testing.T) {
 		if got := r.newerCorrects(); got != c.want {
 			t.Errorf("%s: it waits: %t", name, got)
 		}
+	}
+}
+
+// TestCorrectEnds: a node doesn't wait for ever for an etcd that has lost its quorum.
+func TestCorrectEnds(t *testing.T) {
+	t.Parallel()
+	r := &run{journal: &Journal{}, since: since{quorum: time.Now().Add(time.Minute)}} // so that no time is left
+	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
+		client, err := dial("127.0.0.1:1")
+		return client, func() error { return client.Close() }, err
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer time.AfterFunc(time.Minute, cancel).Stop()
+	if err := r.correct(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("it ends with %v", err)
 	}
 }
