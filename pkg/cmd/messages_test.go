@@ -216,7 +216,7 @@ func (m *messagesOf) call(call *ast.CallExpr) bool {
 		text := m.text(call.Args)
 		flags := m.flags(text.String())
 		m.others = append(m.others, fmt.Sprintf("$ %s\n▲ warning: %s%s", command.Again().With(flags), text.With(flags), question))
-	case "notice", "noticeTTY":
+	case "notice", "noticeTTY", "noticeWrapped":
 		if format, ok := literal(call.Args[0]); ok && format != "%s" { // else the text is from elsewhere
 			m.progress(m.format(call.Args))
 		}

@@ -232,7 +232,7 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	}
 	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
 	if left.Revision < review.Revision {
-		o.notice("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
+		o.noticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
 			strings.Join(review.Members, ", "))
 	}
 	if left.Revision <= review.Revision {

@@ -135,9 +135,9 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 	if backup.EncryptedPods {
 		where = "another node"
 	} else {
-		o.notice("warning: don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced")
+		o.noticeWrapped("warning: don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced")
 	}
-	o.notice("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
+	o.noticeWrapped("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
 }
 
 // choose completes a plan with the source that the user has named, or else with the one that loses the
@@ -172,7 +172,7 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 				return withHint(recover.ErrUndone,
 					"nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
 			}
-			o.notice("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
+			o.noticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
 			name = "the data from before an earlier recovery"
 		}
 		plan.Sources = append(plan.Sources, recoverSource{name, old.Old, true})

@@ -170,6 +170,13 @@ func (s *session) notice(format string, args ...any) {
 	_, _ = fmt.Fprintln(s.ErrOut, render.Message(fmt.Sprintf(format, args...)))
 }
 
+// noticeWrapped prints a notice that is wrapped between words on a narrow terminal. So it must not contain a command.
+func (s *session) noticeWrapped(format string, args ...any) {
+	screen := s.screenOn(s.ErrOut)
+	screen.Say(2, render.Cell{Text: fmt.Sprintf(format, args...)})
+	_ = screen.Flush() // like notice
+}
+
 // noticeTTY prints a notice only on a terminal, where the user would wonder about the delay.
 func (s *session) noticeTTY(format string, args ...any) {
 	if render.Detect(s.ErrOut, s.getenv, s.colors).TTY {
