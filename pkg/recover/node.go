@@ -329,18 +329,24 @@ func (n *Node) answers(ctx context.Context) error {
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "kubernetes"}, DisableKeepAlives: true,
 	}}
-	if _, err := get(ctx, client, "https://"+n.APIServer+"/readyz"); err != nil {
+	ready := "https://" + n.APIServer + "/readyz"
+	if _, err := get(ctx, client, ready); err != nil {
 		return err
 	}
-	if api, err := n.kubernetes(); err == nil { // one that can't read its roles forbids everything, to everyone
-		switch err := api.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error(); {
-		case apierrors.IsForbidden(err):
-			return errors.New("the API server forbids even the administrator to read /readyz")
-		case apierrors.IsInternalError(err):
-			return errors.New("the API server says at /readyz that it is not ready")
-		}
+	api, err := n.kubernetes()
+	if err != nil {
+		return nil
 	}
-	return nil
+	var status *apierrors.StatusError
+	switch err = api.RESTClient().Get().AbsPath("/readyz").MaxRetries(0).Do(ctx).Error(); {
+	case apierrors.IsForbidden(err): // one that can't read its roles forbids everything, to everyone
+		return errors.New("the API server forbids even the administrator to read /readyz")
+	case errors.As(err, &status) && status.Status().Code >= http.StatusTooManyRequests:
+		return errors.New("the API server says at /readyz that it is not ready")
+	case err != nil: // it may have crashed between the two requests
+		_, err = get(ctx, client, ready)
+	}
+	return err
 }
 
 // get fetches a page. It also returns the body on a server error, because the body may contain the reason.

@@ -148,14 +148,23 @@ func TestAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for toAdmin, want := range map[int]bool{http.StatusOK: true, http.StatusUnauthorized: true, http.StatusForbidden: false, http.StatusInternalServerError: false} {
-		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.TLS.ServerName == "kubernetes" { // the administrator's client uses the address
+	const crash = 0
+	for toAdmin, want := range map[int]bool{
+		http.StatusOK: true, http.StatusUnauthorized: true,
+		http.StatusForbidden: false, http.StatusInternalServerError: false, http.StatusServiceUnavailable: false, crash: false,
+	} {
+		server := httptest.NewUnstartedServer(nil)
+		server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.TLS.ServerName == "kubernetes": // the administrator's client uses the address
 				w.WriteHeader(http.StatusForbidden)
-				return
+			case toAdmin == crash:
+				server.Listener.Close()
+				panic(http.ErrAbortHandler)
+			default:
+				w.WriteHeader(toAdmin)
 			}
-			w.WriteHeader(toAdmin)
-		}))
+		})
 		server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 		server.StartTLS()
 		n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
