@@ -64,8 +64,8 @@ func (r *run) correct(ctx context.Context) (err error) {
 	}
 	old := r.openOld(ctx, own.Plan.Revision)
 	if old == nil {
-		if corrected || own.Plan.Survivor {
-			return nil
+		if corrected || own.Plan.Survivor || ctx.Err() != nil {
+			return ctx.Err() // there may be old data that takes longer to read
 		}
 		if r.encryptsPods() {
 			r.say("warning: pods are encrypted, so one that has moved since the backup may run twice for a moment")
