@@ -408,6 +408,16 @@ func TestSaysOnce(t *testing.T) {
 	}
 }
 
+// TestOutvotedWhileItStops: a node that had begun to stop etcd, in order to give up, starts it again.
+func TestOutvotedWhileItStops(t *testing.T) {
+	own := State{Plan: &Plan{}, Phase: Serving}
+	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{State: own}}
+	put(t, r.Kubernetes, map[string]string{"recover/etcd.yaml": "", "manifests/kube-apiserver.yaml": ""})
+	if r.do(t.Context(), StartAPIServer, own); !exists(r.manifest(etcdPod)) {
+		t.Error("etcd stays stopped")
+	}
+}
+
 // TestLost leaves out a node that is switched off.
 func TestLost(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 // impossible, the recovery ends without one, so that another one can follow.
 func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err error) {
 	r.say("starting the API server")
-	if err := r.release(apiServerPod); err != nil {
+	if err := r.release(etcdPod, apiServerPod); err != nil { // etcd is held if this node was about to vote Back
 		return false, err
 	}
 	why := r.answers(ctx)
