@@ -128,6 +128,8 @@ type State struct {
 	Broken string `json:"broken,omitempty"`
 	// Refusal is why this node can't take part. All nodes then end with nothing changed.
 	Refusal string `json:"refusal,omitempty"`
+
+	undoes bool // the node has gone on to a plan that undoes this one
 }
 
 // UnderWay reports whether the node takes part in a recovery that it has not finished.
@@ -137,6 +139,11 @@ func (s State) UnderWay() bool { return s.Plan != nil && !s.finished() }
 func (s State) Undone() bool { return s.Phase == Done && s.Plan != nil && s.Plan.GivenUp }
 
 func (s State) finished() bool { return s.Phase == Done || s.Phase == Returned }
+
+// sawForward reports whether the node can only have come this far because a majority has voted Forward.
+func (s State) sawForward() bool {
+	return s.Phase >= Answering || s.Phase >= Started && s.Vote == Back || s.undoes
+}
 
 // Step is what a node does next.
 type Step int
@@ -166,7 +173,7 @@ const (
 func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 	own, majority := seen[me], len(plan.Members)/2+1
 	slowest, furthest := Done, Returned
-	forward, returning, returned := 0, 0, false
+	forward, returning, returned, forwardForGood := 0, 0, false, false
 	for _, m := range plan.Members {
 		s, known := seen[m.Name]
 		if !known || s.Plan == nil || s.Plan.ID != plan.ID {
@@ -181,9 +188,9 @@ func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 			returning++
 		}
 		returned = returned || s.Phase == Returned
+		forwardForGood = forwardForGood || forward >= majority || s.sawForward()
 	}
 	all := func(p Phase) bool { return slowest >= p || furthest > p }
-	forwardForGood := forward >= majority || furthest >= Answering
 	switch {
 	case own.finished():
 		return Rest
@@ -216,14 +223,14 @@ func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 
 // withLost adds a vote against the plan for each node that has been switched off since the recovery began, if the other
 // nodes would otherwise wait for it for ever. Its real vote may have been Forward. So this needs the states of all other
-// nodes, and none whose API server has answered.
+// nodes, and none that has seen a majority vote Forward.
 func withLost(plan *Plan, seen map[string]State, lost []string) map[string]State {
 	all, started, back := maps.Clone(seen), false, false
 	for _, m := range plan.Members {
 		switch s, known := seen[m.Name]; {
 		case !known && slices.Contains(lost, m.Name):
 			all[m.Name] = State{Member: m.Name, Plan: plan, Vote: Back}
-		case !known, s.Phase >= Answering:
+		case !known, s.sawForward():
 			return seen
 		default:
 			started, back = started || s.Phase >= Started, back || s.Vote == Back

@@ -220,6 +220,8 @@ func TestWithLost(t *testing.T) {
 		"two can finish":         {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Started}}, StartEtcd},
 		"the votes are split":    {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, Return},
 		"the new data is in use": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Answering, Vote: Forward}}, StartEtcd},
+		"a was outvoted":         {map[string]State{"a": {Phase: Started, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, Serve},
+		"b has begun to undo it": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward, undoes: true}}, StartEtcd},
 		"b has not been heard":   {map[string]State{"a": {Phase: Stopped, Vote: Back}}, Wait},
 		"c answers after all":    {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}, "c": {Phase: Stopped}}, StartEtcd},
 	} {

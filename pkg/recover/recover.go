@@ -166,7 +166,7 @@ func (r *run) hear(s State) {
 		if s.Plan.GivenUp {
 			r.givenUp = own.Plan.ID
 		}
-		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward}
+		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward, undoes: true}
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
 			r.other = err
