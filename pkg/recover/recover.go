@@ -88,6 +88,9 @@ type run struct {
 	heard   map[string]time.Time
 	other   error  // another recovery got in the way
 	givenUp string // the ID of a recovery that another node has given up
+	// wanted is set if a node is back that had missed this one's attempt to give up, and offered once this node has
+	// tried again.
+	wanted, offered bool
 
 	undoing   string // the ID of the finished recovery that this node was told to undo
 	idle      string // the ID of the finished recovery after which this node waits for another one
@@ -159,14 +162,19 @@ func (r *run) hear(s State) {
 	case s.Plan == nil:
 		return
 	case own.Plan != nil && own.Plan.ID == s.Plan.ID:
-	case !s.Plan.has(r.Member), s.finished(), own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
+	case own.FailedToGiveUp(s.Plan) && !s.finished() && !r.offered:
+		r.wanted = true
 		return
-	case own.UnderWay() && own.Plan.ID == s.Plan.Undoes && (own.Phase < Serving || own.Phase == Serving && s.Plan.GivenUp && !own.CantUndo):
+	case !s.Plan.has(r.Member), own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
+		return
+	case own.UnderWay() && own.Plan.ID == s.Plan.Undoes && (s.finished() || own.Phase < Serving || own.Phase == Serving && s.Plan.GivenUp && !own.CantUndo):
 		// This node first has to come as far as the other one did, and offer its own old data, which may be newer.
-		if s.Plan.GivenUp {
+		if s.Plan.GivenUp && !s.finished() {
 			r.givenUp = own.Plan.ID
 		}
 		s = State{Member: s.Member, Plan: own.Plan, Phase: Serving, Vote: Forward, undoes: true}
+	case s.finished():
+		return
 	case r.joins(s.Plan):
 		if err := r.adopt(s.Plan); err != nil {
 			r.other = err
@@ -185,10 +193,13 @@ func (r *run) hear(s State) {
 func (r *run) loop(ctx context.Context) error {
 	for {
 		r.mu.Lock()
-		own, other := r.journal.State, r.other
+		own, other, again := r.journal.State, r.other, r.wanted && !r.offered
 		r.mu.Unlock()
 		if other != nil {
 			return other
+		}
+		if again && own.Phase == Returned && r.giveUpAgain(ctx) {
+			continue
 		}
 		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != "" || len(own.Plan.Members) == 1); {
 		case alone && r.Back:

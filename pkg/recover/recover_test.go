@@ -349,6 +349,32 @@ func TestGiveUpWithOneEtcdBroken(t *testing.T) {
 	p.wantKeys(configMaps+"after", "/poison")
 }
 
+// TestMissedGiveUp: a node is away while the others give up, so they can't. The next call brings the old data back.
+func TestMissedGiveUp(t *testing.T) {
+	t.Parallel()
+	p, snapshot := poisoned(t)
+	write(t, p.nodes[0].open(), configMaps+"after")
+	patient := Options{Unattended: true, GiveUpAfter: 30 * time.Second}
+	first := patient
+	first.Snapshot = snapshot
+	parts := p.interrupt([]string{"starting the API server"}, patient, first, patient)
+	parts[0].kill()
+	for _, part := range parts[1:] {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), "not all nodes could go back") {
+			t.Fatalf("without node0, it ends with %v", err)
+		}
+	}
+	journal, _ := ReadJournal(p.nodes[1].Kubernetes)
+	again := patient
+	again.After = journal.State.Plan.ID
+	for i, part := range p.interrupt(nil, patient, again, again) {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.wantKeys(configMaps+"after", "/poison")
+}
+
 // TestUndoWhileNoAPIServerStarts: undo neither waits for the time to give up, nor gives up the way back.
 func TestUndoWhileNoAPIServerStarts(t *testing.T) {
 	t.Parallel()

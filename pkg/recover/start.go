@@ -86,6 +86,25 @@ func (r *run) offerOld(ctx context.Context, plan *Plan) {
 	r.journal.State.CantUndo = r.journal.State.Plan.ID == plan.ID
 }
 
+// giveUpAgain offers this node's old data once more, and reports whether it has tried. The first attempt has failed
+// because a node was away. If the API server has been repaired since, the restored data stays.
+func (r *run) giveUpAgain(ctx context.Context) bool {
+	if r.answers(ctx) == nil {
+		r.idle = ""
+		return false
+	}
+	r.mu.Lock()
+	id, dir := r.journal.undoable()
+	r.mu.Unlock()
+	if err := r.salvage(ctx, dir, &Plan{Undoes: id, GivenUp: true}); err != nil {
+		r.say("this node's old data can't be used: %s", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.offered = true
+	return true
+}
+
 // anotherMayUndo reports whether a node that also waits for its API server has not yet tried its old data.
 func (r *run) anotherMayUndo(plan *Plan) bool {
 	r.mu.Lock()

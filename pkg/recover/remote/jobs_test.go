@@ -45,6 +45,10 @@ func TestJobs(t *testing.T) {
 		{"already undone", func(_, b, _ *Node, _ *Job) { b.Old, b.State.Plan = 700, &recover.Plan{GivenUp: true} }, Undo, recover.ErrUndone.Error()},
 		{"go on", func(a, b, _ *Node, _ *Job) { a.State, b.State.Plan = recover.State{Plan: next}, next }, resume, "a:begun b:begun c"},
 		{"give up only this one", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: next}, true }, resume, "a:back"},
+		{"give up with a node that has tried before", func(a, b, _ *Node, j *Job) {
+			a.State, j.Back = recover.State{Plan: next}, true
+			b.State = recover.State{Plan: &recover.Plan{ID: "failed", Undoes: next.ID, GivenUp: true}, Phase: recover.Returned}
+		}, resume, "a:back b"},
 		{"go on with an undo", func(a, _, _ *Node, j *Job) { a.State, j.Back = recover.State{Plan: undo}, true }, resume, "a:begun b:back c:back"},
 	} {
 		var nodes []*Node
