@@ -99,10 +99,11 @@ type run struct {
 	kubelets  kubelets
 	graces    map[string]time.Duration // by namespace
 	said      []string                 // in the current step
+	repaired  bool                     // the API server has answered after an attempt to give up
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
-type since struct{ began, waiting, stopped, closed, started, quorum, asked, answered, done time.Time }
+type since struct{ began, waiting, stopped, closed, started, quorum, asked, answered, done, wanted time.Time }
 
 // passed records the time of its first call, and returns the time elapsed since then.
 func passed(first *time.Time) time.Duration {
@@ -193,15 +194,13 @@ func (r *run) hear(s State) {
 func (r *run) loop(ctx context.Context) error {
 	for {
 		r.mu.Lock()
-		own, other, again := r.journal.State, r.other, r.wanted && !r.offered
+		own, other, again := r.journal.State, r.other, r.wanted && !r.offered && !r.repaired
 		r.mu.Unlock()
 		if other != nil {
 			return other
 		}
-		if again && own.Phase == Returned && r.giveUpAgain(ctx) {
-			continue
-		}
 		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != "" || len(own.Plan.Members) == 1); {
+		case again && own.Phase == Returned && r.giveUpAgain(ctx):
 		case alone && r.Back:
 			return r.release(allPods...)
 		case alone && own.CantUndo && r.noneCanUndo(ctx, own):

@@ -349,9 +349,10 @@ func TestGiveUpWithOneEtcdBroken(t *testing.T) {
 	p.wantKeys(configMaps+"after", "/poison")
 }
 
-// TestMissedGiveUp: a node is away while the others give up, so they can't. The next call brings the old data back.
-func TestMissedGiveUp(t *testing.T) {
-	t.Parallel()
+// missedGiveUp is a plane whose node0 was away while the others gave up, so they couldn't. It also returns the options of
+// the next call.
+func missedGiveUp(t *testing.T) (*plane, []Options) {
+	t.Helper()
 	p, snapshot := poisoned(t)
 	write(t, p.nodes[0].open(), configMaps+"after")
 	patient := Options{Unattended: true, GiveUpAfter: 30 * time.Second}
@@ -365,14 +366,37 @@ func TestMissedGiveUp(t *testing.T) {
 		}
 	}
 	journal, _ := ReadJournal(p.nodes[1].Kubernetes)
-	again := patient
-	again.After = journal.State.Plan.ID
-	for i, part := range p.interrupt(nil, patient, again, again) {
+	idle := Options{Unattended: true, After: journal.State.Plan.ID}
+	return p, []Options{{Unattended: true}, idle, idle}
+}
+
+// TestMissedGiveUp: the next call brings the old data back.
+func TestMissedGiveUp(t *testing.T) {
+	t.Parallel()
+	p, again := missedGiveUp(t)
+	for i, part := range p.interrupt(nil, again...) {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 			t.Errorf("node%d ends with %v", i, err)
 		}
 	}
 	p.wantKeys(configMaps+"after", "/poison")
+}
+
+// TestMissedGiveUpRepaired: the restored data stays, even if the API servers are still starting at the next call.
+func TestMissedGiveUpRepaired(t *testing.T) {
+	t.Parallel()
+	p, again := missedGiveUp(t)
+	parts := p.interrupt([]string{"starting the API server", "no API server answers"}, again...)
+	write(t, p.nodes[0].open(), configMaps+"repaired")
+	if _, err := p.nodes[0].open().Delete(t.Context(), "/poison"); err != nil {
+		t.Fatal(err)
+	}
+	for i, part := range parts {
+		if err := part.wait(t); (i == 0) != (err == nil) || err != nil && !strings.Contains(err.Error(), "the restored data is still in place") {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.wantKeys(configMaps+"repaired", configMaps+"after")
 }
 
 // TestUndoWhileNoAPIServerStarts: undo neither waits for the time to give up, nor gives up the way back.

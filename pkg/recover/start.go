@@ -86,12 +86,16 @@ func (r *run) offerOld(ctx context.Context, plan *Plan) {
 	r.journal.State.CantUndo = r.journal.State.Plan.ID == plan.ID
 }
 
-// giveUpAgain offers this node's old data once more, and reports whether it has tried. The first attempt has failed
-// because a node was away. If the API server has been repaired since, the restored data stays.
+// giveUpAgain offers this node's old data once more, after an attempt that failed because a node was away. It returns
+// false if the API server has been repaired since: then the restored data may be in use, and stays.
 func (r *run) giveUpAgain(ctx context.Context) bool {
-	if r.answers(ctx) == nil {
-		r.idle = ""
+	why := r.answers(ctx)
+	if why == nil {
+		r.repaired, r.idle = true, ""
 		return false
+	}
+	if r.say("no API server answers: %s", why); passed(&r.since.wanted) < startTime {
+		return true
 	}
 	r.mu.Lock()
 	id, dir := r.journal.undoable()

@@ -161,7 +161,7 @@ func Resume(nodes []*Node, common Job) (jobs []Job) {
 			j.Back, j.Abandon = true, true
 		case n.State.UnderWay(), j.After == plan.ID:
 			j.After = "" // the recovery has begun
-		case n.State.FailedToGiveUp(plan): // it tries again by itself
+		case n.State.FailedToGiveUp(plan) && (giveUp || !common.Back): // it tries again by itself
 		case giveUp: // the node has not joined, and must not undo the previous recovery
 			continue
 		default:
