@@ -228,20 +228,20 @@ func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 
 // withLost adds a vote against the plan for each node that has been switched off since the recovery began, if the other
 // nodes would otherwise wait for it for ever. Its real vote may have been Forward. So this needs the states of all other
-// nodes, and none that has seen a majority vote Forward.
+// nodes, and none whose API server has answered.
 func withLost(plan *Plan, seen map[string]State, lost []string) map[string]State {
-	all, started, back := maps.Clone(seen), false, false
+	all, started, back, decided := maps.Clone(seen), false, false, false
 	for _, m := range plan.Members {
 		switch s, known := seen[m.Name]; {
 		case !known && slices.Contains(lost, m.Name):
 			all[m.Name] = State{Member: m.Name, Plan: plan, Vote: Back}
-		case !known, s.sawForward():
+		case !known, s.Phase >= Answering:
 			return seen
 		default:
-			started, back = started || s.Phase >= Started, back || s.Vote == Back
+			started, back, decided = started || s.Phase >= Started, back || s.Vote == Back, decided || s.sawForward()
 		}
 	}
-	if len(seen) > len(plan.Members)/2 && started && !back { // they can finish
+	if len(seen) > len(plan.Members)/2 && (decided || started && !back) { // they can finish
 		return seen
 	}
 	return all

@@ -233,4 +233,8 @@ func TestWithLost(t *testing.T) {
 			t.Errorf("%s: step %d, want %d", name, got, test.want)
 		}
 	}
+	outvoted := map[string]State{"a": {Member: "a", Plan: plan, Phase: Started, Vote: Back}}
+	if got := next(plan, "a", withLost(plan, outvoted, []string{"b", "c"}), false); got != Return {
+		t.Errorf("without b either, there is no quorum to wait for: step %d", got)
+	}
 }

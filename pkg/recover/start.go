@@ -17,9 +17,10 @@ const startTime = time.Minute
 func (r *run) noEtcd(own *State) (done bool, err error) {
 	r.mu.Lock()
 	givenUp := r.givenUp == own.Plan.ID
+	undone := slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool { return r.seen[m.Name].undoes })
 	r.mu.Unlock()
 	switch waited := passed(&r.since.started); {
-	case givenUp: // the way back needs this node too
+	case givenUp, r.late(waited) && undone: // the way back needs this node too
 		own.Phase = Serving
 		return true, nil
 	case r.late(waited) && r.inUse():
