@@ -128,7 +128,8 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 		})
 	}
 	following.Wait()
-	if worst := slices.MaxFunc(results, func(a, b *result) int { return a.weight() - b.weight() }); worst.Error != "" {
+	worst := slices.MaxFunc(results, func(a, b *result) int { return cmp.Or(a.weight()-b.weight(), len(a.Error)-len(b.Error)) })
+	if worst.Error != "" {
 		return nil, failure(worst.Error)
 	}
 	return proof, nil
