@@ -114,7 +114,7 @@ func TestRecoverInterrupted(t *testing.T) {
 			shell(t, victim, "pkill -STOP -f "+nodeProcess+"; "+script+"; pkill -CONT -f "+nodeProcess)
 		}
 		interrupt(t, recover.Prepared, func() {
-			frozen("cat /dev/zero >/run/disk/ballast")
+			frozen("cat /dev/zero >/run/disk/ballast || true")
 			endure(t) // etcd frees some space when it stops
 			frozen("rm /run/disk/ballast")
 		}).wantStderr(t, "no space left")
