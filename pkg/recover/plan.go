@@ -138,7 +138,8 @@ func (s State) UnderWay() bool { return s.Plan != nil && !s.finished() }
 // Undone reports whether the node has restored its old data by itself, because no API server answered.
 func (s State) Undone() bool { return s.Phase == Done && s.Plan != nil && s.Plan.GivenUp }
 
-// FailedToGiveUp reports whether the node has tried in vain to give up the recovery that a plan does, or gives up.
+// FailedToGiveUp reports whether the node has tried in vain to give up a recovery. plan is that recovery, or another
+// attempt to give it up.
 func (s State) FailedToGiveUp(plan *Plan) bool {
 	return s.Phase == Returned && s.Plan.GivenUp && (plan.ID == s.Plan.Undoes || plan.GivenUp && plan.Undoes == s.Plan.Undoes)
 }
