@@ -1,9 +1,11 @@
 package etcdtest
 
 import (
+	"errors"
 	"net/url"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -68,13 +70,18 @@ func (m *Member) Rejoin() { m.Server.Server.ResumeSending() }
 func (m *Member) start() {
 	m.t.Helper()
 	server, err := embed.StartEtcd(m.config)
-	// On a busy machine, the other members may not report their versions in time.
-	for try := 0; err != nil && try < 10 && strings.Contains(err.Error(), "incompatible with current running cluster"); try++ {
+	for try := 0; err != nil && try < 10 && passes(err); try++ {
 		time.Sleep(time.Second)
 		server, err = embed.StartEtcd(m.config)
 	}
 	must(m.t, "start member "+m.Name, err)
 	m.Server = server
+}
+
+// passes reports whether a later start may work. On a busy machine, the other members may not report their versions in
+// time. And a child process that another test is just starting has a copy of every listener, even if it was closed since.
+func passes(err error) bool {
+	return errors.Is(err, syscall.EADDRINUSE) || strings.Contains(err.Error(), "incompatible with current running cluster")
 }
 
 func (m *Member) awaitReady() {
