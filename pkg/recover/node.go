@@ -46,6 +46,7 @@ type Node struct {
 	Kubernetes string   `json:"kubernetes"` // the folder that has kubeadm's manifests and pki
 	Health     string   `json:"health"`     // the URL where etcd reports its health
 	APIServer  string   `json:"apiServer"`  // the address of the node's own API server
+	Kubelet    string   `json:"kubelet"`    // the URL where the kubelet reports its health
 }
 
 // The static pods of a control plane, by the names of their manifests and programs.
@@ -56,7 +57,8 @@ const (
 
 var (
 	controllerPods = []string{"kube-controller-manager", "kube-scheduler"}
-	allPods        = append([]string{etcdPod, apiServerPod}, controllerPods...)
+	clientPods     = append([]string{apiServerPod}, controllerPods...)
+	allPods        = append([]string{etcdPod}, clientPods...)
 )
 
 // findNode reads this node's layout from its disk.
@@ -79,7 +81,7 @@ func findNode() (*Node, error) {
 	pod := c.Pods[0]
 	n := &Node{
 		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
-		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)),
+		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: "http://127.0.0.1:10248/healthz",
 	}
 	if pod.MetricsPort == 0 || n.DataDir == "" || n.Member == "" || n.Host == "" || c.Manifest != n.manifest(etcdPod) {
 		return nil, fmt.Errorf("%w: %s lacks --name, --data-dir, --initial-advertise-peer-urls or --listen-metrics-urls", ErrUnsupported, c.Manifest)

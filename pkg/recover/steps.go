@@ -54,6 +54,11 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 
 // try runs a step. Any step may already have been run, fully or in part.
 func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err error) {
+	if s.Phase >= Stopped && step != VoteBack && step != Return { // these two let the kubelet stop the pods
+		if err := r.killLate(); err != nil {
+			return false, err
+		}
+	}
 	switch step {
 	case Prepare:
 		r.say("preparing and checking the %s data", s.Plan.age())
@@ -107,7 +112,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	case VoteBack:
 		if s.Phase >= Stopped {
 			r.say("giving up: this node goes back to the old data when most others do")
-			if done, err = r.hold(etcdPod); !done {
+			if done, err = r.halt(ctx, &r.since.etcdHeld, etcdPod); !done {
 				return false, err
 			}
 		}

@@ -1,10 +1,15 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -12,15 +17,38 @@ import (
 // drainTime is how long an API server may go on after it has closed its port, to finish the requests that it has.
 const drainTime = 2 * time.Second
 
+// kubeletTime is how long the kubelet may take to stop a pod. At worst, it reads the manifests every 20 seconds.
+const kubeletTime = 25 * time.Second
+
 // stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.
 func (r *run) stop(ctx context.Context) (done bool, err error) {
-	if done, err = r.hold(append([]string{apiServerPod}, controllerPods...)...); err != nil {
-		return false, err
+	if done, err = r.halt(ctx, &r.since.clientsHeld, clientPods...); !done {
+		return false, cmp.Or(err, r.killDrained(ctx))
 	}
-	if !done {
-		return false, r.killDrained(ctx)
+	return r.halt(ctx, &r.since.etcdHeld, etcdPod)
+}
+
+// halt holds pods, and kills them if the kubelet doesn't: one that has not reached an API server since it started stops no
+// pod. If the kubelet is dead, they are left alone, because nothing would start them again.
+func (r *run) halt(ctx context.Context, held *time.Time, pods ...string) (done bool, err error) {
+	if done, err = r.hold(pods...); done || err != nil {
+		*held = time.Time{}
+		return done, err
 	}
-	return r.hold(etcdPod)
+	if passed(held) < kubeletTime {
+		return false, nil
+	}
+	if _, err := get(ctx, http.DefaultClient, r.Kubelet); err != nil {
+		return false, fmt.Errorf("the control plane does not stop: check the kubelet: %w", err)
+	}
+	r.say("the kubelet has not stopped %s; killing what still runs", strings.Join(pods, ", "))
+	return false, r.kill(pods...)
+}
+
+// killLate kills pods that have started although they are held. A kubelet may still start a pod just after its manifest is
+// gone, most likely after a restart of the node.
+func (n *Node) killLate() error {
+	return n.kill(slices.DeleteFunc(slices.Clone(allPods), func(pod string) bool { return !exists(n.held(pod)) })...)
 }
 
 // killDrained kills an API server that no longer accepts requests. It would wait for its watches, which never end, until
@@ -38,10 +66,15 @@ func (r *run) killDrained(ctx context.Context) error {
 	if passed(&r.since.closed) < drainTime {
 		return nil
 	}
-	pids, err := r.processes(apiServerPod)
+	return r.kill(apiServerPod)
+}
+
+// kill kills the processes of held pods.
+func (n *Node) kill(pods ...string) error {
+	pids, err := n.processes(pods...)
 	for _, pid := range pids {
 		if p, err := os.FindProcess(pid); err == nil {
-			_ = p.Kill() // it may have ended, and otherwise the kubelet does it
+			_ = p.Kill() // it may have ended
 		}
 	}
 	return err

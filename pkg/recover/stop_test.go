@@ -2,34 +2,56 @@ package recover
 
 import (
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
-// TestKillDrained has an API server that never ends by itself. It is killed only after it has closed its port.
-func TestKillDrained(t *testing.T) {
+// withoutKubelet returns a node on which one pod runs, and never ends by itself.
+func withoutKubelet(t *testing.T, pod string) (*run, *process) {
+	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("processes are found in /proc")
 	}
+	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}}
+	idle := []string{controllerPods[0], r.Kubernetes}
+	for _, pod := range allPods {
+		put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, "ended"), "recover/journal.json": ""})
+	}
+	put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, idle...)})
+	running, err := launch(idle...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(running.kill)
+	time.Sleep(time.Second) // /proc shows its command line a moment after the start
+	return r, running
+}
+
+func (p *process) endsWithin(limit time.Duration) bool {
+	select {
+	case <-p.ended:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// TestKillDrained has an API server that never ends by itself. It is killed only after it has closed its port.
+func TestKillDrained(t *testing.T) {
 	t.Parallel()
+	r, _ := withoutKubelet(t, apiServerPod)
 	port, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer port.Close()
-	r := &run{Node: &Node{Kubernetes: t.TempDir(), APIServer: port.Addr().String()}}
-	idle := []string{controllerPods[0], r.Kubernetes}
-	for _, pod := range allPods {
-		put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, "ended"), "recover/journal.json": ""})
-	}
-	put(t, r.Kubernetes, map[string]string{"manifests/kube-apiserver.yaml": manifest(t, idle...)})
-	server, err := launch(idle...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.kill()
-	time.Sleep(time.Second) // /proc shows its command line a moment after the start
+	r.APIServer = port.Addr().String()
 	stopsWithin := func(limit time.Duration) bool {
 		for began := time.Now(); time.Since(began) < limit; time.Sleep(100 * time.Millisecond) {
 			if done, err := r.stop(t.Context()); err != nil {
@@ -46,5 +68,46 @@ func TestKillDrained(t *testing.T) {
 	port.Close()
 	if !stopsWithin(time.Minute) {
 		t.Error("it was not killed")
+	}
+}
+
+// TestKubeletStopsNothing has a pod that is killed only after the kubelet has had its time, and only if that answers.
+func TestKubeletStopsNothing(t *testing.T) {
+	t.Parallel()
+	kubelet := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(kubelet.Close)
+	for _, pod := range allPods {
+		t.Run(pod, func(t *testing.T) {
+			t.Parallel()
+			r, running := withoutKubelet(t, pod)
+			r.Kubelet = kubelet.URL
+			if done, err := r.stop(t.Context()); done || err != nil || running.endsWithin(time.Second) {
+				t.Fatalf("the kubelet got no time: %v, %v", done, err)
+			}
+			r.since.clientsHeld = time.Now().Add(-kubeletTime)
+			r.since.etcdHeld, r.Kubelet = r.since.clientsHeld, "http://127.0.0.1:1"
+			if _, err := r.stop(t.Context()); err == nil || !strings.Contains(err.Error(), "check the kubelet") || running.endsWithin(time.Second) {
+				t.Fatalf("with a dead kubelet: %v", err)
+			}
+			r.Kubelet = kubelet.URL
+			if _, err := r.stop(t.Context()); err != nil || !running.endsWithin(time.Minute) {
+				t.Fatalf("it was not killed: %v", err)
+			}
+		})
+	}
+}
+
+// TestStartedLate has an etcd that the kubelet starts after the node has found it stopped.
+func TestStartedLate(t *testing.T) {
+	t.Parallel()
+	r, etcd := withoutKubelet(t, etcdPod)
+	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
+		t.Fatalf("it was killed although it is not held: %v", err)
+	}
+	if _, err := r.hold(allPods...); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || !etcd.endsWithin(time.Minute) {
+		t.Fatalf("it was not killed: %v", err)
 	}
 }

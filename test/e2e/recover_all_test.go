@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -117,6 +118,32 @@ func TestRecoverBySSH(t *testing.T) {
 	wantRecovered(t, recoverWith(t, "undo "+allBySSH+" --yes", 0).stdout)
 	wantConfigMap(t, "after", true)
 	w.want(changed)
+}
+
+// TestRecoverAfterPowerFailure restarts all nodes, and only one still has its data. Their kubelets have never reached an API
+// server, so they stop no pod.
+func TestRecoverAfterPowerFailure(t *testing.T) {
+	kubectl(t, "create", "configmap", "-n", "default", "saved")
+	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "saved") })
+	lose(t, node(t, "node0"))
+	lose(t, node(t, "node2"))
+	for _, power := range []func(*cluster.Node, context.Context, cluster.Part) error{(*cluster.Node).Stop, (*cluster.Node).Start} {
+		for _, n := range shared.Nodes() {
+			if err := power(n, t.Context(), cluster.Machine); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	eventually(t, time.Minute, "the survivor's etcd runs", func() error {
+		_, err := node(t, "node1").Run(t.Context(), "pgrep -x etcd")
+		return err
+	})
+
+	got := recoverWith(t, allBySSH+" --yes --give-up-after 4m", 0)
+	got.wantStderr(t, "the kubelet has not stopped etcd")
+	wantRecovered(t, got.stdout)
+	waitReady(t)
+	wantConfigMap(t, "saved", true)
 }
 
 // TestRecoverAllLost has only a snapshot, so no data says that the writer has moved. It must not start beside its
