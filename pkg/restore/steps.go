@@ -149,7 +149,7 @@ func (w stepBuilder) stopped() runbook.Step {
 	if w.DataDirFlag != "" {
 		etcd = "pgrep -f " + command.Quote(`^([^ ]*/)?etcd( .*)? --?data-dir[= ]`+regexp.QuoteMeta(w.DataDirFlag)+`( |$)`)
 	}
-	check := "It succeeds within three minutes, and prints the IDs of processes that were still running. Kill them if they stay: a kubelet that has not reached an API server since it started stops no pod. Continue only when it has succeeded on every node."
+	check := "It succeeds within three minutes, and prints the IDs of processes that were still running. A kubelet that has not reached an API server since it started stops no pod: then kill the API server and this etcd yourself, but no other etcd. Continue only when it has succeeded on every node."
 	if w.DataDirFlag == "" {
 		check += " On a node that also runs another etcd, such as one for Events, it never succeeds: create the steps with --live instead."
 	}
