@@ -28,7 +28,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 		own.Phase = Answering
 		return true, r.release(apiServerPod)
 	case waited > startTime:
-		return false, errors.New("etcd does not work yet: check the kubelet, and etcd's log in /var/log/pods")
+		return false, errors.New("etcd does not work yet: after crashes, the kubelet pauses for up to 5 minutes; check it, the container runtime, and etcd's log in /var/log/pods")
 	}
 	return false, nil
 }
