@@ -89,10 +89,12 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		err = errors.Join(err, failed)
 	}()
 	for began := time.Now(); !r.late(time.Since(began)); {
-		if stopped, err := r.stop(ctx); err != nil || stopped {
-			if err != nil {
-				return err
-			}
+		switch stopped, err := r.stop(ctx); {
+		case errors.Is(err, errNoKubelet):
+			r.say("%s; trying again", err)
+		case err != nil:
+			return err
+		case stopped:
 			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true})
 		}
 		if err := pause(ctx, time.Second/4); err != nil {

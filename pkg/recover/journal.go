@@ -50,7 +50,7 @@ func (j *Journal) undoable() (id, dir string) {
 // ReadJournal returns the journal of the last recovery that this node took part in, or nil if there was none.
 // Kubernetes is the folder that has kubeadm's manifests: /etc/kubernetes.
 func ReadJournal(kubernetes string) (*Journal, error) {
-	j := &Journal{Node: Node{Kubernetes: kubernetes}}
+	j := &Journal{Node: Node{Kubernetes: kubernetes, Kubelet: kubeletHealth}}
 	text, err := os.ReadFile(j.path())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -49,6 +49,8 @@ type Node struct {
 	Kubelet    string   `json:"kubelet"`    // the URL where the kubelet reports its health
 }
 
+const kubeletHealth = "http://127.0.0.1:10248/healthz"
+
 // The static pods of a control plane, by the names of their manifests and programs.
 const (
 	etcdPod      = "etcd"
@@ -81,7 +83,7 @@ func findNode() (*Node, error) {
 	pod := c.Pods[0]
 	n := &Node{
 		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
-		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: "http://127.0.0.1:10248/healthz",
+		Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: kubeletHealth,
 	}
 	if pod.MetricsPort == 0 || n.DataDir == "" || n.Member == "" || n.Host == "" || c.Manifest != n.manifest(etcdPod) {
 		return nil, fmt.Errorf("%w: %s lacks --name, --data-dir, --initial-advertise-peer-urls or --listen-metrics-urls", ErrUnsupported, c.Manifest)

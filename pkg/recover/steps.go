@@ -55,7 +55,7 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 // try runs a step. Any step may already have been run, fully or in part.
 func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err error) {
 	if s.Phase >= Stopped && step != VoteBack && step != Return { // these two let the kubelet stop the pods
-		if err := r.killLate(); err != nil {
+		if err := r.killLate(s.Phase); err != nil {
 			return false, err
 		}
 	}

@@ -20,6 +20,8 @@ const drainTime = 2 * time.Second
 // kubeletTime is how long the kubelet may take to stop a pod. At worst, it reads the manifests every 20 seconds.
 const kubeletTime = 25 * time.Second
 
+var errNoKubelet = errors.New("the control plane does not stop: check the kubelet")
+
 // stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.
 func (r *run) stop(ctx context.Context) (done bool, err error) {
 	if done, err = r.halt(ctx, &r.since.clientsHeld, clientPods...); !done {
@@ -39,7 +41,7 @@ func (r *run) halt(ctx context.Context, held *time.Time, pods ...string) (done b
 		return false, nil
 	}
 	if _, err := get(ctx, http.DefaultClient, r.Kubelet); err != nil {
-		return false, fmt.Errorf("the control plane does not stop: check the kubelet: %w", err)
+		return false, fmt.Errorf("%w: %w", errNoKubelet, err)
 	}
 	r.say("the kubelet has not stopped %s; killing what still runs", strings.Join(pods, ", "))
 	return false, r.kill(pods...)
@@ -47,8 +49,12 @@ func (r *run) halt(ctx context.Context, held *time.Time, pods ...string) (done b
 
 // killLate kills pods that have started although they are held. A kubelet may still start a pod just after its manifest is
 // gone, most likely after a restart of the node.
-func (n *Node) killLate() error {
-	return n.kill(slices.DeleteFunc(slices.Clone(allPods), func(pod string) bool { return !exists(n.held(pod)) })...)
+func (n *Node) killLate(phase Phase) error {
+	pods := allPods
+	if phase > Stopped { // etcd has the new data
+		pods = clientPods
+	}
+	return n.kill(slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return !exists(n.held(pod)) })...)
 }
 
 // killDrained kills an API server that no longer accepts requests. It would wait for its watches, which never end, until

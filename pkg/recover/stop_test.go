@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -97,15 +98,31 @@ func TestKubeletStopsNothing(t *testing.T) {
 	}
 }
 
+// TestRescueWithoutKubelet waits for the kubelet as long as it may, and leaves the node as it was.
+func TestRescueWithoutKubelet(t *testing.T) {
+	t.Parallel()
+	r, etcd := withoutKubelet(t, etcdPod)
+	r.journal.Node, r.GiveUpAfter, r.since.etcdHeld = *r.Node, time.Second, time.Now().Add(-kubeletTime)
+	if err := r.rescue(t.Context()); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "start its kubelet") {
+		t.Errorf("got %v", err)
+	}
+	if etcd.endsWithin(time.Second) || !exists(r.manifest(etcdPod)) {
+		t.Error("etcd was stopped")
+	}
+}
+
 // TestStartedLate has an etcd that the kubelet starts after the node has found it stopped.
 func TestStartedLate(t *testing.T) {
 	t.Parallel()
 	r, etcd := withoutKubelet(t, etcdPod)
-	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
+	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it is not held: %v", err)
 	}
 	if _, err := r.hold(allPods...); err != nil {
 		t.Fatal(err)
+	}
+	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
+		t.Fatalf("it was killed although it has the new data: %v", err)
 	}
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || !etcd.endsWithin(time.Minute) {
 		t.Fatalf("it was not killed: %v", err)
