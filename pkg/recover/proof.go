@@ -42,9 +42,10 @@ type Proof struct {
 // Prove tests that the control plane works after the recovery recorded in a journal.
 func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, error) {
 	p := &Proof{Strays: j.Strays}
-	if err := p.compare(ctx, members); err != nil {
+	if err := p.compare(ctx, members, startTime); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	}
+	_ = within(ctx, startTime, func() error { return j.Node.answers(ctx) }) // the test pod shows what is wrong
 	client, err := j.Node.kubernetes()
 	if err == nil {
 		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute)
@@ -60,15 +61,20 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 	return p, ctx.Err()
 }
 
-// compare checks that all members have the same data. The hash depends on the last compaction, and members may compact
-// between two answers.
-func (p *Proof) compare(ctx context.Context, members []etcd.Source) (err error) {
-	for range 3 {
-		if err = p.compareOnce(ctx, members); err == nil || pause(ctx, time.Second) != nil {
-			break
+// within tries something until it works, or until the time is up. A node that was restarted in the last step may finish
+// before its pods run again.
+func within(ctx context.Context, limit time.Duration, try func() error) error {
+	for deadline := time.Now().Add(limit); ; {
+		if err := try(); err == nil || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
+			return err
 		}
 	}
-	return err
+}
+
+// compare checks that all members have the same data. The hash depends on the last compaction, and members may compact
+// between two answers.
+func (p *Proof) compare(ctx context.Context, members []etcd.Source, limit time.Duration) error {
+	return within(ctx, limit, func() error { return p.compareOnce(ctx, members) })
 }
 
 func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {

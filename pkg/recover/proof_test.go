@@ -25,14 +25,29 @@ func TestCompare(t *testing.T) {
 	etcdtest.Put(t, one.Open(0).Raw(), "/a", "1")
 	etcdtest.Put(t, other.Open(0).Raw(), "/a", "2")
 	var p Proof
-	if err := p.compare(t.Context(), one.Sources()); err != nil || len(p.Members) != 3 {
+	if err := p.compare(t.Context(), one.Sources(), time.Minute); err != nil || len(p.Members) != 3 {
 		t.Errorf("%v: %+v", err, p)
 	}
-	if err := p.compare(t.Context(), append(one.Sources(), other.Sources()...)); err == nil || !strings.Contains(err.Error(), "has other data than") {
+	if err := p.compare(t.Context(), append(one.Sources(), other.Sources()...), 2*time.Second); err == nil || !strings.Contains(err.Error(), "has other data than") {
 		t.Errorf("two clusters: %v", err)
 	}
-	if err := p.compare(t.Context(), []etcd.Source{{Name: "dead", Err: clientv3.ErrNoAvailableEndpoints}}); err == nil {
+	if err := p.compare(t.Context(), []etcd.Source{{Name: "dead", Err: clientv3.ErrNoAvailableEndpoints}}, 0); err == nil {
 		t.Error("a dead member has the same data")
+	}
+}
+
+// TestCompareWhileOneStarts has a member whose node has just been restarted.
+func TestCompareWhileOneStarts(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.Start(t, 3, etcdtest.Options{})
+	members, compared := c.Sources(), make(chan error, 1)
+	c.Members[1].Stop()
+	var p Proof
+	go func() { compared <- p.compare(t.Context(), members, time.Minute) }()
+	time.Sleep(5 * time.Second)
+	c.Members[1].Start()
+	if err := <-compared; err != nil || len(p.Members) != 3 {
+		t.Errorf("%v: %+v", err, p)
 	}
 }
 
