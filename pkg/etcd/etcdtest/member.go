@@ -70,7 +70,7 @@ func (m *Member) Rejoin() { m.Server.Server.ResumeSending() }
 func (m *Member) start() {
 	m.t.Helper()
 	server, err := embed.StartEtcd(m.config)
-	for try := 0; err != nil && try < 10 && passes(err); try++ {
+	for try := 0; err != nil && try < 10 && transient(err); try++ {
 		time.Sleep(time.Second)
 		server, err = embed.StartEtcd(m.config)
 	}
@@ -78,9 +78,9 @@ func (m *Member) start() {
 	m.Server = server
 }
 
-// passes reports whether a later start may work. On a busy machine, the other members may not report their versions in
+// transient reports whether a later start may work. On a busy machine, the other members may not report their versions in
 // time. And a child process that another test is just starting has a copy of every listener, even if it was closed since.
-func passes(err error) bool {
+func transient(err error) bool {
 	return errors.Is(err, syscall.EADDRINUSE) || strings.Contains(err.Error(), "incompatible with current running cluster")
 }
 
