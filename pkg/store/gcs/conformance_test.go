@@ -19,15 +19,20 @@ import (
 type emulated struct{ server *gcs.Server }
 
 func (e emulated) MakeDriver(ctx context.Context) (driver.Bucket, error) {
-	return open(ctx, &url.URL{Scheme: Scheme, Host: e.server.Bucket})
+	return open(ctx, &url.URL{Scheme: Scheme, Host: e.server.Bucket}, Options{})
 }
 
 func (emulated) MakeDriverForNonexistentBucket(ctx context.Context) (driver.Bucket, error) {
-	return open(ctx, &url.URL{Scheme: Scheme, Host: "no-such-bucket"})
+	return open(ctx, &url.URL{Scheme: Scheme, Host: "no-such-bucket"}, Options{})
 }
 
 func (emulated) HTTPClient() *http.Client { return nil }
 func (emulated) Close()                   {}
+func (emulated) SupportsCopy() bool       { return true }
+func (emulated) SkipDownloadAt() bool     { return false }
+
+// SupportsNonSlashDelimiters is false because the emulator takes the first letter of a delimiter for all of it.
+func (emulated) SupportsNonSlashDelimiters() bool { return false }
 
 func TestConformance(t *testing.T) {
 	server := gcs.Start(t)

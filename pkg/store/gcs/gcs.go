@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"cloud.google.com/go/auth/credentials"
+	"cloud.google.com/go/auth/httptransport"
 	"github.com/googleapis/gax-go/v2"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/driver"
@@ -58,15 +59,34 @@ type bucket struct {
 // credentials, and universe_domain. If STORAGE_EMULATOR_HOST is set (HOST:PORT or a URL), that
 // server is used instead of Google.
 func Open(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
-	b, err := open(ctx, u)
+	return OpenWith(ctx, u, Options{})
+}
+
+// Options change how OpenWith reaches Google.
+type Options struct {
+	Transport http.RoundTripper // nil means Google's default
+	Pause     time.Duration     // before the second attempt of a request, at most; 0 means one second
+	// Env replaces the environment if it is not nil. The credentials of this process are then not used.
+	Env map[string]string
+}
+
+// CredentialsError means that no credentials were found.
+type CredentialsError struct{ Err error }
+
+func (e *CredentialsError) Error() string { return "find Google's credentials: " + e.Err.Error() }
+func (e *CredentialsError) Unwrap() error { return e.Err }
+
+// OpenWith is Open with options.
+func OpenWith(ctx context.Context, u *url.URL, o Options) (*blob.Bucket, error) {
+	b, err := open(ctx, u, o)
 	if err != nil {
 		return nil, err
 	}
 	return blob.NewBucket(b), nil
 }
 
-func open(ctx context.Context, u *url.URL) (*bucket, error) {
-	options, err := clientOptions(ctx, u.Query())
+func open(ctx context.Context, u *url.URL, o Options) (*bucket, error) {
+	options, err := clientOptions(ctx, u.Query(), o)
 	if err != nil {
 		return nil, err
 	}
@@ -75,20 +95,25 @@ func open(ctx context.Context, u *url.URL) (*bucket, error) {
 		return nil, err
 	}
 	service.UserAgent = "kubectl-etcd" // for the bucket's audit log
-	return &bucket{service: service, name: u.Host}, nil
+	return &bucket{service: service, name: u.Host, backoff: gax.Backoff{Initial: o.Pause}}, nil
 }
 
-func clientOptions(ctx context.Context, query url.Values) ([]option.ClientOption, error) {
+func clientOptions(ctx context.Context, query url.Values, o Options) ([]option.ClientOption, error) {
 	for name := range query {
 		if !slices.Contains([]string{"anonymous", "access_id", "universe_domain", "private_key_path"}, name) {
 			return nil, fmt.Errorf("invalid query parameter %q", name)
 		}
 	}
-	if host := os.Getenv("STORAGE_EMULATOR_HOST"); host != "" {
+	client := &http.Client{Transport: o.Transport}
+	host := o.Env["STORAGE_EMULATOR_HOST"]
+	if o.Env == nil {
+		host = os.Getenv("STORAGE_EMULATOR_HOST")
+	}
+	if host != "" {
 		if !strings.Contains(host, "://") {
 			host = "http://" + host
 		}
-		return []option.ClientOption{option.WithoutAuthentication(), option.WithEndpoint(strings.TrimRight(host, "/") + "/storage/v1/")}, nil
+		return []option.ClientOption{option.WithHTTPClient(client), option.WithEndpoint(strings.TrimRight(host, "/") + "/storage/v1/")}, nil
 	}
 	domain := query.Get("universe_domain")
 	anonymous := query.Get("access_id") == "-"
@@ -99,16 +124,20 @@ func clientOptions(ctx context.Context, query url.Values) ([]option.ClientOption
 		}
 	}
 	if anonymous {
-		return []option.ClientOption{option.WithoutAuthentication(), option.WithUniverseDomain(domain)}, nil
+		return []option.ClientOption{option.WithHTTPClient(client), option.WithUniverseDomain(domain)}, nil
 	}
-	found, err := credentials.DetectDefault(&credentials.DetectOptions{Scopes: []string{storage.CloudPlatformScope}, UniverseDomain: domain})
+	if o.Env != nil {
+		return nil, &CredentialsError{errors.New("they can't be given in variables")}
+	}
+	found, err := credentials.DetectDefault(&credentials.DetectOptions{Scopes: []string{storage.CloudPlatformScope}, UniverseDomain: domain, Client: client})
 	if err != nil {
-		return nil, fmt.Errorf("find Google's credentials: %w", err)
+		return nil, &CredentialsError{err}
 	}
 	if domain, err = found.UniverseDomain(ctx); err != nil {
 		return nil, fmt.Errorf("find the domain of Google's credentials: %w", err)
 	}
-	return []option.ClientOption{option.WithAuthCredentials(found), option.WithUniverseDomain(domain)}, nil
+	client, err = httptransport.NewClient(&httptransport.Options{Credentials: found, UniverseDomain: domain, BaseRoundTripper: o.Transport, DisableTelemetry: true})
+	return []option.ClientOption{option.WithHTTPClient(client), option.WithUniverseDomain(domain)}, err
 }
 
 // Attributes returns an object's size, times and other properties.
@@ -171,7 +200,10 @@ func parseMD5(text string) []byte {
 
 // Delete deletes an object. If Google's answer is lost, the next attempt may return NotFound
 // for the object that was just deleted.
-func (b *bucket) Delete(ctx context.Context, key string) error {
+func (b *bucket) Delete(ctx context.Context, key string, o *driver.DeleteOptions) error {
+	if err := before(o.BeforeDelete); err != nil {
+		return err
+	}
 	call := b.service.Objects.Delete(b.name, key).Context(ctx)
 	return b.retry(ctx, func() error { return call.Do() })
 }

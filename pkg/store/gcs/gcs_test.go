@@ -28,7 +28,7 @@ func answering(t *testing.T, answer http.HandlerFunc) *bucket {
 	server := httptest.NewServer(answer)
 	t.Cleanup(server.Close)
 	t.Setenv("STORAGE_EMULATOR_HOST", server.URL)
-	b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"})
+	b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func TestOptions(t *testing.T) {
 	} {
 		t.Setenv("STORAGE_EMULATOR_HOST", "")
 		t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", filepath.Join(t.TempDir(), "none"))
-		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive", RawQuery: query})
+		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive", RawQuery: query}, Options{})
 		if err != nil && strings.Contains(err.Error(), want) {
 			continue
 		}
@@ -44,7 +44,7 @@ func TestEmulator(t *testing.T) {
 		"localhost:4443": "http://localhost:4443/storage/v1/", "http://localhost:4443/": "http://localhost:4443/storage/v1/", "https://emulator": "https://emulator/storage/v1/",
 	} {
 		t.Setenv("STORAGE_EMULATOR_HOST", host)
-		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"})
+		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"}, Options{})
 		if err != nil || b.service.BasePath != want {
 			t.Errorf("%q: %v, want %s", host, err, want)
 		}
@@ -107,7 +107,7 @@ func TestLogin(t *testing.T) {
 		{"cloud.example", nil, 0, ""}, // other domains want a token that the client signs itself
 	} {
 		address, asked := serviceAccount(t, test.domain, test.answers...)
-		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"})
+		b, err := open(t.Context(), &url.URL{Scheme: Scheme, Host: "archive"}, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
