@@ -63,9 +63,13 @@ func receive(r *http.Request) {
 // listen serves on a free port until the test ends.
 func listen(t testing.TB, serve http.HandlerFunc) (endpoint string) {
 	front := httptest.NewServer(serve)
+	closeAtEnd(t, front)
+	return front.URL
+}
+
+func closeAtEnd(t testing.TB, front *httptest.Server) {
 	t.Cleanup(func() {
 		front.CloseClientConnections()
 		front.Close()
 	})
-	return front.URL
 }

@@ -8,7 +8,10 @@ package s3
 import (
 	"context"
 	"crypto/rand"
+	"io"
+	"log"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
@@ -21,10 +24,11 @@ import (
 
 // Server is a running server with one empty bucket. It stops when its test ends.
 type Server struct {
-	Endpoint  string // http://127.0.0.1:PORT
+	Endpoint  string // http://127.0.0.1:PORT, or https:// with TLS
 	Bucket    string
 	AccessKey string // for AWS_ACCESS_KEY_ID
 	SecretKey string // for AWS_SECRET_ACCESS_KEY
+	CAFile    string // the CA that signed the server's certificate, in PEM; empty without TLS
 	Dir       string // has a folder for each bucket, with a file for each object
 
 	passage http.Handler
@@ -44,14 +48,32 @@ func Start(t testing.TB) *Server {
 	socket := filepath.Join(socketDir(t), "s3")
 	s.passage = newPassage(socket)
 	server := process.Start(t, s.command(filepath.Join(bin, "versitygw"), socket))
-	s.Endpoint = listen(t, func(w http.ResponseWriter, r *http.Request) {
-		receive(r)
-		s.passage.ServeHTTP(w, r)
-	})
+	s.Endpoint = listen(t, s.Handler().ServeHTTP)
 	if err := server.Until(t.Context(), func(ctx context.Context) error { return process.Answers(ctx, s.Endpoint+health) }); err != nil {
 		t.Fatal(err)
 	}
 	return s
+}
+
+// StartTLS is Start with HTTPS. Its certificate is for 127.0.0.1, from a new private CA.
+func StartTLS(t testing.TB) *Server {
+	t.Helper()
+	s, ca := Start(t), NewCA(t)
+	front := httptest.NewUnstartedServer(s.Handler())
+	front.TLS = ca.Config(t, "127.0.0.1")
+	front.Config.ErrorLog = log.New(io.Discard, "", 0) // tests fail handshakes on purpose
+	front.StartTLS()
+	closeAtEnd(t, front)
+	s.Endpoint, s.CAFile = front.URL, ca.File
+	return s
+}
+
+// Handler returns the server as a handler, for another listener.
+func (s *Server) Handler() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		receive(r)
+		s.passage.ServeHTTP(w, r)
+	})
 }
 
 // Login sets the environment so that S3 clients, here and in child processes, use the server's keys
