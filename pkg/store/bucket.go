@@ -1,27 +1,26 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 	"gocloud.dev/blob"
-	_ "gocloud.dev/blob/azureblob" // azblob://
 	"gocloud.dev/blob/fileblob"
-	_ "gocloud.dev/blob/s3blob" // s3://
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
 
@@ -34,28 +33,33 @@ type Bucket struct {
 	*blob.Bucket
 	name string // without secrets
 	dir  string // path of a folder; empty for an object store
+
+	limit   time.Duration // on a request's time without progress; 0 for a folder
+	resumes bool          // the driver itself continues broken downloads
+	login   func(context.Context) (Login, error)
 }
 
 func (b *Bucket) String() string { return b.name }
 
-// OpenBucket opens the path of a folder, s3://BUCKET/PREFIX, gs://… or azblob://…, with the options
-// after a "?" that gocloud.dev/blob documents. If create is set, it creates a missing folder. It
-// sends no request to an object store. Errors are ErrLocation, ErrNotFound and the system's.
+// OpenBucket is OpenBucketWith, with the credentials of this process and the usual root certificates.
 func OpenBucket(ctx context.Context, location string, create bool) (*Bucket, error) {
-	u, err := url.Parse(location)
-	switch {
-	case location == "":
-		return nil, fmt.Errorf("%w is missing", ErrLocation)
-	case err == nil && u.Scheme == "file" && u.Host == "" && u.Path != "":
-		return openFolder(u.Path, create)
-	case err != nil || len(u.Scheme) < 2: // C:\archive is a folder
-		return openFolder(location, create)
-	case u.Scheme != "s3" && u.Scheme != gcs.Scheme && u.Scheme != "azblob":
-		return nil, fmt.Errorf("%w %q: want a folder, s3://, gs:// or azblob://", ErrLocation, redacted(u))
-	case u.Host == "":
-		return nil, fmt.Errorf("%w %q has no bucket", ErrLocation, redacted(u))
+	return OpenBucketWith(ctx, location, create, Access{})
+}
+
+// OpenBucketWith opens a location that ParseLocation accepts. If create is set, it creates a missing folder. It sends
+// no request to an object store. Errors are ErrLocation, ErrCA, ErrNotFound and the system's.
+func OpenBucketWith(ctx context.Context, location string, create bool, access Access) (*Bucket, error) {
+	l, err := ParseLocation(location)
+	if err != nil {
+		return nil, err
 	}
-	return openObjects(ctx, u)
+	if l.scheme != "" {
+		return openObjects(ctx, l, access, stallLimit)
+	}
+	if _, err := os.Stat(location); err == nil && unquote(location) == l.folder {
+		return openFolder(location, create) // its name may really end with a blank
+	}
+	return openFolder(l.folder, create)
 }
 
 // openFolder uses temporary files next to their targets, so that a rename is atomic, and one file
@@ -85,78 +89,97 @@ func openFolder(dir string, create bool) (*Bucket, error) {
 	return &Bucket{Bucket: b, name: dir, dir: dir}, nil
 }
 
-func openObjects(ctx context.Context, u *url.URL) (*Bucket, error) {
-	opened := *u
-	prefix := strings.Trim(u.Path, "/")
-	query := u.Query()
-	if u.Scheme == "s3" && query.Get("region") == "" && os.Getenv("AWS_REGION") == "" && query.Get("endpoint") != "" {
-		query.Set("region", "us-east-1") // S3's signature needs a region, which other servers ignore
+func openObjects(ctx context.Context, l Location, access Access, limit time.Duration) (*Bucket, error) {
+	b := &Bucket{name: l.String(), limit: limit}
+	open := b.openS3
+	switch l.scheme {
+	case gcs.Scheme:
+		open = b.openGoogle
+	case azureScheme:
+		open = b.openAzure
 	}
-	if u.Scheme == "s3" && query.Get("response_checksum_validation") == "" {
-		// Every object has its own checksums. The SDK would print a warning for each one whose S3
-		// checksum it can't verify, such as those of multipart uploads.
-		query.Set("response_checksum_validation", "when_required")
+	switch err := open(ctx, l, access); {
+	case errors.Is(err, ErrCA):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("%w %q: %w", ErrLocation, l, err)
 	}
-	opened.Path, opened.RawQuery = "", query.Encode()
-	b, err := openScheme(ctx, &opened)
-	if err != nil {
-		return nil, fmt.Errorf("%w %q: %w", ErrLocation, redacted(u), err)
+	if l.prefix != "" {
+		b.Bucket = blob.PrefixedBucket(b.Bucket, l.prefix+"/")
 	}
-	if prefix != "" {
-		b = blob.PrefixedBucket(b, prefix+"/")
-	}
-	return &Bucket{Bucket: b, name: redacted(u)}, nil
+	return b, nil
 }
 
-func openScheme(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
-	if u.Scheme == gcs.Scheme {
-		return gcs.Open(ctx, u)
-	}
-	return blob.OpenBucket(ctx, u.String())
+// Attributes returns an object's size and other properties. Errors are ErrNotFound and the store's.
+func (b *Bucket) Attributes(ctx context.Context, key string) (*blob.Attributes, error) {
+	attributes, err := b.Bucket.Attributes(ctx, key)
+	return attributes, b.explainObject(ctx, key, err)
 }
 
-// redacted returns a location without its query, which may contain secrets.
-func redacted(u *url.URL) string {
-	return strings.TrimRight(u.Scheme+"://"+u.Host+u.Path, "/")
+// Delete deletes an object. Errors are ErrNotFound and the store's.
+func (b *Bucket) Delete(ctx context.Context, key string) error {
+	return b.explainObject(ctx, key, b.Bucket.Delete(ctx, key))
 }
 
-// put creates a new object, completely or not at all. If write fails, it cancels the writer before
-// closing it; otherwise Close would store an incomplete object. Errors are ErrExists, write's and
-// the store's.
-func (b *Bucket) put(ctx context.Context, key string, write func(io.Writer) error) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
+// put creates a new object, completely or not at all. Errors are ErrExists, write's and the store's.
+func (b *Bucket) put(ctx context.Context, key string, write func(io.Writer) error) error {
+	return b.upload(ctx, key, blob.WriterOptions{IfNotExist: true, ContentType: "application/octet-stream"}, write)
+}
+
+// upload writes an object. If write fails, it cancels the writer before closing it; otherwise Close would store an
+// incomplete object.
+func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOptions, write func(io.Writer) error) error {
+	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
-	w, err := b.NewWriter(ctx, key, &blob.WriterOptions{
-		IfNotExist: true, ContentType: "application/octet-stream", MaxConcurrency: 2, BeforeWrite: ownerOnly,
-	})
+	options.MaxConcurrency, options.BeforeWrite = 2, ownerOnly
+	w, err := b.NewWriter(writing, key, &options)
 	if err != nil {
-		return b.putError(key, err)
+		return fmt.Errorf("put %s: %w", key, putError(ctx, err))
 	}
-	if err := write(w); err != nil {
+	if err := write(uploadWriter{ctx, w}); err != nil {
 		cancel()
 		_ = w.Close() // it returns the cancellation
 		return fmt.Errorf("put %s: %w", key, err)
 	}
 	if err := w.Close(); err != nil {
-		return b.putError(key, err)
+		return fmt.Errorf("put %s: %w", key, putError(ctx, err))
 	}
 	return b.sync(key)
 }
 
-func (b *Bucket) putError(key string, err error) error {
-	if gcerrors.Code(err) == gcerrors.FailedPrecondition {
-		err = ErrExists
-	}
-	return fmt.Errorf("put %s: %w", key, err)
+// uploadWriter adds the cause to the errors of a driver's writer.
+type uploadWriter struct {
+	ctx context.Context // upload's
+	w   io.Writer
 }
 
-// ownerOnly makes a folder's file private before anything is written to it.
+func (u uploadWriter) Write(p []byte) (int, error) {
+	n, err := u.w.Write(p)
+	return n, putError(u.ctx, err)
+}
+
+func putError(ctx context.Context, err error) error {
+	if gcerrors.Code(err) == gcerrors.FailedPrecondition {
+		return ErrExists
+	}
+	return explain(ctx, err)
+}
+
+// ownerOnly makes a folder's file private before anything is written to it. Shares without Unix permissions refuse
+// that: there, the options of the mount decide who may read.
 func ownerOnly(as func(any) bool) error {
 	var file *os.File
-	if as(&file) {
-		return file.Chmod(0o600)
+	if !as(&file) {
+		return nil
 	}
-	return nil
+	return unlessRefused(file.Chmod(0o600))
+}
+
+func unlessRefused(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
+		return nil
+	}
+	return err
 }
 
 // sync writes an object in a folder to disk. Object stores have done that when they answer.
@@ -189,9 +212,10 @@ func (b *Bucket) open(ctx context.Context, key string, length int64) (io.ReadClo
 		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("get %s: %w", key, notFound(err))
+		return nil, fmt.Errorf("get %s: %w", key, b.explainObject(ctx, key, err))
 	}
-	return r, nil
+	version, _ := describe(r)
+	return &download{ctx: ctx, bucket: b, key: key, length: length, body: r, version: version, size: r.Size()}, nil
 }
 
 // unreadable reports whether the store refuses one object because of how it was stored. Whoever adds an object chooses
@@ -204,20 +228,6 @@ func unreadable(err error) bool {
 		return google.Code == http.StatusBadRequest // for a customer-supplied key
 	}
 	return bloberror.HasCode(err, bloberror.BlobArchived, bloberror.BlobUsesCustomerSpecifiedEncryption)
-}
-
-func notFound(err error) error {
-	if gcerrors.Code(err) == gcerrors.NotFound && !isUnknownHost(err) {
-		return ErrNotFound
-	}
-	return err
-}
-
-// isUnknownHost reports whether the host doesn't exist. gocloud.dev reports that as Azure's "not
-// found", although no server was asked.
-func isUnknownHost(err error) bool {
-	var dns *net.DNSError
-	return errors.As(err, &dns)
 }
 
 // folders returns the folders directly in a folder, whose name ends with "/" or is empty.
@@ -265,37 +275,89 @@ func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListOb
 	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/"})
 	for {
 		o, err := it.Next(ctx)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("list %s: %w", b.name+"/"+folder, notFound(err))
+			return fmt.Errorf("list %s: %w", b.name+"/"+folder, explain(ctx, err))
 		}
 		each(o)
 	}
 }
 
+// isListed reports whether an object store's listing shows an object.
+func (b *Bucket) isListed(ctx context.Context, key string) (listed bool, err error) {
+	err = b.list(ctx, key, func(o *blob.ListObject) { listed = listed || o.Key == key })
+	return listed, err
+}
+
 // listFolder lists a folder of the file system. The driver's own pages end early if an escaped name is planted there.
 // Like an object store, it has no folders without objects.
+//
+// A folder that can't be read is listed, so that reading it fails. At the top it may belong to something else, and is
+// an error only if there is no other folder.
 func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
 	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
 	entries, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		err = b.checkFolder()
+	}
+	if err != nil {
 		return fmt.Errorf("list the archive: %w", err)
 	}
+	var denied error
+	found := false
 	for _, entry := range entries {
-		switch info, err := entry.Info(); {
-		case errors.Is(err, fs.ErrNotExist): // renamed or pruned just now
-		case err != nil:
-			return fmt.Errorf("list the archive: %w", err)
-		case !entry.IsDir() || hasFile(filepath.Join(dir, entry.Name())):
-			each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: info.Size(), ModTime: info.ModTime()})
+		info, err := entry.Info()
+		if errors.Is(err, fs.ErrNotExist) { // renamed or pruned just now
+			continue
 		}
+		if err != nil {
+			return fmt.Errorf("list the archive: %w", err)
+		}
+		if entry.IsDir() {
+			has, err := hasFile(filepath.Join(dir, entry.Name()))
+			if err != nil && folder == "" && folderPattern.MatchString(entry.Name()) { // not lost+found
+				denied = fmt.Errorf("list the archive: %w", err)
+			}
+			if !has && (err == nil || folder == "") {
+				continue
+			}
+			found = true
+		}
+		each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: info.Size(), ModTime: info.ModTime()})
 	}
-	return nil
+	if found {
+		return nil
+	}
+	return denied
 }
 
-func hasFile(dir string) bool {
-	entries, _ := os.ReadDir(dir) // a folder that we can't read, such as lost+found, is not ours
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || hasFile(filepath.Join(dir, e.Name())) })
+// hasFile reports whether there is a file anywhere below dir. If it finds none, it returns the error of a folder that
+// it couldn't read.
+func hasFile(dir string) (bool, error) {
+	entries, failed := os.ReadDir(dir)
+	if errors.Is(failed, fs.ErrNotExist) {
+		return false, nil
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			return true, nil
+		}
+		has, err := hasFile(filepath.Join(dir, entry.Name()))
+		if has {
+			return true, nil
+		}
+		failed = cmp.Or(failed, err)
+	}
+	return false, failed
+}
+
+// checkFolder returns ErrNoBucket if the whole folder is gone, for example because a share is no longer mounted.
+func (b *Bucket) checkFolder() error {
+	_, err := os.Stat(b.dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return &failure{ErrNoBucket, fmt.Errorf("the folder %s has disappeared", b.dir)}
+	}
+	return err
 }

@@ -43,7 +43,7 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 }
 
 func (a *Archive) remove(ctx context.Context, timeline TimelineID, object string) error {
-	err := notFound(a.bucket.Delete(ctx, a.key(timeline, object)))
+	err := a.bucket.Delete(ctx, a.key(timeline, object))
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return fmt.Errorf("delete %s: %w", a.key(timeline, object), err)
 	}
@@ -56,20 +56,8 @@ func (a *Archive) replaceDocument(ctx context.Context, timeline TimelineID, obje
 	if err != nil {
 		return err
 	}
-	key := a.key(timeline, object)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	w, err := a.bucket.NewWriter(ctx, key, &blob.WriterOptions{ContentType: "application/json", BeforeWrite: ownerOnly})
-	if err != nil {
-		return fmt.Errorf("put %s: %w", key, err)
-	}
-	if _, err := io.Copy(w, bytes.NewReader(b)); err != nil {
-		cancel()
-		_ = w.Close() // it returns the cancellation
-		return fmt.Errorf("put %s: %w", key, err)
-	}
-	if err := w.Close(); err != nil {
-		return fmt.Errorf("put %s: %w", key, err)
-	}
-	return a.bucket.sync(key)
+	return a.bucket.upload(ctx, a.key(timeline, object), blob.WriterOptions{ContentType: "application/json"}, func(w io.Writer) error {
+		_, err := io.Copy(w, bytes.NewReader(b))
+		return err
+	})
 }

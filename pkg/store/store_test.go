@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"filippo.io/age"
+	"github.com/aws/aws-sdk-go-v2/feature/s3/transfermanager"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 	"golang.org/x/crypto/ssh"
@@ -56,6 +57,19 @@ func TestContract(t *testing.T) {
 		}
 	})
 	t.Run("S3", func(t *testing.T) { contractOfServer(t, s3.Start(t)) })
+	t.Run("S3 with a private CA", func(t *testing.T) {
+		server := s3.StartTLS(t)
+		ca, err := os.ReadFile(server.CAFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys := map[string]string{"AWS_ACCESS_KEY_ID": server.AccessKey, "AWS_SECRET_ACCESS_KEY": server.SecretKey}
+		bucket, err := OpenBucketWith(t.Context(), server.Endpoint+"/"+server.Bucket+"/some/prefix", true, Access{CA: ca, Env: keys})
+		if err != nil {
+			t.Fatal(err)
+		}
+		contract(t, bucket)
+	})
 	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t)) })
 }
 
@@ -76,27 +90,40 @@ func contractOfServer(t *testing.T, s server) {
 
 var mark = Mark{Revision: 7, Time: noon, Writer: 0xabcd}
 
+// plant stores an object under exactly this name. The drivers would escape its escapes.
+func plant(t *testing.T, bucket *Bucket, key string) {
+	t.Helper()
+	var err error
+	if path := filepath.Join(bucket.dir, key); bucket.dir != "" {
+		err = errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("x"), 0o600))
+	} else {
+		err = bucket.WriteAll(t.Context(), key, []byte("x"), &blob.WriterOptions{BeforeWrite: func(as func(any) bool) error {
+			if input := (*transfermanager.UploadObjectInput)(nil); as(&input) {
+				*input.Key = strings.ReplaceAll(*input.Key, "__0x5f__", "_")
+			}
+			return nil
+		}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // plantedAliases checks that a name with the drivers' escapes is not listed as the name of another object.
 func plantedAliases(t *testing.T, bucket *Bucket) {
 	want := []string{"a-b", "a__0x2d__b", "c__0x2d__d"}
 	for _, name := range want {
-		if err := bucket.WriteAll(t.Context(), "aliases/"+name, []byte(name), nil); err != nil {
-			t.Fatal(err)
-		}
-		defer bucket.Delete(t.Context(), "aliases/"+name) //nolint:errcheck // the bucket is temporary
+		plant(t, bucket, "aliases/"+name)
 	}
 	objects, err := bucket.objects(t.Context(), "aliases/")
 	var got []string
 	for _, o := range objects {
-		got = append(got, o.name)
+		got = append(got, strings.ReplaceAll(o.name, "__0x5f__", "_")) // plant can't get past Azure's driver
 	}
 	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
 		t.Errorf("listed %q, %v, want %q", got, err, want)
 	}
-	if err := bucket.WriteAll(t.Context(), "__0x61__liases/x", []byte("x"), nil); err != nil {
-		t.Fatal(err)
-	}
-	defer bucket.Delete(t.Context(), "__0x61__liases/x") //nolint:errcheck // the bucket is temporary
+	plant(t, bucket, "__0x61__liases/x")
 	if got, err := bucket.folders(t.Context(), ""); err != nil || slices.Index(got, "aliases") != len(got)-1 {
 		t.Errorf("listed the folders %q, %v, want the real one once", got, err)
 	}
@@ -104,6 +131,12 @@ func plantedAliases(t *testing.T, bucket *Bucket) {
 
 func contract(t *testing.T, bucket *Bucket) {
 	t.Cleanup(func() { _ = bucket.Close() })
+	if err := bucket.Try(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := bucket.objects(t.Context(), ""); err != nil || len(left) != 0 {
+		t.Errorf("Try has left %v, %v", left, err)
+	}
 	plantedAliases(t, bucket)
 	ctx := t.Context()
 	one, two, stranger := newIdentity(t), newIdentity(t), newIdentity(t)
@@ -200,7 +233,7 @@ func objectOf(t *testing.T, bucket *Bucket, size int) {
 	if err := bucket.Delete(t.Context(), key); err != nil {
 		t.Error(err)
 	}
-	if err := notFound(bucket.Delete(t.Context(), key)); !errors.Is(err, ErrNotFound) {
+	if err := bucket.Delete(t.Context(), key); !errors.Is(err, ErrNotFound) {
 		t.Errorf("deleted twice: %v, want ErrNotFound", err)
 	}
 	if _, err := first(t.Context(), bucket, key, -1); !errors.Is(err, ErrNotFound) {

@@ -1,0 +1,183 @@
+package store
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"cloud.google.com/go/auth"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"gocloud.dev/gcerrors"
+	"google.golang.org/api/googleapi"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
+)
+
+// The causes of a store's errors. None of them says anything about the archive in the store.
+var (
+	// ErrUnreachable means that the connection failed, broke or stayed silent, in every attempt.
+	ErrUnreachable = errors.New("the store can't be reached")
+	// ErrUnavailable means that the store answered every attempt with an error of its own, such as 503.
+	ErrUnavailable = errors.New("the store is failing or overloaded")
+	// ErrNotStore means that the answer is not an object store's: it may come from a proxy or a web console.
+	ErrNotStore = errors.New("the server doesn't answer like an object store")
+	// ErrNoBucket means that the bucket doesn't exist, or that a folder has disappeared since it was opened.
+	ErrNoBucket = errors.New("the bucket doesn't exist")
+	// ErrRegion means that the store wants another region.
+	ErrRegion = errors.New("the region is wrong")
+	// ErrPathStyle means that the option use_path_style has the wrong value for this store.
+	ErrPathStyle = errors.New("the store needs another path style")
+	// ErrPlainHTTP means that the server answered a request for HTTPS without TLS.
+	ErrPlainHTTP = errors.New("the store doesn't use HTTPS")
+	// ErrUnknownCA means that no trusted CA has signed the store's certificate.
+	ErrUnknownCA = errors.New("the store's certificate is from an unknown authority")
+	// ErrServerName means that the store's certificate is for other names.
+	ErrServerName = errors.New("the store's certificate is for another name")
+	// ErrExpired means that the store's certificate has expired or is not valid yet.
+	ErrExpired = errors.New("the store's certificate is not valid at this time")
+	// ErrCA means that Access.CA is unusable.
+	ErrCA = errors.New("the store's CA file contains no certificate in PEM format")
+	// ErrClock means that the store refuses the time in a request's signature.
+	ErrClock = errors.New("the clocks of this machine and the store differ too much")
+	// ErrDenied means that the keys lack a permission.
+	ErrDenied = errors.New("the store denies access")
+	// ErrWrongKeys means that the store doesn't know the keys, or that they have expired.
+	ErrWrongKeys = errors.New("the store doesn't accept the keys")
+	// ErrNoKeys means that no credentials were found.
+	ErrNoKeys = errors.New("no keys for the store were found")
+	// ErrNoStaticKeys means that the credentials can't be passed on in environment variables.
+	ErrNoStaticKeys = errors.New("the store's login has no static keys")
+)
+
+// failure is an error in the store's own words, with its cause.
+type failure struct{ cause, err error }
+
+func (f *failure) Error() string   { return f.cause.Error() + ": " + f.err.Error() }
+func (f *failure) Unwrap() []error { return []error{f.cause, f.err} }
+
+// codeCauses has the causes for the error codes of S3 and Azure.
+var codeCauses = map[string]error{
+	"NoSuchBucket": ErrNoBucket, "ContainerNotFound": ErrNoBucket, "InvalidBucketName": ErrNoBucket,
+
+	"PermanentRedirect": ErrRegion, "AuthorizationHeaderMalformed": ErrRegion, "InvalidRegion": ErrRegion,
+	"InvalidRegionName": ErrRegion, "IllegalLocationConstraintException": ErrRegion,
+
+	// Alibaba's, Tencent's and Huawei's stores want the bucket in the host's name.
+	"SecondLevelDomainForbidden": ErrPathStyle, "PathStyleDomainForbidden": ErrPathStyle, "VirtualHostDomainRequired": ErrPathStyle,
+
+	"RequestTimeTooSkewed": ErrClock, "RequestExpired": ErrClock, "RequestInTheFuture": ErrClock,
+
+	"InvalidAccessKeyId": ErrWrongKeys, "SignatureDoesNotMatch": ErrWrongKeys, "ExpiredToken": ErrWrongKeys, "InvalidToken": ErrWrongKeys,
+	"InvalidTokenId": ErrWrongKeys, "XAdminUserNotFound": ErrWrongKeys, "AuthenticationFailed": ErrWrongKeys,
+
+	"RequestTimeout": ErrUnreachable, "NoSuchUpload": ErrUnavailable,
+}
+
+// answerOf returns the HTTP status of a store's error, or 0, and the store's code for it, if any.
+func answerOf(err error) (status int, code string) {
+	if azure, ok := errors.AsType[*azcore.ResponseError](err); ok {
+		return azure.StatusCode, azure.ErrorCode
+	}
+	if google, ok := errors.AsType[*googleapi.Error](err); ok {
+		return google.Code, ""
+	}
+	if s3, ok := errors.AsType[*smithyhttp.ResponseError](err); ok && s3.Response != nil && s3.Response.Response != nil {
+		status = s3.HTTPStatusCode()
+	}
+	if s3, ok := errors.AsType[smithy.APIError](err); ok {
+		code = s3.ErrorCode()
+	}
+	return status, code
+}
+
+// explain adds the cause to a driver's error. It never returns ErrNotFound: see explainObject.
+func explain(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	if known, ok := errors.AsType[*failure](err); ok {
+		return known
+	}
+	if cause := causeOf(err); cause != nil {
+		if broken, ok := errors.AsType[*stall.Error](err); ok {
+			err = broken // without the request's URL, which may contain a token
+		}
+		return &failure{cause, err}
+	}
+	return err
+}
+
+func causeOf(err error) error {
+	status, code := answerOf(err)
+	google, _ := errors.AsType[*googleapi.Error](err)
+	token, _ := errors.AsType[*auth.Error](err)
+	switch {
+	case errors.As(err, new(*stall.Error)):
+		return ErrUnreachable
+	case codeCauses[code] != nil:
+		return codeCauses[code]
+	case status == http.StatusUnauthorized, token != nil && !token.Temporary():
+		return ErrWrongKeys
+	case status == http.StatusForbidden:
+		return ErrDenied
+	case status == http.StatusNotFound && google != nil && google.Message != "": // Google's JSON, and not a proxy's page
+		return ErrNoBucket
+	case status == http.StatusTooManyRequests, status >= 500 && status != http.StatusNotImplemented:
+		return ErrUnavailable
+	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status/100 == 3, status == http.StatusOK:
+		return ErrNotStore
+	}
+	return nil
+}
+
+// tlsCause returns the cause of a failed TLS handshake that won't pass by itself, or nil.
+func tlsCause(err error) error {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return ErrServerName
+	case isInvalid && invalid.Reason == x509.Expired:
+		return ErrExpired
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return ErrUnknownCA
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return ErrPlainHTTP
+	}
+	return nil
+}
+
+// explainObject is explain for a request that reads or deletes one object. It returns ErrNotFound only if the store
+// says that this object doesn't exist. The drivers also report that for a missing bucket, a redirect, an unknown host
+// and a proxy's page.
+func (b *Bucket) explainObject(ctx context.Context, key string, err error) error {
+	status, code := answerOf(err)
+	switch {
+	case err == nil:
+		return nil
+	case b.dir != "" && gcerrors.Code(err) == gcerrors.NotFound:
+		if gone := b.checkFolder(); gone != nil {
+			return gone
+		}
+		return ErrNotFound
+	case status == http.StatusNotFound && (code == "NoSuchKey" || code == "BlobNotFound"):
+		return ErrNotFound
+	case status == http.StatusNotFound && codeCauses[code] == nil, b.limit == 0 && gcerrors.Code(err) == gcerrors.NotFound:
+		// An answer to HEAD has no code, and Google has the same one for objects and buckets.
+		switch listed, listErr := b.isListed(ctx, key); {
+		case listErr != nil:
+			return listErr
+		case !listed:
+			return ErrNotFound
+		}
+		return &failure{ErrNotStore, fmt.Errorf("it lists the object, and doesn't deliver it: %w", err)}
+	}
+	return explain(ctx, err)
+}
