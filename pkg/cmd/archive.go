@@ -1,10 +1,15 @@
 package cmd
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +32,7 @@ const (
 	recipientEnv = "KUBECTL_ETCD_RECIPIENT"
 	identityEnv  = "KUBECTL_ETCD_IDENTITY"
 	signKeyEnv   = "KUBECTL_ETCD_SIGN_KEY"
+	caFileEnv    = "KUBECTL_ETCD_CA_FILE"
 	trustedEnv   = "KUBECTL_ETCD_TRUSTED_WRITER"
 )
 
@@ -34,6 +40,7 @@ const (
 type archiveFlags struct {
 	location     string
 	archiveName  string
+	caFile       string
 	recipients   []string
 	noEncryption bool
 	signKey      string
@@ -48,6 +55,7 @@ type archiveFlags struct {
 func (f *archiveFlags) addPlace(flags *pflag.FlagSet) {
 	flags.StringVar(&f.location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+archiveEnv+")")
 	flags.StringVar(&f.archiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
+	flags.StringVar(&f.caFile, "ca-file", "", "`FILE` with the private CA of the archive's object store, in PEM format (or "+caFileEnv+")")
 }
 
 func (f *archiveFlags) addWriter(flags *pflag.FlagSet) {
@@ -88,6 +96,9 @@ func (f *archiveFlags) take(getenv func(string) string) {
 	if f.location == "" {
 		f.location = getenv(archiveEnv)
 	}
+	if f.caFile == "" {
+		f.caFile = getenv(caFileEnv)
+	}
 	if len(f.recipients) == 0 && !f.noEncryption {
 		f.recipients = splitList(getenv(recipientEnv))
 	}
@@ -109,7 +120,7 @@ func (f *archiveFlags) readAgain() (argv []string) {
 		values []string
 	}{
 		{"--archive", []string{f.location}}, {"--archive-name", []string{f.archiveName}}, {"--timeline", []string{f.timeline}},
-		{"--identity", f.identities}, {"--trusted-writer", f.trusted},
+		{"--ca-file", []string{f.caFile}}, {"--identity", f.identities}, {"--trusted-writer", f.trusted},
 	} {
 		for _, value := range one.values {
 			if value != "" {
@@ -201,7 +212,35 @@ func (f *archiveFlags) openBucket(ctx context.Context, create bool) (*store.Buck
 	if f.location == "" {
 		return nil, again(usagef("--archive is missing: say where the archive is, in a folder or in object storage"), "--archive", "s3://BUCKET/PREFIX")
 	}
-	return store.OpenBucket(ctx, f.location, create)
+	ca, err := f.readCA()
+	if err != nil {
+		return nil, err
+	}
+	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: ca})
+}
+
+// maxCAFile is several times the size of all public roots together.
+const maxCAFile = 4 << 20
+
+// readCA returns the content of --ca-file; nil without that flag.
+func (f *archiveFlags) readCA() ([]byte, error) {
+	if f.caFile == "" {
+		return nil, nil
+	}
+	file, err := os.Open(f.caFile)
+	if err != nil {
+		return nil, fmt.Errorf("read --ca-file: %w", err)
+	}
+	defer file.Close() //nolint:errcheck // only read
+	ca, err := io.ReadAll(io.LimitReader(file, maxCAFile))
+	if err != nil {
+		return nil, fmt.Errorf("read --ca-file: %w", err)
+	}
+	ca = bytes.TrimPrefix(ca, []byte("\ufeff"))
+	if !x509.NewCertPool().AppendCertsFromPEM(ca) {
+		return nil, fmt.Errorf("read %s: %w", f.caFile, store.ErrCA)
+	}
+	return ca, nil
 }
 
 // read opens an archive to read from: the one that is named, or the only one there.
@@ -252,6 +291,11 @@ func (f *archiveFlags) which(ctx context.Context, bucket *store.Bucket, etcdName
 	}
 	switch len(matching) {
 	case 0:
+		if named, err := store.NewArchive(bucket, store.ArchiveID{Name: f.archiveName, Etcd: cmp.Or(etcdName, "main")}, store.Keys{}); err == nil {
+			if _, err := named.Timelines(ctx); errors.Is(err, fs.ErrPermission) { // the list leaves out other users' folders
+				return store.ArchiveID{}, err
+			}
+		}
 		if len(all) == 0 {
 			return store.ArchiveID{}, withHint(fmt.Errorf("there is no archive in %s: %w", bucket, store.ErrNotFound), "correct the location, or take a first backup there: %s", takeBase)
 		}

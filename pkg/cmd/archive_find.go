@@ -53,6 +53,9 @@ func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.
 		f.location, f.archiveName, t.name = location, cmp.Or(f.archiveName, agent.Flag(pod.Spec, "--archive-name")), c.Name
 		f.signed = agent.Flag(pod.Spec, "--sign-key") != ""
 		t.hintFlags.Archive = []string{"--archive", f.location, "--archive-name", f.archiveName}
+		if f.caFile != "" {
+			t.hintFlags.Archive = append(t.hintFlags.Archive, "--ca-file", f.caFile)
+		}
 		break
 	}
 	return nil

@@ -96,6 +96,11 @@ func (s *session) explain(err error, path string) fault {
 	case errors.Is(err, tunnel.ErrUnreachable):
 		f.code, hints = exitUnreachable, []command.Text{onNodeHint, endpointsHint}
 		f.message = requestURL.ReplaceAllString(f.message, ": ")
+	case storeHints(err) != nil:
+		hints = storeHints(err)
+		if errors.Is(err, store.ErrLocation) {
+			f.code = exitUsage
+		}
 	case errors.Is(err, store.ErrOrigin):
 		f.code, hints = exitDamaged, texts("nothing was restored. Print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", command.Again("--trusted-writer", "KEY"))
 	case errors.Is(err, store.ErrDamaged), errors.Is(err, segment.ErrDamaged), errors.Is(err, restore.ErrHash), errors.Is(err, restore.ErrFork), errors.Is(err, restore.ErrGap):
@@ -103,7 +108,7 @@ func (s *session) explain(err error, path string) fault {
 	case errors.Is(err, store.ErrGap):
 		f.code, hints = exitDamaged, texts("choose a time from this list: %s", seeBackups)
 	case errors.Is(err, store.ErrLocation):
-		f.code, hints = exitUsage, texts("use a folder, s3://BUCKET/PREFIX?region=REGION, gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX: %s", command.Again("--archive", "LOCATION"))
+		f.code, hints = exitUsage, texts("use a folder, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX: %s", command.Again("--archive", "LOCATION"))
 	case errors.Is(err, snapshot.ErrDamaged):
 		f.code, hints = exitDamaged, texts("restore another snapshot; list those in this folder: %s", seeSnapshots)
 	case errors.Is(err, recover.ErrRefused):

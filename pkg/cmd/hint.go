@@ -108,7 +108,7 @@ func reaching(flags *pflag.FlagSet) (argv []string) {
 func archived(flags *pflag.FlagSet) (argv []string) {
 	return given(flags, func(f *pflag.Flag) bool {
 		_, about := f.Annotations[targetGroup]
-		return f.Name == "archive" || f.Name == "archive-name" || f.Name == "etcd" && !about
+		return f.Name == "archive" || f.Name == "archive-name" || f.Name == "ca-file" || f.Name == "etcd" && !about
 	})
 }
 

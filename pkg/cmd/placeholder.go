@@ -23,6 +23,7 @@ var placeholders = []struct {
 	{words: "--endpoints URL", meaning: command.Textf("each URL is a member's client address, such as https://10.0.0.1:2379")},
 	{words: "--member NAME", meaning: command.Textf("NAME is the member's name; with kubeadm, that is the name of its node")},
 	{words: "--archive-name NAME", meaning: command.Textf("NAME is any name that no other backup uses in this location, such as prod-2")},
+	{words: "--ca-file FILE", meaning: command.Textf("FILE is the CA certificate in PEM format, such as ca.crt; the store's administrator has it")},
 	{words: "--cacert FILE --cert FILE --key FILE", meaning: command.Textf("the files are etcd's CA certificate, a client certificate and its key; kubeadm has them in /etc/kubernetes/pki/etcd: ca.crt, healthcheck-client.crt, healthcheck-client.key")},
 	{words: "--cacert FILE", meaning: command.Textf("with kubeadm, FILE is a copy of /etc/kubernetes/pki/etcd/ca.crt from a control plane node"), unless: "--cert FILE"},
 	{words: "--encryption-config FILE", meaning: command.Textf("to find FILE, run on a control plane node: grep encryption-provider-config /etc/kubernetes/manifests/kube-apiserver.yaml")},
