@@ -70,7 +70,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		}
 		closing.Wait()
 	}()
-	nodes, failed := remote.Open(ctx, targets, o.program, o.tell)
+	nodes, failed := remote.Open(ctx, targets, o.nodeProgram(o.program), o.tell)
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
 		return ctx.Err()

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,12 @@ import (
 // it: -ldflags '-X …/pkg/cmd.relayImage=…'. Other builds have none.
 var relayImage string
 
+// programEnv corresponds to --program.
+const programEnv = "KUBECTL_ETCD_PROGRAM"
+
+// nodeProgram returns the file to copy to nodes, given the value of --program. It is empty for the running program.
+func (s *session) nodeProgram(flag string) string { return cmp.Or(flag, s.getenv(programEnv)) }
+
 // target holds the flags that say which etcd to use and how to reach it. Every command's options
 // embed it. Its connect methods turn the flags into connect.Options and open the members.
 type target struct {
@@ -29,6 +36,7 @@ type target struct {
 	name        string // --etcd, or the argument CLUSTER
 	all         bool
 	endpoints   []string
+	allMembers  bool
 	onNode      bool
 	nodeRoot    string
 	files       connect.Files
@@ -36,6 +44,7 @@ type target struct {
 	user        string
 	relay       bool
 	relayImage  string
+	program     string
 	helper      bool
 	helperImage string
 	timeout     time.Duration
@@ -51,6 +60,7 @@ func (t *target) addFlags(flags *pflag.FlagSet) {
 	own.StringVar(&t.name, "etcd", "", "`NAME` of the etcd, if there are several: main, events, NAME or NAMESPACE/NAME")
 	own.BoolVarP(&t.all, "all-etcd", "A", false, "include every etcd in the cluster, not only the control plane's")
 	own.StringSliceVar(&t.endpoints, "endpoints", nil, "connect directly to these `URLS`, without Kubernetes; separate them with commas")
+	own.BoolVar(&t.allMembers, "all-members", false, "with --endpoints: connect to the other members too, at the addresses that etcd lists")
 	own.BoolVar(&t.onNode, "on-node", false, "run as root on a control plane node; the API server is not needed")
 	own.StringVar(&t.nodeRoot, "node-root", "/", "with --on-node: `DIR` where the node's disk is mounted")
 	own.StringVar(&t.files.CA, "cacert", "", "CA certificate `FILE` of etcd (or ETCDCTL_CACERT)")
@@ -59,7 +69,8 @@ func (t *target) addFlags(flags *pflag.FlagSet) {
 	own.StringVar(&t.certSecret, "cert-secret", "", "read the certificates from this Secret: `NAMESPACE/NAME`")
 	own.StringVar(&t.user, "etcd-user", "", "etcd user as `NAME:PASSWORD`, or NAME with ETCDCTL_PASSWORD (or ETCDCTL_USER)")
 	own.BoolVar(&t.relay, "relay", false, "use the nodes' certificates through temporary pods; the keys stay on the nodes")
-	own.StringVar(&t.relayImage, "relay-image", relayImage, "container `IMAGE` for --relay; it must contain kubectl-etcd")
+	own.StringVar(&t.relayImage, "relay-image", relayImage, "container `IMAGE` for --relay; without one, this program is copied to the nodes")
+	own.StringVar(&t.program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
 	own.BoolVar(&t.helper, "helper", false, "read a node's certificate and key into memory, through a temporary pod")
 	own.StringVar(&t.helperImage, "helper-image", "", "container `IMAGE` for --helper; it must contain cat (default one that the node already has)")
 	own.DurationVar(&t.timeout, "timeout", 5*time.Second, "maximum `TIME` to wait for a member's answer")
@@ -147,9 +158,6 @@ func (t *target) checkPods() error {
 		return t.withFiles(usagef("--relay and --endpoints can't be combined: leave out --relay, and use --cacert, --cert and --key"), "--relay")
 	case t.relay && given:
 		return againWithout(usagef("--relay uses the nodes' certificates: leave out --cacert, --cert, --key and --cert-secret"), "--cacert", "--cert", "--key", "--cert-secret")
-	case t.relay && t.relayImage == "":
-		return withHint(usagef("--relay-image is missing, and this build has no default image"),
-			"use --helper, which needs no image of kubectl-etcd: %s", useHelper)
 	case t.helper && t.relay:
 		return againWithout(usagef("--helper and --relay can't be combined: leave out --relay"), "--relay")
 	case t.helper && len(t.endpoints) > 0:
@@ -256,10 +264,10 @@ func (t *target) login() (user, password string, err error) {
 // connectOptions turns the flags into what package connect takes.
 func (t *target) connectOptions() (o connect.Options, err error) {
 	o = connect.Options{
-		Endpoints: t.urls,
-		Name:      t.name, Namespace: *t.kube.Namespace, All: t.all,
+		Endpoints: t.urls, AllMembers: t.allMembers,
+		Name: t.name, Namespace: *t.kube.Namespace, All: t.all,
 		Files: t.certificateFiles(), Secret: t.certSecret,
-		RelayImage: t.relayImage, HelperImage: t.helperImage,
+		RelayImage: t.relayImage, HelperImage: t.helperImage, Program: t.nodeProgram(t.program),
 		Timeout: t.timeout, Logger: t.log,
 		Notice: func(text string) { t.notice("%s", text) },
 	}

@@ -127,7 +127,7 @@ func TestLogHoldsNoSecret(t *testing.T) {
 func TestRelayFlags(t *testing.T) {
 	wantProblems(t, map[string]string{
 		"--relay --relay-image i":                   "",
-		"--relay":                                   "--relay-image",
+		"--relay":                                   "",
 		"--relay --relay-image i --endpoints h":     "--endpoints",
 		"--relay --relay-image i --cert-secret a/b": "--cert-secret",
 		"--relay --relay-image i --cert c --key k":  "--cert",

@@ -30,6 +30,9 @@ type Options struct {
 	NodeRoot   string       // where the disk of a control plane node is mounted: "/" on the node itself
 	Kubernetes *rest.Config // how to reach the API server
 
+	// AllMembers also opens the members that those at Endpoints list, at their client URLs.
+	AllMembers bool
+
 	// Which clusters to open, of those in Kubernetes or on the node.
 	Name      string // NAME or NAMESPACE/NAME; by default all clusters
 	Namespace string // search this namespace; by default the control plane's namespaces
@@ -46,7 +49,8 @@ type Options struct {
 	ReadOnly bool
 	// Transport is Relay or Helper to use the certificates on the nodes. If it is empty, Offer is asked.
 	Transport   Transport
-	RelayImage  string // relays are only offered if it is set
+	RelayImage  string // relays are only offered if it is set; without it, Relay copies Program to the nodes
+	Program     string // a file of kubectl-etcd; by default the running one
 	HelperImage string // by default an image that is already on the node
 
 	Timeout time.Duration // for each request to a member
@@ -109,7 +113,7 @@ func OpenOne(ctx context.Context, options Options) (*Cluster, error) {
 func (o *opener) open(ctx context.Context) ([]*Cluster, error) {
 	switch {
 	case len(o.Endpoints) > 0:
-		c, err := o.endpoints()
+		c, err := o.endpoints(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -158,7 +162,7 @@ func (o *opener) openEach(found []discover.Cluster, member func(discover.Pod) *M
 }
 
 // endpoints opens the members at Endpoints.
-func (o *opener) endpoints() (*Cluster, error) {
+func (o *opener) endpoints(ctx context.Context) (*Cluster, error) {
 	certificate, err := o.readFiles()
 	if err != nil {
 		return nil, err
@@ -169,9 +173,12 @@ func (o *opener) endpoints() (*Cluster, error) {
 	}
 	c := &Cluster{Cluster: discover.Cluster{Name: o.Endpoints[0].Host}, Transport: Direct}
 	for _, u := range o.Endpoints {
-		m := &Member{Source: etcd.Source{Name: u.Host, Clients: []string{u.String()}}}
-		m.open(etcd.Endpoint{Name: u.Host, URL: u.String()}, options)
-		c.Members = append(c.Members, m)
+		c.addEndpoint(u, options)
+	}
+	if o.AllMembers {
+		if err := c.addListed(ctx, options, o.Timeout); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
 	}
 	return c, nil
 }

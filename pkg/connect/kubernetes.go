@@ -100,6 +100,11 @@ func (k *Kubernetes) UID(ctx context.Context) (string, error) {
 	return string(namespace.UID), nil
 }
 
+// DialPod connects to a port of a pod, through a port-forward.
+func (k *Kubernetes) DialPod(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+	return k.dialer.DialContext(ctx, tunnel.Pod{Namespace: namespace, Name: pod}, port)
+}
+
 // ServerConfig returns config for one API server, which it reaches through a port-forward to its pod. The
 // address in a kubeconfig may lead to any of them.
 func (k *Kubernetes) ServerConfig(config *rest.Config, server discover.APIServer) *rest.Config {

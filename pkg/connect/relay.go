@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -34,7 +35,16 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 	if err != nil {
 		return nil, err
 	}
-	if err := o.preflight(ctx, k.Client, needs(Relay, cluster.Namespace)); err != nil {
+	rights := needs(Relay, cluster.Namespace)
+	var program *nodeprogram.Program
+	if o.RelayImage == "" {
+		if program, err = nodeprogram.LoadForPod(o.Program); err != nil {
+			return nil, err
+		}
+		rights = append(rights, needs(Exec, cluster.Namespace)...)
+		o.Notice("there is no image for the relay, so a temporary privileged pod puts this program into " + nodeprogram.Home + " on each node")
+	}
+	if err := o.preflight(ctx, k.Client, rights); err != nil {
 		return nil, err
 	}
 	c := &Cluster{Cluster: cluster, Transport: Relay, notice: o.Notice}
@@ -50,14 +60,21 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 		}
 		o.Notice(fmt.Sprintf("starting a temporary pod on %s, in namespace %s; it is deleted when this command ends", place.Node, place.Namespace))
 		starting.Go(func() {
-			relays[i], m.Err = o.startRelay(ctx, relay.Options{
+			options := relay.Options{
 				Place: place, Image: o.RelayImage, Client: k.Client, Logger: o.Logger, OnCertificates: shown[i].note,
 				Dial: func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
 					conn, err := k.dialer.DialContext(ctx, tunnel.Pod{Namespace: namespace, Name: pod}, port)
 					c.refused.note(err, "pods/portforward", namespace)
 					return conn, err
 				},
-			})
+			}
+			if program != nil {
+				options.Image, options.Program = m.Pod.Image, program.Path()
+				if m.Err = k.copyProgram(ctx, *m.Pod, o.HelperImage, program); m.Err != nil {
+					return
+				}
+			}
+			relays[i], m.Err = o.startRelay(ctx, options)
 		})
 	}
 	starting.Wait()

@@ -2,11 +2,13 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
@@ -35,6 +37,18 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 		s.Image, s.Pull = shellImage, true
 	}
 	return s, nil
+}
+
+// copyProgram makes sure that the node of an etcd pod has a program, through a Shell.
+func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program) error {
+	shell, err := k.Shell(ctx, pod, image)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(program.Copy(ctx, shell.Run, func() {}), shell.Close(ctx)); err != nil {
+		return fmt.Errorf("copy this program to %s: %w", pod.Node, err)
+	}
+	return nil
 }
 
 // shellImage is pulled for a node that has no suitable image.

@@ -66,6 +66,7 @@ type Owner struct {
 type Pod struct {
 	Namespace, Name string
 	Container       string // the container that runs etcd
+	Image           string `json:"-"` // of that container
 	Node            string
 	PodIP, HostIP   string
 	Zone            string // the node's topology.kubernetes.io/zone, if the node could be read

@@ -28,7 +28,7 @@ func describe(row *distro, p process) sighting {
 	serves := row.serving(p, settings)
 	argv, execContainer := row.exec(p, settings)
 	pod := Pod{
-		Namespace: object.Namespace, Name: object.Name, Container: container.Name,
+		Namespace: object.Namespace, Name: object.Name, Container: container.Name, Image: container.Image,
 		Node: object.Spec.NodeName, PodIP: object.Status.PodIP, HostIP: object.Status.HostIP,
 		NodeReady:  true,
 		Settings:   settings,

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 )
 
 // LogLine returns the only line that a relay logs. It contains the pin of its key.
@@ -21,7 +23,11 @@ func (r *Relay) launch(ctx context.Context) (_ *instance, err error) {
 	i := newInstance(podName, place)
 	i.expires = time.Now().Add(r.options.Lifetime)
 	defer func() { err = r.undo(ctx, i, err) }()
-	if err := r.create(ctx, i, newPod(i.name, place, r.options.Image, r.key.Pin(), r.options.Lifetime)); err != nil {
+	pod := newPod(i.name, place, r.options.Image, r.key.Pin(), r.options.Lifetime)
+	if r.options.Program != "" {
+		nodeprogram.RunIn(&pod.Spec, r.options.Program)
+	}
+	if err := r.create(ctx, i, pod); err != nil {
 		return nil, err
 	}
 	if err := r.awaitRunning(ctx, i); err != nil {

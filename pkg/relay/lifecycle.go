@@ -12,9 +12,11 @@ import (
 
 // Options are the options of Start.
 type Options struct {
-	Place  Place
-	Image  string // its entrypoint must be kubectl-etcd
-	Client Client
+	Place Place
+	Image string // without Program, its entrypoint must be kubectl-etcd
+	// Program is the path of kubectl-etcd on the node. It is optional.
+	Program string
+	Client  Client
 	// Dial opens a connection to a port of a pod, through the API server.
 	Dial func(ctx context.Context, namespace, pod string, port int) (net.Conn, error)
 	// Lifetime is how long one pod may run, by default an hour. Before it ends, a new pod

@@ -17,15 +17,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // Home is the folder on each node that has this program, and the job with its log.
-const Home = "/var/lib/kubectl-etcd"
+const Home = nodeprogram.Home
 
 // Program is where each node has this program.
 const Program = Home + "/kubectl-etcd"
+
+// ErrProgram means that the program to copy can't run on a node.
+var ErrProgram = nodeprogram.ErrBuild
 
 // answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
 const answerLimit = 3 * time.Minute
@@ -58,13 +62,18 @@ func Open(ctx context.Context, targets []Target, program string, notice func(str
 		mu      sync.Mutex
 		opening sync.WaitGroup
 	)
-	load := sync.OnceValues(func() (*binary, error) { return readBinary(program) })
+	load := sync.OnceValues(func() (*nodeprogram.Program, error) { return nodeprogram.Load(program) })
 	for _, t := range targets {
-		found, err := probe(ctx, t.Shell) // one after the other, because ssh may ask about a host key
+		shell := nodeprogram.Shell(t.Shell)
+		found, err := nodeprogram.Look(ctx, shell, Program) // one after the other, because ssh may ask about a host key
 		opening.Go(func() {
 			n := &Node{shell: t.Shell}
+			var own *nodeprogram.Program
 			if err == nil {
-				err = found.install(ctx, t, load, notice)
+				own, err = load()
+			}
+			if err == nil {
+				err = own.Replace(ctx, shell, found, func() { notice("copying this program to " + t.Name) })
 			}
 			if err == nil {
 				err = n.ask(ctx, request{Op: opLook}, n)
