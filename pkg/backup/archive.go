@@ -20,7 +20,10 @@ type ArchiveOptions struct {
 	// Every is the time between two bases. With 0 Follow takes none, and the archive must have one
 	// already.
 	Every time.Duration
-	// Flush is how often captured changes are written to the archive; 0 means 10 s.
+	// BaseNow makes Follow take a base before it is due; it may be nil.
+	BaseNow <-chan struct{}
+	// Flush is how long after its commit a change is in the archive, provided that the store needs at most a
+	// sixth of that time for an upload; 0 means 10 s.
 	Flush time.Duration
 	// ScratchDir is for temporary files: a copy of a base while it is read back, encrypted with a
 	// key that exists only in memory, and changes that wait for the store, encrypted like the
@@ -48,10 +51,12 @@ type Notice struct {
 	Base     *BaseNotice
 	Idle     *segment.Progress
 	Timeline *TimelineNotice
+	Start    *StartNotice
 	Capture  *capture.Event
 	Progress *Event // of a base that is being taken
 	Warning  string
 	Err      error // from the store or from a base; it will be retried
+	NoBase   bool  // Err is why a base was not taken
 	// Waiting is set with the Err of a segment: the number of segments that wait for the store. Captured is their last
 	// revision.
 	Waiting  int
@@ -61,6 +66,7 @@ type Notice struct {
 // SegmentNotice reports a segment that was written to the archive.
 type SegmentNotice struct {
 	Summary segment.Summary
+	Writer  segment.WriterID
 	Bytes   int64 // size of its body
 	Waiting int   // segments still waiting to be uploaded
 }
@@ -71,6 +77,16 @@ type BaseNotice struct {
 	Info     store.Info       `json:"info"`
 	Timeline store.TimelineID `json:"timeline"`
 	Warnings []string         `json:"warnings,omitempty"`
+}
+
+// StartNotice reports where in the archive Follow starts to capture, or starts again.
+type StartNotice struct {
+	Timeline store.TimelineID
+	// Revision is the last one that can be restored from the timeline, and Until the last time that it was the
+	// latest. Both are zero if the timeline has no base yet.
+	Revision segment.Revision
+	Until    time.Time
+	LastBase time.Time
 }
 
 // TimelineNotice reports which timeline is written to, and whether it is new.

@@ -167,6 +167,7 @@ func (s *session) follow(ctx context.Context) error {
 		s.notify(Notice{Warning: fmt.Sprintf("the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
+	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}})
 	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
@@ -212,7 +213,7 @@ func (s *session) captureEvent(e capture.Event) {
 
 // flush completes segments that are due, and notes when nothing has changed.
 func (s *session) flush(ctx context.Context, rec *recorder) error {
-	ticker := time.NewTicker(max(s.options.Flush/10, 10*time.Millisecond))
+	ticker := time.NewTicker(max(s.options.Flush/40, 10*time.Millisecond))
 	defer ticker.Stop()
 	var noted time.Time
 	for {
@@ -260,10 +261,11 @@ func (s *session) bases(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(min(due.Sub(s.options.Now()), s.options.Every)):
+		case <-s.options.BaseNow:
 		}
 		began := s.options.Now()
 		if s.disagree.Load() {
-			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w, so it could be wrong", capture.ErrDisagree)})
+			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w, so it could be wrong", capture.ErrDisagree), NoBase: true})
 			due = began.Add(s.options.Every)
 			continue
 		}
@@ -272,7 +274,7 @@ func (s *session) bases(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w", err)})
+			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w", err), NoBase: true})
 			due = s.options.Now().Add(pause)
 			pause = min(2*pause, s.options.Every)
 			continue

@@ -33,6 +33,7 @@ type recorder struct {
 	last    segment.Hash     // the last hash of a member
 	quiet   segment.Progress // the last progress
 	changed segment.Revision // the revision of the last change
+	sealed  bool             // whether it has completed a segment
 }
 
 // openBody is a body that is being written.
@@ -113,7 +114,7 @@ func (r *recorder) begin() error {
 
 func (r *recorder) finish() error {
 	open := r.open
-	r.open = nil
+	r.open, r.sealed = nil, true
 	summary, err := open.encoder.Close()
 	if err == nil {
 		err = open.sealed.Close()
@@ -129,14 +130,23 @@ func (r *recorder) finish() error {
 	return nil
 }
 
-// due completes the open segment if it is older than flush, or if all is set.
+// keepOpen returns how long a segment collects changes. The rest of flush is for the upload. The first segment has the
+// changes that have waited for this capture to start, so it ends early.
+func (r *recorder) keepOpen() time.Duration {
+	if !r.sealed {
+		return r.flush / 10
+	}
+	return r.flush - r.flush/5
+}
+
+// due completes the open segment if its time is over, or if all is set.
 func (r *recorder) due(all bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open == nil {
 		return nil
 	}
-	if age := r.now().Sub(r.open.since); !all && 0 <= age && age < r.flush {
+	if age := r.now().Sub(r.open.since); !all && 0 <= age && age < r.keepOpen() {
 		return nil
 	}
 	return r.finish()

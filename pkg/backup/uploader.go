@@ -108,7 +108,7 @@ func (u *uploader) drain(ctx context.Context) error {
 		u.mu.Unlock()
 		size := body.file.size
 		body.file.close()
-		u.notify(Notice{Segment: &SegmentNotice{Summary: e.Summary, Bytes: size, Waiting: u.waiting()}})
+		u.notify(Notice{Segment: &SegmentNotice{Summary: e.Summary, Writer: e.Writer, Bytes: size, Waiting: u.waiting()}})
 	}
 }
 
