@@ -1,19 +1,26 @@
-// Package agent builds the Kubernetes objects that run kubectl etcd inside a cluster: a
-// Deployment for the continuous backup, and a CronJob that defragments.
+// Package agent runs the continuous backup inside a cluster: one agent on each control plane node, of which one
+// writes.
 //
-// The pod runs on a control-plane node and uses that node's own client certificate. It gets only
-// the three files of the certificate, not their folder, and needs no permissions in Kubernetes.
+// [DaemonSet] and [Defragmentation] build the Kubernetes objects. An [Installer] plans and makes the changes that put
+// them into a cluster, or remove them. [Ask] gets a [Report] from each agent, and [Judge] says what the reports mean
+// for the backup.
+//
+// The pods use their node's own client certificate. They get only the three files of the certificate, not their
+// folder, and need no permissions in Kubernetes.
 package agent
 
 import (
 	"path"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 )
 
 // Options describe the agent's pod and the command that it runs.
@@ -21,7 +28,9 @@ type Options struct {
 	Namespace string
 	Name      string
 	Image     string
-	// Args are appended to "backup --follow" or "defrag --yes".
+	// Program is the path of kubectl-etcd on the nodes. If it is empty, the image's entrypoint must be kubectl-etcd.
+	Program string
+	// Args are appended to the pod's command, such as "defrag --yes".
 	Args []string
 	// CA, Cert and Key are files on the node.
 	CA, Cert, Key string
@@ -33,6 +42,21 @@ type Options struct {
 	// SignKey names a Secret in Namespace that has the writer's private key under "sign-key".
 	// If it is empty, backups are not signed.
 	SignKey string
+	// Node ties the pod to one node. If it is empty, any control plane node will do.
+	Node string
+
+	// The rest is only for DaemonSet.
+
+	// Port is where an agent answers, on its node's loopback address; 0 means DefaultPort.
+	Port int
+	// MetricsPort is the port of the flag --metrics in Args; 0 if there is none.
+	MetricsPort int
+	// StoreCA has the certificates of the store's private CA, as PEM. It is optional.
+	StoreCA string
+	// ServiceAccount is for workload identity. It is optional.
+	ServiceAccount string
+	// ClusterDNS resolves names through the cluster's DNS, and not the node's. It is for a store that is a Service.
+	ClusterDNS bool
 }
 
 // Paths in the container. Scratch is for encrypted data waiting to be uploaded.
@@ -49,15 +73,39 @@ const Selector = "app.kubernetes.io/name=" + appName
 
 // Flag returns the value of a flag of an agent's pod, such as "--archive", or "" if it has none.
 func Flag(pod corev1.PodSpec, name string) string {
-	for _, c := range pod.Containers {
-		if i := slices.Index(c.Args, name); i >= 0 && i+1 < len(c.Args) {
-			return c.Args[i+1]
-		}
+	if values := Flags(pod, name); len(values) > 0 {
+		return values[0]
 	}
 	return ""
 }
 
-// Objects returns the Deployment that backs up continuously.
+// Flags is Flag for a flag that may be repeated.
+func Flags(pod corev1.PodSpec, name string) (values []string) {
+	for _, c := range pod.Containers {
+		for i, arg := range c.Args {
+			value, joined := strings.CutPrefix(arg, name+"=")
+			if arg == name && i+1 < len(c.Args) {
+				value = c.Args[i+1]
+			} else if !joined {
+				continue
+			}
+			values = append(values, strings.ReplaceAll(value, "$$", "$"))
+		}
+	}
+	return values
+}
+
+// literal keeps the kubelet from replacing $(NAME) in arguments with a variable.
+func literal(args []string) []string {
+	args = slices.Clone(args)
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "$", "$$")
+	}
+	return args
+}
+
+// Objects returns a Deployment with a single backup, which stops when its node fails, and can't be asked how far it
+// is. [DaemonSet] has neither fault.
 func Objects(o Options) []runtime.Object {
 	labels := map[string]string{"app.kubernetes.io/name": appName, "app.kubernetes.io/instance": o.Name}
 	one, none := int32(1), int32(0)
@@ -68,7 +116,7 @@ func Objects(o Options) []runtime.Object {
 			Replicas: &one, RevisionHistoryLimit: &none,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(o, backup(o), flushSeconds)},
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(o, backup(o, "backup", "--follow"), flushSeconds)},
 		},
 	}}
 }
@@ -78,7 +126,7 @@ const flushSeconds = 60
 
 func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 	no, root := false, int64(0)
-	return corev1.PodSpec{
+	pod := corev1.PodSpec{
 		AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
 		HostNetwork: true, DNSPolicy: corev1.DNSClusterFirstWithHostNet, // the members use their nodes' addresses
 		Affinity:                      &corev1.Affinity{NodeAffinity: onControlPlane()},
@@ -89,6 +137,15 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 		Containers:                    []corev1.Container{c},
 		Volumes:                       volumes(o),
 	}
+	if o.Node != "" {
+		term := &pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0]
+		term.MatchFields = []corev1.NodeSelectorRequirement{{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{o.Node}}}
+	}
+	nodeprogram.AllowNodeFiles(&pod)
+	if o.Program != "" {
+		nodeprogram.RunIn(&pod, o.Program)
+	}
+	return pod
 }
 
 // onControlPlane ignores the label's value, which is empty on kubeadm's nodes and "true" on RKE2's.
@@ -105,7 +162,7 @@ func container(o Options, name string, command ...string) corev1.Container {
 	command = append(command, "--cacert", path.Join(CertDir, "ca.crt"), "--cert", path.Join(CertDir, "client.crt"), "--key", path.Join(CertDir, "client.key"))
 	return corev1.Container{
 		Name: name, Image: o.Image, ImagePullPolicy: corev1.PullIfNotPresent,
-		Args: append(command, o.Args...),
+		Args: append(command, literal(o.Args)...),
 		SecurityContext: &corev1.SecurityContext{
 			AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes,
 			Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
@@ -123,8 +180,8 @@ func container(o Options, name string, command ...string) corev1.Container {
 	}
 }
 
-func backup(o Options) corev1.Container {
-	c := container(o, "backup", "backup", "--follow", "--scratch-dir", Scratch)
+func backup(o Options, command ...string) corev1.Container {
+	c := container(o, "backup", append(command, "--scratch-dir", Scratch)...)
 	if o.Folder != "" {
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder})
 	}

@@ -147,7 +147,7 @@ func (d *Database) ContentsAt(ctx context.Context, revision, compact int64) (etc
 }
 
 func (d *Database) contents(ctx context.Context, found *scan, compact int64) (etcd.Contents, error) {
-	hash, err := d.hashKV(ctx, found.set, compact)
+	hash, err := d.hashKV(ctx, found.set, compact, nil)
 	return etcd.Contents{
 		Revision: found.set.at, CompactRevision: compact,
 		Keys: found.set.keys(), Records: int64(found.set.records),

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"fmt"
 	"hash/crc32"
 	"hash/maphash"
 )
@@ -80,12 +81,12 @@ func (s *liveSet) kept() (bitmap, int) {
 //
 // Asked for the revision of its last compaction, a server answers from a cache, with the hash since
 // the previous compaction; its CompactRevision shows that. Revision 0 is not cached.
-func (d *Database) hashKV(ctx context.Context, set *liveSet, compact int64) (uint32, error) {
+func (d *Database) hashKV(ctx context.Context, set *liveSet, compact int64, later Later) (uint32, error) {
 	kept, n := set.kept()
 	h := crc32.New(castagnoli)
 	h.Write([]byte(keyBucket))
 	var ordinal uint64
-	err := d.file.walk(ctx, d.buckets[keyBucket], bounds{}, func(e entry) error {
+	add := func(e entry) error {
 		i := ordinal
 		ordinal++
 		if i >= set.records {
@@ -104,8 +105,31 @@ func (d *Database) hashKV(ctx context.Context, set *liveSet, compact int64) (uin
 		h.Write(e.key)
 		h.Write(e.value)
 		return nil
-	})
+	}
+	err := d.file.walk(ctx, d.buckets[keyBucket], bounds{}, add)
+	if err == nil && later != nil {
+		err = later(func(key, value []byte) error { return add(entry{key: key, value: value}) })
+	}
 	return h.Sum32(), err
+}
+
+// Later calls each for the entries of the bucket "key" that follow those of a database, in order.
+type Later func(each func(key, value []byte) error) error
+
+// HashKVWith returns the HashKV that ContentsAt would find if the later entries were added to the database. It
+// changes nothing, and calls later twice. Errors are those of ContentsAt and of later.
+func (d *Database) HashKVWith(ctx context.Context, later Later, revision, compact int64) (uint32, error) {
+	if compact < d.finished {
+		return 0, fmt.Errorf("%w: from %d, of a database from %d", ErrOutside, compact, d.finished)
+	}
+	found, err := d.scan(ctx, revision)
+	if err != nil {
+		return 0, err
+	}
+	if err := later(func(key, value []byte) error { return found.record(entry{key: key, value: value}) }); err != nil {
+		return 0, err
+	}
+	return d.hashKV(ctx, found.set, compact, later)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -1,0 +1,285 @@
+// Package daemon is the agent's process on a control plane node. All agents of an archive run the same loop, and one
+// of them writes.
+//
+// They agree on the writer through the store, because nothing else is sure to work when a backup matters: etcd may be
+// read-only, the API servers may be down, and the nodes may not reach each other's ports. The writer replaces a small
+// note there every few seconds. When the note stops changing, another agent takes over. That is no perfect lock, and
+// need not be one: an archive allows writers that overlap.
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Options configure an agent.
+type Options struct {
+	Pod, Node, Version string
+	// Backup is what the agent does while it writes. Sources and BaseNow are ignored. For the proof, the archive needs
+	// the keys from WithOwnKey.
+	Backup backup.ArchiveOptions
+	// Location is the archive's bucket, without secrets.
+	Location string
+	// Endpoints are the URLs of the members to start from. Open returns a client for such a URL.
+	Endpoints []string
+	Open      func(url string) (*etcd.Client, error)
+	// ProveEvery is the time between two proofs; 0 turns them off.
+	ProveEvery time.Duration
+	// Log receives what happens besides the notices of Backup, from any goroutine.
+	Log func(event Event, text string)
+	// Tick is how often the agent looks at etcd and the store; 0 means 2 s. All other times are multiples of it.
+	Tick time.Duration
+}
+
+// Event is the kind of a line in the log.
+type Event string
+
+// The events.
+const (
+	Writer  Event = "writer"
+	Standby Event = "standby"
+	Proof   Event = "proof"
+	Error   Event = "error"
+)
+
+// Times, in ticks.
+const (
+	noteEvery  = 2  // the writer replaces its note
+	patience   = 7  // without a new note, another agent takes over
+	storeLimit = 5  // for a request about a note
+	learnEvery = 15 // the member list is read again
+	stuckAfter = 30 // a writer that fails for so long leaves the work to another agent
+	hangsAfter = 90 // a loop that stands still for so long fails the liveness probe
+)
+
+// Agent is one agent.
+type Agent struct {
+	options  Options
+	members  members
+	election election
+	learned  time.Time
+	greeted  bool // it has written to the store
+	notes    uint64
+	noted    time.Time
+	retryAt  time.Time // after its own backup has failed, the others try first
+	proving  chan struct{}
+
+	mu       sync.Mutex
+	changed  chan struct{} // closed and replaced at each change of the fields below
+	looked   time.Time
+	blind    trouble // why etcd or the store doesn't answer
+	ended    error   // why its last turn as the writer failed
+	other    string  // the node of the writer, if that is another agent
+	turn     *turn   // nil unless it writes
+	progress progress
+	proofs   proofs
+}
+
+// New returns an agent that doesn't run yet.
+func New(o Options) *Agent {
+	o.Tick = cmp.Or(o.Tick, 2*time.Second)
+	return &Agent{
+		options:  o,
+		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, time.Second), clients: map[string]*etcd.Client{}},
+		election: election{self: rand.Text(), patience: patience * o.Tick},
+		proving:  make(chan struct{}, 1), changed: make(chan struct{}),
+		looked: time.Now(), blind: trouble{errStarting, time.Now()},
+	}
+}
+
+func (a *Agent) ticks(n int) time.Duration { return time.Duration(n) * a.options.Tick }
+
+// update changes the fields under the lock, and wakes those who wait for a change.
+func (a *Agent) update(change func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change()
+	close(a.changed)
+	a.changed = make(chan struct{})
+}
+
+// Run takes part until ctx ends. A writer then uploads what it has captured, and hands over. Run ends with an error of
+// its own only if no client for etcd can be made, for example with an expired certificate.
+func (a *Agent) Run(ctx context.Context) (err error) {
+	defer func() {
+		a.stopWriting(ctx, "it is told to stop", release)
+		err = errors.Join(err, a.members.close())
+	}()
+	ticker := time.NewTicker(a.options.Tick)
+	defer ticker.Stop()
+	for {
+		if err := a.step(ctx); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-ticker.C:
+		}
+	}
+}
+
+// step looks at etcd and the store once, and acts on it.
+func (a *Agent) step(ctx context.Context) error {
+	if a.turn != nil && a.turn.over() {
+		a.stopWriting(ctx, "its backup has failed", release)
+		a.retryAt = time.Now().Add(a.ticks(2 * patience))
+	}
+	if err := a.learn(ctx); err != nil {
+		return err
+	}
+	s, err := a.look(ctx)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		a.seeNothing(ctx, err)
+		return nil
+	}
+	found := a.election.see(s)
+	a.update(func() {
+		a.looked, a.blind = time.Now(), trouble{}
+		if found == otherWrites {
+			a.proofs.inherit(s.note.Proofs, s.at)
+		}
+	})
+	switch {
+	case a.turn != nil:
+		a.write(ctx, s, found)
+	case found == otherWrites:
+		a.standBy(s.note.Node)
+	case found == vacant:
+		a.standBy("")
+		if time.Now().After(a.retryAt) && a.claim(ctx, s) {
+			a.startWriting(ctx, s)
+		}
+	}
+	return nil
+}
+
+// learn reads the member list if that is due. A standby that can't reach etcd also reads its certificate again.
+func (a *Agent) learn(ctx context.Context) error {
+	failing := errors.Is(a.blind.err, errEtcd)
+	if !failing && time.Since(a.learned) < a.ticks(learnEvery) {
+		return nil
+	}
+	if failing && a.turn == nil {
+		_ = a.members.close() // they don't work
+	}
+	a.learned = time.Now()
+	return a.members.learn(ctx)
+}
+
+var (
+	errStarting = errors.New("it is starting")
+	errEtcd     = errors.New("etcd doesn't answer")
+)
+
+// look reads etcd's revision and the writer's note.
+func (a *Agent) look(ctx context.Context) (s sight, err error) {
+	s.at = time.Now()
+	if s.head, s.cluster, err = capture.Head(ctx, a.members.sources(), a.members.timeout); err != nil {
+		return s, fmt.Errorf("%w: %w", errEtcd, err)
+	}
+	if !a.greeted { // a standby that can only read is of no use, and must not look ready
+		if err := a.put(ctx, "hello", note{Agent: a.election.self, Node: a.options.Node}); err != nil {
+			return s, err
+		}
+		a.greeted = true
+	}
+	s.note, err = a.readNote(ctx, s.cluster)
+	return s, err
+}
+
+// seeNothing handles a look that has failed.
+func (a *Agent) seeNothing(ctx context.Context, err error) {
+	now := time.Now()
+	a.election.blind(now)
+	if was := a.blind.err; was == nil || errors.Is(was, errStarting) || errors.Is(was, errEtcd) != errors.Is(err, errEtcd) {
+		a.options.Log(Error, err.Error())
+	}
+	idle := false
+	a.update(func() {
+		a.looked, a.other = now, ""
+		a.blind.add(err, now)
+		a.progress.excuse(now)
+		idle = a.progress.waiting == 0
+	})
+	if errors.Is(err, errEtcd) && idle && a.blind.lasts(a.ticks(stuckAfter), now) {
+		a.stopWriting(ctx, errEtcd.Error(), keepQuiet) // so that learn makes new clients
+	}
+}
+
+// standBy notes which other node writes; none if node is empty.
+func (a *Agent) standBy(node string) {
+	if node != "" && node != a.other {
+		a.options.Log(Standby, "the agent on "+node+" writes")
+	}
+	a.update(func() {
+		if a.other = node; time.Now().After(a.retryAt) && node != "" {
+			a.ended = nil
+		}
+	})
+}
+
+// noteName has the cluster's ID, so that a copy of the cluster, restored elsewhere with its agents, holds off none here.
+func noteName(cluster etcd.ID) string { return "writer-" + cluster.String() }
+
+// readNote returns the writer's note, or nil if the store works and has none that can be read.
+func (a *Agent) readNote(ctx context.Context, cluster etcd.ID) (*note, error) {
+	get, cancel := context.WithTimeout(ctx, a.storeLimit())
+	defer cancel()
+	n, err := store.GetNote[note](get, a.options.Backup.Archive, noteName(cluster))
+	switch {
+	case err == nil:
+		return &n, nil
+	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDamaged):
+		return nil, nil
+	case get.Err() != nil:
+		return nil, fmt.Errorf("the store doesn't answer: %w", err)
+	}
+	return nil, a.options.Backup.Archive.Answers(get)
+}
+
+func (a *Agent) storeLimit() time.Duration { return max(a.ticks(storeLimit), 2*time.Second) }
+
+func (a *Agent) put(ctx context.Context, name string, n note) error {
+	ctx, cancel := context.WithTimeout(ctx, a.storeLimit())
+	defer cancel()
+	return store.PutNote(ctx, a.options.Backup.Archive, name, n)
+}
+
+// putNote says in the store that this agent writes, or no longer does.
+func (a *Agent) putNote(ctx context.Context, s sight, released bool) error {
+	a.notes, a.noted = a.notes+1, s.at
+	return a.put(ctx, noteName(s.cluster), note{
+		Agent: a.election.self, Node: a.options.Node, Count: a.notes, Revision: s.head, Released: released, Proofs: a.Report().Proofs,
+	})
+}
+
+// claim reports whether this agent may write. Of several that claim at once, the last one wins. When in doubt, it
+// writes.
+func (a *Agent) claim(ctx context.Context, s sight) bool {
+	if err := a.putNote(ctx, s, false); err != nil {
+		a.options.Log(Error, err.Error())
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(a.options.Tick / 2):
+	}
+	var err error
+	s.at = time.Now()
+	s.note, err = a.readNote(ctx, s.cluster)
+	return ctx.Err() == nil && (err != nil || a.election.see(s) != otherWrites)
+}

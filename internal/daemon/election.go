@@ -1,0 +1,83 @@
+package daemon
+
+import (
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// note is what the writer puts into the store every few seconds. It has no time: the other agents only look whether
+// it changes, by their own clocks.
+type note struct {
+	Agent string `json:"agent"` // random, for each process
+	Node  string `json:"node"`
+	Count uint64 `json:"count"`
+	// Revision is the latest that the writer has seen in etcd.
+	Revision segment.Revision `json:"revision"`
+	// Released means that the agent has stopped writing.
+	Released bool         `json:"released,omitempty"`
+	Proofs   agent.Proofs `json:"proofs"`
+}
+
+// sight is what an agent has just read from etcd and the store.
+type sight struct {
+	at      time.Time
+	cluster etcd.ID
+	head    segment.Revision
+	note    *note // nil if there is none that can be read
+}
+
+// finding is what a sight means.
+type finding int
+
+const (
+	nothingNew finding = iota
+	otherWrites
+	vacant // no other agent writes
+)
+
+// election follows the writer's notes. It does no I/O.
+type election struct {
+	self     string
+	patience time.Duration // how long the note may stay the same
+
+	cluster etcd.ID
+	last    note
+	heard   time.Time // since when no other agent has shown that it writes
+	// older is etcd's revision at least patience ago. newer takes its place, patience after sampled.
+	older, newer segment.Revision
+	sampled      time.Time
+}
+
+// see takes in a sight.
+func (e *election) see(s sight) finding {
+	first := e.cluster == 0
+	if s.cluster != e.cluster { // after a restore, the writer needs time to notice
+		e.cluster, e.heard = s.cluster, s.at
+	}
+	if s.at.Sub(e.sampled) >= e.patience {
+		e.older, e.newer, e.sampled = e.newer, s.head, s.at
+	}
+	e.older, e.newer = min(e.older, s.head), min(e.newer, s.head)
+	switch {
+	case s.note == nil && first, s.note != nil && s.note.Released:
+		return vacant
+	case s.note != nil && (s.note.Agent != e.last.Agent || s.note.Count != e.last.Count):
+		e.last = *s.note
+		// A writer that is far behind follows a member that has lost its data.
+		if s.note.Agent != e.self && s.note.Revision >= e.older {
+			e.heard = s.at
+			return otherWrites
+		}
+	}
+	if s.at.Sub(e.heard) >= e.patience {
+		return vacant
+	}
+	return nothingNew
+}
+
+// blind notes that etcd or the store didn't answer. The writer may have had the same trouble, and may have changes
+// that no other agent can get any more. So it gets the full time again to show that it is there.
+func (e *election) blind(at time.Time) { e.heard = at }

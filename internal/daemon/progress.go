@@ -1,0 +1,112 @@
+package daemon
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// progress is what the store has confirmed to a writer, and what goes wrong. It does no I/O. Its times have a
+// monotonic reading, so a clock that is set changes no age.
+type progress struct {
+	starts   int // how often the capture has started
+	timeline store.TimelineID
+	// stored is the last revision that can be restored; 0 while the timeline has no base. It was still etcd's latest
+	// at until.
+	stored   segment.Revision
+	until    time.Time
+	lastBase time.Time
+	waiting  int
+	disagree bool
+
+	// What this capture has written itself, and so can read back.
+	base     *backup.BaseNotice
+	uploaded segment.Revision // the end of the last segment
+	writers  []segment.WriterID
+
+	lost, failed, noBase trouble
+}
+
+// trouble is the last of a series of errors.
+type trouble struct {
+	err   error
+	since time.Time
+}
+
+func (t *trouble) add(err error, now time.Time) {
+	if t.err == nil {
+		t.since = now
+	}
+	t.err = err
+}
+
+func (t trouble) lasts(limit time.Duration, now time.Time) bool {
+	return t.err != nil && now.Sub(t.since) > limit
+}
+
+// asOf converts a time of day to one on the monotonic clock. A time in the future counts as equally old.
+func asOf(t, now time.Time) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	return now.Add(-now.Round(0).Sub(t.Round(0)).Abs())
+}
+
+func (p *progress) see(n backup.Notice, now time.Time) {
+	switch {
+	case n.Start != nil:
+		*p = progress{
+			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree,
+			stored: n.Start.Revision, until: asOf(n.Start.Until, now), lastBase: asOf(n.Start.LastBase, now),
+		}
+	case n.Base != nil:
+		p.base, p.timeline, p.lastBase, p.noBase = n.Base, n.Base.Timeline, now, trouble{}
+		p.stored = max(p.stored, p.uploaded, n.Base.Info.Last)
+		p.confirm(n.Base.Info.Last, asOf(n.Base.Mark.Time, now))
+	case n.Segment != nil:
+		p.uploaded, p.waiting = n.Segment.Summary.Last, n.Segment.Waiting
+		if !slices.Contains(p.writers, n.Segment.Writer) {
+			p.writers = append(p.writers, n.Segment.Writer)
+		}
+		p.confirm(p.uploaded, asOf(n.Segment.Summary.LastTime, now))
+	case n.Idle != nil:
+		p.confirm(n.Idle.Revision, asOf(n.Idle.Time, now))
+	case n.Err != nil:
+		p.failed.add(n.Err, now)
+		p.waiting = max(p.waiting, n.Waiting)
+		if n.NoBase {
+			p.noBase.add(n.Err, now)
+		}
+	case n.Capture != nil && n.Capture.Lost != nil:
+		p.lost.add(n.Capture.Lost, now)
+	case n.Capture != nil && n.Capture.Connected != "":
+		p.lost = trouble{}
+	case n.Capture != nil:
+		p.disagree = p.disagree || n.Capture.Disagree
+	}
+}
+
+// confirm notes that the store has a revision that was etcd's latest at a time.
+func (p *progress) confirm(revision segment.Revision, at time.Time) {
+	if p.stored == 0 { // changes without a base can't be restored
+		return
+	}
+	p.stored, p.failed = max(p.stored, revision), trouble{}
+	if at.After(p.until) {
+		p.until = at
+	}
+}
+
+// stuck reports whether the writer has failed for so long that another agent should try.
+func (p *progress) stuck(limit time.Duration, now time.Time) bool {
+	return p.lost.lasts(limit, now) || p.failed.lasts(limit, now)
+}
+
+// excuse starts the time for stuck again, because etcd or the store is down, and no other agent would do better.
+func (p *progress) excuse(now time.Time) { p.lost.since, p.failed.since = now, now }
+
+func (p *progress) problem() error { return cmp.Or(p.lost.err, p.failed.err, p.noBase.err) }

@@ -1,0 +1,132 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// turn is a time in which an agent writes.
+type turn struct {
+	began   time.Time
+	sources []etcd.Source
+	baseNow chan struct{}
+	ctx     context.Context // ends with the turn
+	cancel  context.CancelCauseFunc
+	running sync.WaitGroup
+	err     error // of the backup, once running has ended
+}
+
+var errHandedOver = errors.New("the agent has stopped writing")
+
+func (t *turn) over() bool { return t.ctx.Err() != nil }
+
+func (a *Agent) startWriting(ctx context.Context, s sight) {
+	t := &turn{began: time.Now(), sources: a.members.sources(), baseNow: make(chan struct{}, 1)}
+	t.ctx, t.cancel = context.WithCancelCause(ctx)
+	options := a.options.Backup
+	options.Sources, options.BaseNow = t.sources, t.baseNow
+	options.OnNotice = func(n backup.Notice) {
+		a.options.Backup.OnNotice(n)
+		if n.Progress == nil {
+			a.update(func() { a.see(t, n) })
+		}
+		if n.Base != nil {
+			debug.FreeOSMemory() // until the next base it needs little
+		}
+	}
+	a.options.Log(Writer, "this agent writes")
+	a.update(func() {
+		a.turn, a.other = t, ""
+		a.progress.base, a.progress.waiting = nil, 0
+		a.progress.excuse(s.at)
+	})
+	t.running.Go(func() {
+		defer t.cancel(errHandedOver)
+		if err := backup.Follow(t.ctx, options); err != nil && err.Error() != context.Canceled.Error() {
+			t.err = err
+		}
+	})
+	if a.options.ProveEvery > 0 {
+		t.running.Go(func() { a.proveWhenDue(t) })
+	}
+}
+
+// see takes in a notice of the backup. The caller has the lock.
+func (a *Agent) see(t *turn, n backup.Notice) {
+	a.progress.see(n, time.Now())
+	if n.Base != nil || n.Segment != nil {
+		a.ended = nil
+	}
+	if n.Base != nil {
+		select {
+		case <-t.baseNow: // asked for while this one was taken
+		default:
+		}
+	}
+}
+
+// What an agent does when it stops writing.
+type handover bool
+
+const (
+	release   handover = true  // it says so in the store, and another one takes over at once
+	keepQuiet handover = false // the note may be another agent's
+)
+
+// stopWriting ends the turn, if there is one. It waits while the backup uploads what it has captured.
+func (a *Agent) stopWriting(ctx context.Context, why string, how handover) {
+	t := a.turn
+	if t == nil {
+		return
+	}
+	t.cancel(errHandedOver)
+	t.running.Wait()
+	if t.err != nil {
+		a.options.Log(Error, t.err.Error())
+	}
+	a.options.Log(Standby, "this agent stops writing: "+why)
+	a.update(func() { a.turn, a.ended = nil, t.err })
+	a.election.blind(time.Now())
+	if how == release {
+		// If this fails, the others take over a little later.
+		_ = a.putNote(context.WithoutCancel(ctx), sight{cluster: a.election.cluster}, true)
+	}
+}
+
+// write is the writer's part of a step.
+func (a *Agent) write(ctx context.Context, s sight, found finding) {
+	a.mu.Lock()
+	p := a.progress
+	a.mu.Unlock()
+	stuck := p.stuck(a.ticks(stuckAfter), s.at)
+	switch {
+	case found == otherWrites && (stuck || p.waiting == 0): // only this agent may still have what waits
+		a.stopWriting(ctx, "the agent on "+s.note.Node+" writes", keepQuiet)
+		a.standBy(s.note.Node)
+		return
+	case p.waiting == 0 && !a.members.are(a.turn.sources) && (stuck || p.stored > 0 && len(a.proving) == 0):
+		a.stopWriting(ctx, "etcd's members have changed", keepQuiet)
+		a.startWriting(ctx, s)
+	case stuck: // it keeps trying, but lets another agent take over
+		return
+	}
+	if s.at.Sub(a.noted) < a.ticks(noteEvery)-a.options.Tick/2 {
+		return
+	}
+	err := a.putNote(ctx, s, false)
+	a.update(func() {
+		switch {
+		case err != nil:
+			a.blind.add(err, s.at)
+			a.progress.excuse(time.Now())
+		case s.head == a.progress.stored: // nothing has changed, and the store is still there
+			a.progress.confirm(s.head, s.at)
+		}
+	})
+}

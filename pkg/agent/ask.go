@@ -1,0 +1,201 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+)
+
+// Dial connects to a port of a pod.
+type Dial func(ctx context.Context, namespace, pod string, port int) (net.Conn, error)
+
+// Agent is the pod of an agent, and what it has answered. Exactly one of Report, Down and Silent is set.
+type Agent struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"` // of its DaemonSet or Deployment
+	Pod       string `json:"pod"`
+	Node      string `json:"node"`
+	// Single means that it is the one pod of a Deployment, as from [Objects].
+	Single bool    `json:"single,omitempty"`
+	Report *Report `json:"report,omitempty"`
+	Down   string  `json:"down,omitempty"`   // why it doesn't run
+	Silent string  `json:"silent,omitempty"` // why it can't be asked
+
+	port int
+}
+
+// Pods returns the pods of the agents of an etcd, or of every etcd if etcdName is empty, sorted by node. nodes are the
+// control plane's.
+//
+// Anyone can give a pod an agent's label. So a pod counts only in kube-system, or on the network of a control plane
+// node. Both take rights that amount to root there.
+func Pods(ctx context.Context, client coreclient.PodsGetter, etcdName string, nodes []string) ([]corev1.Pod, error) {
+	list := func(namespace, version string) ([]corev1.Pod, error) {
+		found, err := client.Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: Selector, ResourceVersion: version})
+		if err != nil {
+			return nil, fmt.Errorf("list the agents' pods: %w", err)
+		}
+		return slices.DeleteFunc(found.Items, func(pod corev1.Pod) bool {
+			_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
+			trusted := pod.Namespace == metav1.NamespaceSystem || pod.Spec.HostNetwork && slices.Contains(nodes, nodeOf(pod))
+			replaced := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+			return mirror || !trusted || replaced || etcdName != "" && cmp.Or(Flag(pod.Spec, "--archive-etcd"), "main") != etcdName
+		}), nil
+	}
+	pods, err := list(metav1.NamespaceSystem, "")
+	if err == nil && len(pods) == 0 {
+		// From the API server's cache: otherwise it reads every pod of the cluster from etcd.
+		if pods, err = list(metav1.NamespaceAll, "0"); apierrors.IsForbidden(err) {
+			return nil, nil
+		}
+		pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Namespace == metav1.NamespaceSystem })
+	}
+	slices.SortFunc(pods, func(a, b corev1.Pod) int {
+		return cmp.Or(strings.Compare(nodeOf(a), nodeOf(b)), strings.Compare(a.Name, b.Name))
+	})
+	return pods, err
+}
+
+// nodeOf returns the node on which a pod runs, or for which a DaemonSet has made it.
+func nodeOf(pod corev1.Pod) string {
+	return cmp.Or(pod.Spec.NodeName, OptionsOf(pod.ObjectMeta, pod.Spec).Node)
+}
+
+// Ask asks the pods for their reports, all at once, and gives each the timeout.
+func Ask(ctx context.Context, dial Dial, pods []corev1.Pod, timeout time.Duration) []Agent {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	agents := make([]Agent, len(pods))
+	var asking sync.WaitGroup
+	for i, pod := range pods {
+		asking.Go(func() { agents[i] = ask(ctx, dial, pod) })
+	}
+	asking.Wait()
+	return agents
+}
+
+func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {
+	o := OptionsOf(pod.ObjectMeta, pod.Spec)
+	a := Agent{Namespace: pod.Namespace, Name: o.Name, Pod: pod.Name, Node: nodeOf(pod), Single: o.Port == 0, port: o.Port}
+	if a.Down = whyDown(pod); a.Down != "" {
+		return a
+	}
+	err := errors.New("it is of an older kind, which reports nothing")
+	if !a.Single {
+		var r Report
+		if r, err = call[Report](ctx, dial, a, http.MethodGet, ReportPath); err == nil && r.Pod == pod.Name {
+			a.Report = &r
+			return a
+		}
+		err = cmp.Or(err, fmt.Errorf("its port %d belongs to pod %s", a.port, r.Pod))
+	}
+	if nodeIsGone(pod) {
+		a.Down = "its node is not ready"
+	} else {
+		a.Silent = err.Error()
+	}
+	return a
+}
+
+// AskHere asks the agent on this machine, without Kubernetes. It returns false if none answers on that port.
+func AskHere(ctx context.Context, port int) (Agent, bool) {
+	dial := func(ctx context.Context, _, _ string, port int) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", fmt.Sprint(loopback, ":", port))
+	}
+	r, err := call[Report](ctx, dial, Agent{port: port}, http.MethodGet, ReportPath)
+	return Agent{Pod: r.Pod, Node: r.Node, Report: &r, port: port}, err == nil && r.Name != ""
+}
+
+// whyDown returns why a pod's container doesn't run, or "" if its kubelet says that it does.
+func whyDown(pod corev1.Pod) string {
+	for _, status := range pod.Status.ContainerStatuses {
+		ended := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
+		switch waiting := status.State.Waiting; {
+		case status.State.Running != nil:
+			return ""
+		case ended != nil:
+			return "it has ended: " + cmp.Or(firstError(ended.Message), ended.Reason)
+		case waiting != nil && waiting.Reason == "ContainerCreating" && OptionsOf(pod.ObjectMeta, pod.Spec).Program != "":
+			return "it is starting, or its node lacks the program"
+		case waiting != nil:
+			return strings.TrimSuffix(waiting.Reason+": "+waiting.Message, ": ")
+		}
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return "it can't be scheduled: " + c.Message
+		}
+	}
+	return "its kubelet has not started it"
+}
+
+// firstError returns the line with the error from the end of a container's log, or else the last line.
+func firstError(log string) string {
+	lines := strings.Split(strings.TrimSpace(log), "\n")
+	for _, line := range lines {
+		if text, ok := strings.CutPrefix(line, "error: "); ok {
+			return text
+		}
+	}
+	return lines[len(lines)-1]
+}
+
+// nodeIsGone reports whether the node controller has marked a pod as not ready, against its kubelet's last word.
+func nodeIsGone(pod corev1.Pod) bool {
+	return !hasCondition(pod, corev1.PodReady) && hasCondition(pod, corev1.ContainersReady)
+}
+
+func hasCondition(pod corev1.Pod, kind corev1.PodConditionType) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
+}
+
+// Prove makes an agent run the proof now, and waits for its result. The agent must be the writer.
+func (a Agent) Prove(ctx context.Context, dial Dial) (Proof, error) {
+	return call[Proof](ctx, dial, a, http.MethodPost, ProvePath)
+}
+
+// call requests one of an agent's pages.
+func call[T Report | Proof](ctx context.Context, dial Dial, a Agent, method, path string) (answer T, err error) {
+	const maxAnswer = 1 << 20
+	client := &http.Client{Transport: &http.Transport{
+		DialContext:       func(context.Context, string, string) (net.Conn, error) { return dial(ctx, a.Namespace, a.Pod, a.port) },
+		DisableKeepAlives: true,
+	}}
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+loopback+path, nil)
+	if err != nil {
+		return answer, err
+	}
+	response, err := client.Do(request)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
+		return answer, errors.New("it gave no answer in time")
+	}
+	if err != nil {
+		return answer, cmp.Or(errors.Unwrap(err), err) // without the URL, which is not the real one
+	}
+	defer response.Body.Close() //nolint:errcheck // only read
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	switch {
+	case err != nil:
+		return answer, err
+	case response.StatusCode != http.StatusOK:
+		return answer, errors.New(strings.TrimSpace(string(body[:min(len(body), 1000)])))
+	}
+	if err := json.Unmarshal(body, &answer); err != nil {
+		return answer, fmt.Errorf("read its answer: %w", err)
+	}
+	return answer, nil
+}

@@ -1,0 +1,130 @@
+package agent
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"strconv"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+)
+
+// DefaultPort is where the agents of the main etcd answer, on each node's loopback address.
+const DefaultPort = 9978
+
+// The environment variables that give an agent the names of its node and its pod.
+const (
+	NodeEnv = "KUBECTL_ETCD_AGENT_NODE"
+	PodEnv  = "KUBECTL_ETCD_AGENT_POD"
+)
+
+const (
+	nameLabel     = "app.kubernetes.io/name"
+	instanceLabel = "app.kubernetes.io/instance"
+	// componentLabel keeps the DaemonSet's selector from matching the pod of a Deployment that it replaces.
+	componentLabel = "app.kubernetes.io/component"
+	// caAnnotation has the store's CA. Unlike a ConfigMap, it changes together with the pods, and a kubelet needs no
+	// API server to read it.
+	caAnnotation = "kubectl-etcd.dev/store-ca"
+	caDir        = "/store-ca"
+	loopback     = "127.0.0.1"
+)
+
+// DaemonSet returns the agents that back up continuously.
+func DaemonSet(o Options) *appsv1.DaemonSet {
+	labels := map[string]string{nameLabel: appName, instanceLabel: o.Name, componentLabel: "backup"}
+	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: maps.Clone(labels)}, Spec: podSpec(o, daemon(o), flushSeconds)}
+	pod := &template.Spec
+	pod.PriorityClassName = "system-node-critical" // it can't move to another node
+	if !o.ClusterDNS {
+		pod.DNSPolicy = corev1.DNSDefault // the cluster's DNS is often down when a backup matters
+	}
+	pod.ServiceAccountName = o.ServiceAccount
+	if o.ServiceAccount != "" && strings.HasPrefix(Flag(*pod, "--archive"), "azblob:") {
+		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
+	}
+	if o.StoreCA != "" {
+		addStoreCA(&template, o.StoreCA)
+	}
+	return &appsv1.DaemonSet{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, Labels: maps.Clone(labels)},
+		Spec: appsv1.DaemonSetSpec{
+			Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: template,
+			// One node at a time, and only while the new agents get ready: wrong settings stop only one of them.
+			UpdateStrategy: appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType},
+		},
+	}
+}
+
+func daemon(o Options) corev1.Container {
+	port := cmp.Or(o.Port, DefaultPort)
+	c := backup(o, "agent", "run", "--agent-port", strconv.Itoa(port))
+	field := func(path string) *corev1.EnvVarSource {
+		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}
+	}
+	c.Env = []corev1.EnvVar{{Name: NodeEnv, ValueFrom: field("spec.nodeName")}, {Name: PodEnv, ValueFrom: field("metadata.name")}}
+	get := func(path string) corev1.ProbeHandler {
+		return corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Host: loopback, Port: intstr.FromInt(port), Path: path}}
+	}
+	c.ReadinessProbe = &corev1.Probe{ProbeHandler: get(ReadyPath), PeriodSeconds: 3, TimeoutSeconds: 3, FailureThreshold: 5}
+	c.LivenessProbe = &corev1.Probe{ProbeHandler: get(LivePath), PeriodSeconds: 20, TimeoutSeconds: 10, FailureThreshold: 6}
+	c.TerminationMessagePolicy = corev1.TerminationMessageFallbackToLogsOnError
+	if o.MetricsPort != 0 {
+		c.Ports = []corev1.ContainerPort{{Name: "metrics", ContainerPort: int32(o.MetricsPort)}}
+	}
+	return c
+}
+
+func addStoreCA(template *corev1.PodTemplateSpec, pem string) {
+	const volume, file = "store-ca", "ca.crt"
+	template.Annotations = map[string]string{caAnnotation: pem}
+	template.Spec.Volumes = append(template.Spec.Volumes, corev1.Volume{Name: volume, VolumeSource: corev1.VolumeSource{
+		DownwardAPI: &corev1.DownwardAPIVolumeSource{Items: []corev1.DownwardAPIVolumeFile{{
+			Path: file, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + caAnnotation + "']"},
+		}}},
+	}})
+	c := &template.Spec.Containers[0]
+	c.Args = append(c.Args, "--ca-file", path.Join(caDir, file))
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: volume, MountPath: caDir, ReadOnly: true})
+}
+
+// OptionsOf returns what an installed agent's pod says about the way to its store: Namespace, Name, Image, Program,
+// Folder, EnvFrom, SignKey, Port, StoreCA, ServiceAccount and Node. Port is 0 for the pod of [Objects].
+func OptionsOf(meta metav1.ObjectMeta, pod corev1.PodSpec) Options {
+	o := Options{
+		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: nodeprogram.UsedBy(pod),
+		StoreCA: meta.Annotations[caAnnotation], ServiceAccount: pod.ServiceAccountName,
+	}
+	o.Port, _ = strconv.Atoi(Flag(pod, "--agent-port"))
+	for _, c := range pod.Containers[:min(len(pod.Containers), 1)] {
+		o.Image = c.Image
+		for _, from := range c.EnvFrom {
+			if from.SecretRef != nil {
+				o.EnvFrom = from.SecretRef.Name
+			}
+		}
+	}
+	for _, v := range pod.Volumes {
+		switch {
+		case v.Name == "sign-key" && v.Secret != nil:
+			o.SignKey = v.Secret.SecretName
+		case v.Name == "archive" && v.HostPath != nil:
+			o.Folder = v.HostPath.Path
+		}
+	}
+	if a := pod.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
+		for _, term := range a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
+			if len(term.MatchFields) == 1 && len(term.MatchFields[0].Values) == 1 {
+				o.Node = term.MatchFields[0].Values[0]
+			}
+		}
+	}
+	return o
+}

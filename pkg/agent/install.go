@@ -1,0 +1,257 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// apiLimit is how long a few requests to the API server may take.
+const apiLimit = 30 * time.Second
+
+// spareBuilds is how many earlier builds stay on a node. A cluster that is restored to the time before an upgrade
+// needs the build of that time.
+const spareBuilds = 2
+
+// settingsAnnotation tells the pods of this installation from those that it replaces.
+const settingsAnnotation = "kubectl-etcd.dev/settings"
+
+// Request says what to install.
+type Request struct {
+	// Options describe the agents. If Image is empty, the program is copied to the nodes.
+	Options Options
+	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
+	Program, EtcdImage string
+	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
+	CopyIfNotPulled bool
+	Store           Store
+	// LastNode is where a single agent has run so far. If its folder is not shared, the archive is there.
+	LastNode string
+	// Archive is the agents' archive in Store.Bucket, or nil if there is no Bucket. With HasKey, it can be decrypted.
+	Archive *store.Archive
+	HasKey  bool
+	// DefragArgs and DefragSchedule describe the CronJob that defragments. Without a schedule there is none.
+	DefragArgs     []string
+	DefragSchedule string
+}
+
+// Plan is what Install will change.
+type Plan struct {
+	Namespace string   `json:"namespace"`
+	Name      string   `json:"name"`
+	Updates   bool     `json:"updates"`            // the DaemonSet exists
+	Replaces  bool     `json:"replaces,omitempty"` // a Deployment is deleted once the new agents write
+	Nodes     []string `json:"nodes"`
+	// LeftOut are the nodes whose agent can't work now, because they or their members are not ready.
+	LeftOut []string `json:"leftOut,omitempty"`
+	Image   string   `json:"image"`
+	Program string   `json:"program,omitempty"` // where it is copied to, through privileged pods
+	// FolderNode gets the only agent, unless all nodes turn out to share the archive's folder.
+	FolderNode string `json:"folderNode,omitempty"`
+	// Secret gets the caller's credentials.
+	Secret        string   `json:"secret,omitempty"`
+	Defrag        string   `json:"defrag,omitempty"` // the CronJob's schedule
+	RemovesDefrag bool     `json:"removesDefrag,omitempty"`
+	Warnings      []string `json:"warnings,omitempty"`
+
+	request   Request
+	installed Installed
+	program   *nodeprogram.Program // nil while the image is used
+}
+
+// ErrNoNode means that no control plane node can run an agent now.
+var ErrNoNode = errors.New("no control plane node is ready for an agent")
+
+// Plan plans an installation, and lets the API server check it. It changes nothing.
+func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (*Plan, error) {
+	p := newPlan(r, installed, in.Nodes)
+	if len(p.Nodes) == 0 {
+		return nil, ErrNoNode
+	}
+	if r.Options.Image == "" {
+		if err := p.useCopy(); err != nil {
+			return nil, err
+		}
+	}
+	_, err := in.applyAgents(ctx, p, []string{metav1.DryRunAll})
+	return p, err
+}
+
+func newPlan(r Request, installed Installed, nodes []Node) *Plan {
+	if r.Store.Credentials != nil {
+		r.Options.EnvFrom = secretName(r.Options.Name)
+	}
+	r.Options.ClusterDNS = r.Store.InCluster
+	p := &Plan{
+		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule,
+		Updates: installed.DaemonSet != nil, Replaces: installed.Deployment != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
+		Warnings: r.Store.Warnings, request: r, installed: installed,
+	}
+	if r.Store.Credentials != nil {
+		p.Secret = r.Options.EnvFrom
+	}
+	for _, n := range nodes {
+		switch {
+		case r.Options.Node != "" && n.Name != r.Options.Node:
+		case n.Ready && n.EtcdReady:
+			p.Nodes = append(p.Nodes, n.Name)
+		default:
+			p.LeftOut = append(p.LeftOut, n.Name)
+		}
+	}
+	if r.Options.Folder != "" && r.Options.Node == "" && len(p.Nodes) > 0 {
+		p.FolderNode = p.Nodes[max(slices.Index(p.Nodes, r.LastNode), 0)]
+	}
+	return p
+}
+
+// useCopy changes the plan from an image to a copy of the program.
+func (p *Plan) useCopy() (err error) {
+	if p.program, err = nodeprogram.LoadForPod(p.request.Program); err != nil {
+		return err
+	}
+	p.Image, p.Program = p.request.EtcdImage, p.program.Path()
+	p.request.Options.Image, p.request.Options.Program = p.Image, p.Program
+	return nil
+}
+
+// Result is what an installation has achieved.
+type Result struct {
+	Plan   *Plan  `json:"plan"`
+	Backup Backup `json:"backup"`
+	// Proof is the writer's own; nil if it is turned off.
+	Proof *Proof `json:"proof,omitempty"`
+	// ReadBack is how the caller has read the backup.
+	ReadBack ReadBack `json:"readBack"`
+	// Missing says what is not as it was asked for, although the backup works.
+	Missing  []string `json:"missing,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Install carries out a plan, and returns when the agents' first backup was read back. Agents that ran before keep
+// writing until the new ones do. It can be interrupted, and run again. Errors are ErrNotStarted, ErrNotReadBack and the
+// API server's.
+func (in *Installer) Install(ctx context.Context, p *Plan) (*Result, error) {
+	result := &Result{Plan: p}
+	if p.FolderNode != "" {
+		if err := in.placeFolder(ctx, p, result); err != nil {
+			return nil, err
+		}
+	}
+	set, err := in.start(ctx, p)
+	if errors.Is(err, errNotPulled) && p.request.CopyIfNotPulled && p.program == nil {
+		in.Notice(err.Error())
+		if err = p.useCopy(); err == nil {
+			set, err = in.start(ctx, p)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := in.check(ctx, p, set, result); err != nil {
+		return nil, err
+	}
+	if err := in.finish(ctx, p); err != nil {
+		return nil, err
+	}
+	for _, node := range p.LeftOut {
+		result.Missing = append(result.Missing, "node "+node+" or its member of etcd is not ready, so its agent was not checked")
+	}
+	return result, nil
+}
+
+// start makes the planned agents run, and returns their DaemonSet.
+func (in *Installer) start(ctx context.Context, p *Plan) (*appsv1.DaemonSet, error) {
+	if p.program != nil {
+		err := in.onNodes(ctx, p.request.Options.Node, "copy the program to", func(ctx context.Context, n Node) error {
+			return p.program.Copy(ctx, n.Shell, func() { in.Notice("copying this program to " + n.Name) })
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	set, err := in.applyAgents(ctx, p, nil)
+	if err != nil {
+		return nil, err
+	}
+	return set, in.awaitAgents(ctx, p, set)
+}
+
+// applyAgents applies the Secret and the DaemonSet.
+func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) (*appsv1.DaemonSet, error) {
+	o, secrets := p.request.Options, in.Client.CoreV1().Secrets(p.Namespace)
+	if p.Secret != "" {
+		if _, err := apply(ctx, secrets, newSecret(o, p.request.Store.Credentials), dryRun); err != nil {
+			return nil, fmt.Errorf("store the credentials: %w", err)
+		}
+	}
+	set := DaemonSet(o)
+	settings := sha256.New()
+	if err := json.NewEncoder(settings).Encode(set.Spec.Template); err != nil {
+		return nil, err
+	}
+	for _, name := range []string{o.EnvFrom, o.SignKey} { // a pod reads these only at its start
+		if name == "" || name == p.Secret && dryRun != nil {
+			continue
+		}
+		secret, err := secrets.Get(ctx, name, metav1.GetOptions{})
+		if err != nil {
+			return nil, fmt.Errorf("in namespace %s: %w", p.Namespace, err)
+		}
+		settings.Write([]byte(secret.ResourceVersion))
+	}
+	metav1.SetMetaDataAnnotation(&set.Spec.Template.ObjectMeta, settingsAnnotation, fmt.Sprintf("%.8x", settings.Sum(nil)))
+	set.Labels[managedLabel] = managedBy
+	if p.program != nil || p.installed.copied() {
+		metav1.SetMetaDataAnnotation(&set.ObjectMeta, copiedAnnotation, "true")
+	}
+	set, err := apply(ctx, in.Client.AppsV1().DaemonSets(p.Namespace), set, dryRun)
+	if err != nil {
+		return nil, fmt.Errorf("apply the agents: %w", err)
+	}
+	return set, nil
+}
+
+func (i Installed) copied() bool {
+	return i.DaemonSet != nil && i.DaemonSet.Annotations[copiedAnnotation] != ""
+}
+
+// finish removes what the new agents replace, and applies the CronJob.
+func (in *Installer) finish(ctx context.Context, p *Plan) error {
+	ctx, cancel := context.WithTimeout(ctx, 4*apiLimit)
+	defer cancel()
+	o, replaced := p.request.Options, Installed{Namespace: p.Namespace, Name: p.Name, Deployment: p.installed.Deployment}
+	if p.RemovesDefrag {
+		replaced.Defrag = p.installed.Defrag
+	}
+	if o.EnvFrom != secretName(p.Name) {
+		replaced.Secret = p.installed.Secret
+	}
+	if err := in.delete(ctx, replaced); err != nil {
+		return err
+	}
+	if p.Defrag != "" {
+		o = Options{Namespace: o.Namespace, Name: defragName(o.Name), Image: o.Image, Program: o.Program, CA: o.CA, Cert: o.Cert, Key: o.Key, Node: o.Node, Args: p.request.DefragArgs}
+		job := Defragmentation(o, p.Defrag)[0].(*batchv1.CronJob)
+		job.Labels = map[string]string{instanceLabel: o.Name, nameLabel: job.Labels[nameLabel], managedLabel: managedBy}
+		if _, err := apply(ctx, in.Client.BatchV1().CronJobs(p.Namespace), job, nil); err != nil {
+			return fmt.Errorf("apply the defragmentation: %w", err)
+		}
+	}
+	if p.program == nil || cmp.Or(p.installed.Options().Program, p.Program) == p.Program {
+		return nil
+	}
+	return in.pruneProgram(ctx, "", spareBuilds)
+}

@@ -1,0 +1,169 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
+	batchclient "k8s.io/client-go/kubernetes/typed/batch/v1"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+)
+
+// ErrHelm means that the agent belongs to a Helm release, which would undo any change.
+var ErrHelm = errors.New("the agent was installed with Helm")
+
+// Client is the part of kubernetes.Interface that an Installer uses.
+type Client interface {
+	CoreV1() coreclient.CoreV1Interface
+	AppsV1() appsclient.AppsV1Interface
+	BatchV1() batchclient.BatchV1Interface
+}
+
+// Node is a control plane node.
+type Node struct {
+	Name string
+	// Ready is the node's own state, and EtcdReady that of its member, from which its agent starts.
+	Ready, EtcdReady bool
+	// Shell runs a script as root on the node. It is only called to copy the program, or to look at a folder.
+	Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
+}
+
+// Installer installs and removes agents.
+type Installer struct {
+	Client Client
+	Dial   Dial
+	Nodes  []Node
+	// Notice is told each step, and what is waited for. It may be called from several goroutines.
+	Notice func(text string)
+}
+
+const (
+	managedLabel = "app.kubernetes.io/managed-by"
+	managedBy    = "kubectl-etcd"
+	// copiedAnnotation is on a DaemonSet for which the program was ever copied to the nodes.
+	copiedAnnotation = "kubectl-etcd.dev/program-copied"
+)
+
+func secretName(agent string) string { return agent + "-store" }
+func defragName(agent string) string { return agent + "-defrag" }
+
+// Installed has the objects of an agent that exist. Each may be nil.
+type Installed struct {
+	Namespace, Name string
+	DaemonSet       *appsv1.DaemonSet
+	// Deployment is a single agent, as from [Objects].
+	Deployment *appsv1.Deployment
+	// Defrag and Secret are only set if an Installer has made them.
+	Defrag *batchv1.CronJob
+	Secret *corev1.Secret
+}
+
+// Template returns the pod of the agent, or nil if none is installed.
+func (i Installed) Template() *corev1.PodTemplateSpec {
+	switch {
+	case i.DaemonSet != nil:
+		return &i.DaemonSet.Spec.Template
+	case i.Deployment != nil:
+		return &i.Deployment.Spec.Template
+	}
+	return nil
+}
+
+// Options returns the options of the installed agent, as [OptionsOf] does.
+func (i Installed) Options() Options {
+	if t := i.Template(); t != nil {
+		return OptionsOf(t.ObjectMeta, t.Spec)
+	}
+	return Options{}
+}
+
+// Find returns what is installed under a name. It returns ErrHelm, and an error if the name belongs to something else.
+func (in *Installer) Find(ctx context.Context, namespace, name string) (i Installed, err error) {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
+	i = Installed{Namespace: namespace, Name: name}
+	if i.DaemonSet, err = get(ctx, in.Client.AppsV1().DaemonSets(namespace), name); err != nil {
+		return i, err
+	}
+	if i.Deployment, err = get(ctx, in.Client.AppsV1().Deployments(namespace), name); err != nil {
+		return i, err
+	}
+	if i.Defrag, err = get(ctx, in.Client.BatchV1().CronJobs(namespace), defragName(name)); err != nil {
+		return i, err
+	}
+	if i.Secret, err = get(ctx, in.Client.CoreV1().Secrets(namespace), secretName(name)); err != nil {
+		return i, err
+	}
+	if i.Deployment != nil && i.Deployment.Labels[nameLabel] != appName {
+		i.Deployment = nil
+	}
+	if i.Defrag != nil && i.Defrag.Labels[managedLabel] != managedBy {
+		i.Defrag = nil
+	}
+	if i.Secret != nil && i.Secret.Labels[managedLabel] != managedBy {
+		i.Secret = nil
+	}
+	switch d := i.DaemonSet; {
+	case d != nil && d.Labels[managedLabel] == "Helm":
+		return i, fmt.Errorf("%w, as release %s in namespace %s", ErrHelm, d.Annotations["meta.helm.sh/release-name"], namespace)
+	case d != nil && d.Labels[nameLabel] != appName:
+		return i, fmt.Errorf("DaemonSet %s/%s exists, and is not an agent", namespace, name)
+	}
+	return i, nil
+}
+
+// objects is the part of a typed client that is used here. T is a pointer to the object.
+type objects[T metav1.Object] interface {
+	Get(ctx context.Context, name string, options metav1.GetOptions) (T, error)
+	Create(ctx context.Context, object T, options metav1.CreateOptions) (T, error)
+	Update(ctx context.Context, object T, options metav1.UpdateOptions) (T, error)
+}
+
+// get returns an object, or nil if there is none.
+func get[T metav1.Object](ctx context.Context, client objects[T], name string) (none T, err error) {
+	object, err := client.Get(ctx, name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return none, nil
+	case err != nil:
+		return none, err
+	}
+	return object, nil
+}
+
+// apply creates an object, or replaces one of the same kind of ours.
+func apply[T metav1.Object](ctx context.Context, client objects[T], object T, dryRun []string) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
+	for {
+		old, err := client.Get(ctx, object.GetName(), metav1.GetOptions{})
+		switch {
+		case apierrors.IsNotFound(err):
+			object.SetResourceVersion("")
+			return client.Create(ctx, object, metav1.CreateOptions{DryRun: dryRun})
+		case err != nil:
+			return old, err
+		case old.GetLabels()[managedLabel] != managedBy && old.GetLabels()[nameLabel] != appName:
+			return old, fmt.Errorf("%s/%s exists, and was not made by this program", old.GetNamespace(), old.GetName())
+		}
+		object.SetResourceVersion(old.GetResourceVersion())
+		if stored, err := client.Update(ctx, object, metav1.UpdateOptions{DryRun: dryRun}); !apierrors.IsConflict(err) {
+			return stored, err
+		}
+	}
+}
+
+// ignoreGone returns nil for the error of deleting what doesn't exist.
+func ignoreGone(err error) error {
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}

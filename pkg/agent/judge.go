@@ -1,0 +1,169 @@
+package agent
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// State says in a word whether a cluster is backed up.
+type State string
+
+// The states.
+const (
+	Good     State = "ok"
+	Degraded State = "degraded" // the newest changes are stored, but something needs attention
+	Late     State = "late"     // an agent writes, and the store has not confirmed the newest changes
+	Stopped  State = "stopped"  // no agent writes
+	Damaged  State = "damaged"  // the last proof has failed
+	None     State = "none"     // no agent is installed
+	Unknown  State = "unknown"  // the agents can't be asked
+)
+
+const (
+	// grace is how much longer than Flush a change may wait, as it does while etcd elects a leader.
+	grace = 20 * time.Second
+	// failureShown is how long a failed proof is reported after the next one has passed.
+	failureShown = 24 * time.Hour
+)
+
+// Backup is the state of one continuous backup.
+type Backup struct {
+	State State `json:"state"`
+	// Namespace and Name are those of the agents' DaemonSet.
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+	Archive   string `json:"archive,omitempty"`
+	// Stored is the newest state that the store has confirmed to any of the agents.
+	Stored *Stored `json:"stored,omitempty"`
+	Proofs Proofs  `json:"proofs,omitzero"`
+	// Reasons say why the state is not Good.
+	Reasons []string `json:"reasons,omitempty"`
+	Agents  []Agent  `json:"agents,omitempty"`
+}
+
+// Writer returns the agent that writes; of several, the one that is furthest.
+func (b Backup) Writer() (writer Agent, found bool) {
+	for _, a := range b.Agents {
+		if a.Report != nil && a.Report.Writes && (!found || newer(a.Report.Stored, writer.Report.Stored)) {
+			writer, found = a, true
+		}
+	}
+	return writer, found
+}
+
+func newer(a, b *Stored) bool { return a != nil && (b == nil || a.Age < b.Age) }
+
+// Judge returns the state of each backup that the agents belong to. Without agents it returns one, with the state None.
+func Judge(agents []Agent) (backups []Backup) {
+	if len(agents) == 0 {
+		return []Backup{{State: None}}
+	}
+	for _, a := range agents {
+		i := slices.IndexFunc(backups, func(b Backup) bool { return b.Namespace == a.Namespace && b.Name == a.Name })
+		if i < 0 {
+			i, backups = len(backups), append(backups, Backup{Namespace: a.Namespace, Name: a.Name})
+		}
+		backups[i].Agents = append(backups[i].Agents, a)
+	}
+	for i := range backups {
+		backups[i].judge()
+	}
+	return backups
+}
+
+func (b *Backup) judge() {
+	writer, writes := b.Writer()
+	if !writes {
+		b.judgeWithoutWriter()
+		return
+	}
+	r := writer.Report
+	b.Archive, b.Stored, b.Proofs = r.Archive, r.Stored, r.Proofs
+	switch {
+	case r.Proofs.Failing():
+		b.State, b.Reasons = Damaged, []string{r.Proofs.Failed.Reason}
+	case r.Stored == nil:
+		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the first full backup is being taken")}
+	case r.Stored.Age > r.Flush+grace:
+		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the agent on "+r.Node+" is catching up")}
+	default:
+		b.State, b.Reasons = Good, slices.Concat(doubts(r), spareProblems(b.Agents))
+		if len(b.Reasons) > 0 {
+			b.State = Degraded
+		}
+	}
+}
+
+func (b *Backup) judgeWithoutWriter() {
+	b.State = Stopped
+	other := ""
+	for _, a := range b.Agents {
+		if a.Silent != "" {
+			b.State = Unknown
+		}
+		if r := a.Report; r != nil {
+			b.Archive, b.Proofs, other = r.Archive, r.Proofs, cmp.Or(other, r.Writer)
+			if newer(r.Stored, b.Stored) {
+				b.Stored = r.Stored
+			}
+		}
+		if problem := a.Problem(); problem != "" {
+			b.Reasons = append(b.Reasons, fmt.Sprintf("the agent on %s: %s", a.Node, problem))
+		}
+	}
+	switch {
+	case other != "":
+		b.State, b.Stored = Unknown, nil
+		b.Reasons = slices.Insert(b.Reasons, 0, "the last writer, on "+other+", could not be asked")
+	case b.State == Unknown:
+		b.Stored = nil
+	case len(b.Reasons) == 0:
+		b.Reasons = []string{"the agents are choosing a writer"}
+	}
+}
+
+// Problem returns why an agent can't write or can't be asked, or "".
+func (a Agent) Problem() string {
+	if a.Report != nil {
+		return a.Report.Problem
+	}
+	return cmp.Or(a.Down, a.Silent)
+}
+
+// doubts returns what is wrong with a writer that keeps up with the changes.
+func doubts(r *Report) (reasons []string) {
+	if r.Base != nil && r.Base.Age > 2*r.Every+10*time.Minute {
+		reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("the last full backup is %s old: %s", r.Base.Age.Round(time.Minute), r.Problem), ": "))
+	}
+	p := r.Proofs
+	if r.Disagree {
+		reasons = append(reasons, "etcd's members have different data")
+	} else if p.Passed != nil && len(p.Passed.Differ) > 0 {
+		reasons = append(reasons, "the data of "+strings.Join(p.Passed.Differ, ", ")+" differs from the archive and the other members")
+	}
+	if p.Failed != nil && p.Failed.Age < failureShown {
+		reasons = append(reasons, "the newest backup is proven, but an earlier one was damaged: "+p.Failed.Reason)
+	}
+	if p.Skipped != nil {
+		reasons = append(reasons, "the last proof was skipped: "+p.Skipped.Reason)
+	}
+	return reasons
+}
+
+// spareProblems returns why agents could not take over.
+func spareProblems(agents []Agent) (reasons []string) {
+	for _, a := range agents {
+		switch {
+		case a.Single:
+			reasons = append(reasons, "an agent of an older kind is still installed on "+a.Node)
+		case a.Silent != "":
+			reasons = append(reasons, fmt.Sprintf("the agent on %s can't be asked: %s", a.Node, a.Silent))
+		case a.Report == nil || !a.Report.Ready && !a.Report.Writes:
+			reasons = append(reasons, fmt.Sprintf("the agent on %s can't take over: %s", a.Node, a.Problem()))
+		}
+	}
+	return reasons
+}

@@ -1,0 +1,120 @@
+package agent
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// nodeLimit is how long a step on a node may take. The longest is to copy the program over a slow connection.
+const nodeLimit = 15 * time.Minute
+
+// onNodes calls do for all nodes that are ready at once, or for the only one if that is not empty. what begins the
+// text of an error, and ends before the node's name.
+func (in *Installer) onNodes(ctx context.Context, only, what string, do func(context.Context, Node) error) error {
+	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
+	defer cancel()
+	defer in.sayWaiting(func() string { return "still working to " + what + " the nodes" })()
+	errs := make([]error, len(in.Nodes))
+	var working sync.WaitGroup
+	for i, n := range in.Nodes {
+		if !n.Ready || only != "" && n.Name != only {
+			continue
+		}
+		working.Go(func() {
+			if err := do(ctx, n); err != nil {
+				errs[i] = fmt.Errorf("%s %s: %w", what, n.Name, err)
+			}
+		})
+	}
+	working.Wait()
+	return errors.Join(errs...)
+}
+
+// placeFolder ties the agent to one node, unless all nodes see a file that this node puts into the archive's folder.
+func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) error {
+	folder := p.request.Options.Folder
+	file := command.Quote(path.Join(folder, ".kubectl-etcd-test-"+rand.Text()))
+	onFirst := func(ctx context.Context, script string) error {
+		return in.onNodes(ctx, p.FolderNode, "write to "+folder+" on", func(ctx context.Context, n Node) error { return n.Shell(ctx, script, nil, io.Discard) })
+	}
+	if err := onFirst(ctx, "umask 077; mkdir -p "+command.Quote(folder)+" && : >"+file); err != nil {
+		return err
+	}
+	var (
+		mu  sync.Mutex
+		see []string
+	)
+	err := in.onNodes(ctx, "", "look at "+folder+" on", func(ctx context.Context, n Node) error {
+		var out strings.Builder
+		err := n.Shell(ctx, "[ -e "+file+" ] || sleep 2; if [ -e "+file+" ]; then echo shared; fi", nil, &out)
+		mu.Lock()
+		defer mu.Unlock()
+		if strings.Contains(out.String(), "shared") {
+			see = append(see, n.Name)
+		}
+		return err
+	})
+	if err := errors.Join(err, onFirst(ctx, "rm -f "+file)); err != nil {
+		return err
+	}
+	if len(see) > 1 && !slices.ContainsFunc(in.Nodes, func(n Node) bool { return !slices.Contains(see, n.Name) }) {
+		p.FolderNode = ""
+		return nil
+	}
+	p.request.Options.Node, p.Nodes, p.LeftOut = p.FolderNode, []string{p.FolderNode}, nil
+	result.Warnings = append(result.Warnings, fmt.Sprintf("no proof was found that all nodes share %s, so only %s has an agent: the backup stops when that node does", folder, p.FolderNode))
+	return nil
+}
+
+// pruneProgram deletes the copies of the program from the nodes, except those that agents use, and the newest spare
+// others. The agents with the name leaving, as NAMESPACE/NAME, don't count.
+func (in *Installer) pruneProgram(ctx context.Context, leaving string, spare int) error {
+	sets, err := in.Client.AppsV1().DaemonSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: Selector})
+	if err != nil {
+		return fmt.Errorf("look for other agents: %w", err)
+	}
+	var used []string
+	for _, set := range sets.Items {
+		if file := nodeprogram.UsedBy(set.Spec.Template.Spec); file != "" && set.Namespace+"/"+set.Name != leaving {
+			used = append(used, file)
+		}
+	}
+	return in.onNodes(ctx, "", "remove unused copies of the program from", func(ctx context.Context, n Node) error {
+		return nodeprogram.Prune(ctx, n.Shell, used, spare)
+	})
+}
+
+// sayWaiting passes a text to Notice every 15 seconds, until stop is called.
+func (in *Installer) sayWaiting(text func() string) (stop func()) {
+	done := make(chan struct{})
+	var saying sync.WaitGroup
+	saying.Go(func() {
+		ticker := time.NewTicker(15 * time.Second)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticker.C:
+				in.Notice(text())
+			}
+		}
+	})
+	return func() {
+		close(done)
+		saying.Wait()
+	}
+}

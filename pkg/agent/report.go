@@ -1,0 +1,95 @@
+package agent
+
+import "time"
+
+// The pages of an agent. ReportPath has its Report. A POST to ProvePath runs the proof, and returns its Proof. A POST
+// to BasePath returns once the agent has stored a full backup of its own.
+const (
+	ReportPath  = "/report"
+	ProvePath   = "/prove"
+	BasePath    = "/base"
+	LivePath    = "/livez"
+	ReadyPath   = "/readyz"
+	MetricsPath = "/metrics"
+)
+
+// Report is what an agent says about itself. It has ages and no times, so the reader's clock doesn't matter.
+type Report struct {
+	Pod     string `json:"pod"`
+	Node    string `json:"node"`
+	Version string `json:"version"`
+	// Archive is the location without secrets, and Name the archive in it, such as "prod/main".
+	Archive string `json:"archive"`
+	Name    string `json:"name"`
+	// Flush is the longest time that a change may wait, and Every the time between full backups.
+	Flush time.Duration `json:"flush"`
+	Every time.Duration `json:"every"`
+
+	// Writes means that this agent is the writer, and has been for Since.
+	Writes bool          `json:"writes"`
+	Since  time.Duration `json:"since,omitempty"`
+	// Writer is the node of another agent that, according to the store, is writing now.
+	Writer string `json:"writer,omitempty"`
+	// Ready means that the agent reaches etcd and the store, so it writes or could take over.
+	Ready bool `json:"ready"`
+	// Problem is the last error, until the same thing works again.
+	Problem string `json:"problem,omitempty"`
+	// Disagree means that etcd's members were found to have different data.
+	Disagree bool `json:"membersDisagree,omitempty"`
+
+	// Stored is the newest state that can be restored, as far as the store has confirmed it to this agent.
+	Stored *Stored `json:"stored,omitempty"`
+	// Base is the newest full backup that this agent knows.
+	Base *Base `json:"base,omitempty"`
+	// Waiting is the number of segments that wait for the store.
+	Waiting int    `json:"waiting,omitempty"`
+	Proofs  Proofs `json:"proofs"`
+}
+
+// Stored is a revision in the archive. Age is how long ago it was still etcd's latest.
+type Stored struct {
+	Revision int64         `json:"revision"`
+	Age      time.Duration `json:"age"`
+}
+
+// Base is a full backup in the archive.
+type Base struct {
+	Timeline string        `json:"timeline"`
+	Age      time.Duration `json:"age"`
+	// Writer is the ID in the base's name, if this agent has written it since it became the writer.
+	Writer uint32 `json:"writer,omitempty"`
+}
+
+// Outcome is how a proof has ended.
+type Outcome string
+
+// The outcomes.
+const (
+	Passed  Outcome = "passed"
+	Failed  Outcome = "failed"  // the archive is damaged, or differs from etcd
+	Skipped Outcome = "skipped" // nothing is known: there was no room, or the store or etcd didn't answer
+)
+
+// Proof is one test of the archive: its newest state was read back, and its hash was compared with the members'.
+type Proof struct {
+	Outcome  Outcome       `json:"outcome"`
+	Age      time.Duration `json:"age"`
+	Revision int64         `json:"revision,omitempty"`
+	// Agree and Differ are the members that have the same hash, and another one.
+	Agree  []string `json:"agree,omitempty"`
+	Differ []string `json:"differ,omitempty"`
+	Reason string   `json:"reason,omitempty"` // why it has failed or was skipped
+}
+
+// Proofs has the last proof of each outcome. Skipped is nil if another proof has run since.
+type Proofs struct {
+	Off     bool   `json:"off,omitempty"` // the proof is turned off
+	Passed  *Proof `json:"passed,omitempty"`
+	Failed  *Proof `json:"failed,omitempty"`
+	Skipped *Proof `json:"skipped,omitempty"`
+}
+
+// Failing reports whether a proof has failed, and none has passed since.
+func (p Proofs) Failing() bool {
+	return p.Failed != nil && (p.Passed == nil || p.Failed.Age < p.Passed.Age)
+}

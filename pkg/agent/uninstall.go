@@ -1,0 +1,101 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+)
+
+// stopLimit is how long agents may take to upload their last changes and end.
+const stopLimit = (flushSeconds + 30) * time.Second
+
+// Removal is what Uninstall removes.
+type Removal struct {
+	// Objects are written like "daemonset/NAME".
+	Objects   []string `json:"objects"`
+	Namespace string   `json:"namespace"`
+	// Program is the folder on the nodes from which the copies of the program are deleted, through privileged pods.
+	Program string `json:"program,omitempty"`
+	// LeftOut are the nodes that are not ready, so their copies stay, and their agents may still run.
+	LeftOut []string `json:"leftOut,omitempty"`
+}
+
+// PlanRemoval returns what Uninstall would remove.
+func (in *Installer) PlanRemoval(i Installed) Removal {
+	r := Removal{Namespace: i.Namespace}
+	if i.DaemonSet != nil {
+		r.Objects = append(r.Objects, "daemonset/"+i.DaemonSet.Name)
+	}
+	if i.Deployment != nil {
+		r.Objects = append(r.Objects, "deployment/"+i.Deployment.Name)
+	}
+	if i.Defrag != nil {
+		r.Objects = append(r.Objects, "cronjob/"+i.Defrag.Name)
+	}
+	if i.Secret != nil {
+		r.Objects = append(r.Objects, "secret/"+i.Secret.Name)
+	}
+	if i.copied() {
+		r.Program = nodeprogram.Home
+	}
+	for _, n := range in.Nodes {
+		if !n.Ready && i.Template() != nil {
+			r.LeftOut = append(r.LeftOut, n.Name)
+		}
+	}
+	return r
+}
+
+// Uninstall removes an agent and all that Install has made for it, and waits until its pods have ended. It doesn't
+// touch the archive. It can be interrupted, and run again.
+func (in *Installer) Uninstall(ctx context.Context, i Installed) error {
+	// First, because only the DaemonSet says that there are copies. A pod that runs keeps its own.
+	if i.copied() {
+		if err := in.pruneProgram(ctx, i.Namespace+"/"+i.Name, 0); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are deleted, but have not ended within %s", stopLimit))
+	defer cancel()
+	if err := in.delete(ctx, i); err != nil {
+		return err
+	}
+	defer in.sayWaiting(func() string { return "waiting for the agents to upload their last changes" })()
+	for {
+		pods, err := in.Client.CoreV1().Pods(i.Namespace).List(ctx, metav1.ListOptions{LabelSelector: Selector + "," + instanceLabel + "=" + i.Name})
+		if err == nil && !slices.ContainsFunc(pods.Items, in.onReadyNode) {
+			return nil
+		}
+		if !pause(ctx) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (in *Installer) onReadyNode(pod corev1.Pod) bool {
+	return slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Ready && n.Name == nodeOf(pod) })
+}
+
+// delete deletes the objects that are set.
+func (in *Installer) delete(ctx context.Context, i Installed) (err error) {
+	options := metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}
+	remove := func(there bool, kind, name string, do func(context.Context, string, metav1.DeleteOptions) error) {
+		if !there || err != nil {
+			return
+		}
+		if err = ignoreGone(do(ctx, name, options)); err != nil {
+			err = fmt.Errorf("delete %s %s/%s: %w", kind, i.Namespace, name, err)
+		}
+	}
+	remove(i.Defrag != nil, "CronJob", defragName(i.Name), in.Client.BatchV1().CronJobs(i.Namespace).Delete)
+	remove(i.Deployment != nil, "Deployment", i.Name, in.Client.AppsV1().Deployments(i.Namespace).Delete)
+	remove(i.DaemonSet != nil, "DaemonSet", i.Name, in.Client.AppsV1().DaemonSets(i.Namespace).Delete)
+	remove(i.Secret != nil, "Secret", secretName(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)
+	return err
+}
