@@ -34,6 +34,8 @@ type Agent struct {
 	Report *Report `json:"report,omitempty"`
 	Down   string  `json:"down,omitempty"`   // why it doesn't run
 	Silent string  `json:"silent,omitempty"` // why it can't be asked
+	// LacksProgram means that it is Down, and its node has probably no copy of the program.
+	LacksProgram bool `json:"lacksProgram,omitempty"`
 
 	port int
 }
@@ -53,7 +55,7 @@ func Pods(ctx context.Context, client coreclient.PodsGetter, etcdName string, no
 			_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 			trusted := pod.Namespace == metav1.NamespaceSystem || pod.Spec.HostNetwork && slices.Contains(nodes, nodeOf(pod))
 			replaced := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
-			return mirror || !trusted || replaced || etcdName != "" && cmp.Or(Flag(pod.Spec, "--archive-etcd"), "main") != etcdName
+			return mirror || !trusted || replaced || etcdName != "" && !BacksUp(pod.Spec, etcdName)
 		}), nil
 	}
 	pods, err := list(metav1.NamespaceSystem, "")
@@ -68,6 +70,13 @@ func Pods(ctx context.Context, client coreclient.PodsGetter, etcdName string, no
 		return cmp.Or(strings.Compare(nodeOf(a), nodeOf(b)), strings.Compare(a.Name, b.Name))
 	})
 	return pods, err
+}
+
+// BacksUp reports whether the pod of an agent backs up the etcd with a name. The main one may have any name in the
+// archive.
+func BacksUp(pod corev1.PodSpec, etcdName string) bool {
+	name := Flag(pod, "--archive-etcd")
+	return name == etcdName || etcdName == "main" && name != "events"
 }
 
 // nodeOf returns the node on which a pod runs, or for which a DaemonSet has made it.
@@ -92,6 +101,9 @@ func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {
 	o := OptionsOf(pod.ObjectMeta, pod.Spec)
 	a := Agent{Namespace: pod.Namespace, Name: o.Name, Pod: pod.Name, Node: nodeOf(pod), Single: o.Port == 0, port: o.Port}
 	if a.Down = whyDown(pod); a.Down != "" {
+		if a.LacksProgram = o.Program != "" && waitsFor(&pod, "ContainerCreating"); a.LacksProgram {
+			a.Down = "it is starting, or its node lacks the program"
+		}
 		return a
 	}
 	err := errors.New("it is of an older kind, which reports nothing")
@@ -129,8 +141,6 @@ func whyDown(pod corev1.Pod) string {
 			return ""
 		case ended != nil:
 			return "it has ended: " + cmp.Or(firstError(ended.Message), ended.Reason)
-		case waiting != nil && waiting.Reason == "ContainerCreating" && OptionsOf(pod.ObjectMeta, pod.Spec).Program != "":
-			return "it is starting, or its node lacks the program"
 		case waiting != nil:
 			return strings.TrimSuffix(waiting.Reason+": "+waiting.Message, ": ")
 		}

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"encoding/pem"
 	"maps"
 	"path"
 	"strconv"
@@ -82,9 +83,21 @@ func daemon(o Options) corev1.Container {
 	return c
 }
 
-func addStoreCA(template *corev1.PodTemplateSpec, pem string) {
+// Certificates returns the certificates in a PEM file, for Options.StoreCA. The file may have a private key too, which
+// must not get into a pod's annotation.
+func Certificates(file []byte) string {
+	var kept []byte
+	for block, rest := pem.Decode(file); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			kept = append(kept, pem.EncodeToMemory(block)...)
+		}
+	}
+	return string(kept)
+}
+
+func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 	const volume, file = "store-ca", "ca.crt"
-	template.Annotations = map[string]string{caAnnotation: pem}
+	template.Annotations = map[string]string{caAnnotation: certificates}
 	template.Spec.Volumes = append(template.Spec.Volumes, corev1.Volume{Name: volume, VolumeSource: corev1.VolumeSource{
 		DownwardAPI: &corev1.DownwardAPIVolumeSource{Items: []corev1.DownwardAPIVolumeFile{{
 			Path: file, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + caAnnotation + "']"},

@@ -22,11 +22,14 @@ const (
 	Unknown  State = "unknown"  // the agents can't be asked
 )
 
+// Fails reports whether a backup is installed, and is known not to protect the newest changes.
+func (s State) Fails() bool { return s == Late || s == Stopped || s == Damaged }
+
 const (
 	// grace is how much longer than Flush a change may wait, as it does while etcd elects a leader.
 	grace = 20 * time.Second
-	// failureShown is how long a failed proof is reported after the next one has passed.
-	failureShown = 24 * time.Hour
+	// FailureShown is how long a failed proof is reported after the next one has passed.
+	FailureShown = 24 * time.Hour
 )
 
 // Backup is the state of one continuous backup.
@@ -144,7 +147,7 @@ func doubts(r *Report) (reasons []string) {
 	} else if p.Passed != nil && len(p.Passed.Differ) > 0 {
 		reasons = append(reasons, "the data of "+strings.Join(p.Passed.Differ, ", ")+" differs from the archive and the other members")
 	}
-	if p.Failed != nil && p.Failed.Age < failureShown {
+	if p.Failed != nil && p.Failed.Age < FailureShown {
 		reasons = append(reasons, "the newest backup is proven, but an earlier one was damaged: "+p.Failed.Reason)
 	}
 	if p.Skipped != nil {

@@ -1,54 +1,50 @@
 package cmd
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/runtime"
-	"sigs.k8s.io/yaml"
+	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const agentExample = `  # Back up continuously from a pod on a control plane node into an object store; then apply the file
-  kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml
+const agentExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  kubectl etcd agent install s3://bucket/etcd
 
-  # Defragment on Sundays at 3:17, if a member needs it
-  kubectl etcd agent manifest --defrag --schedule "17 3 * * 0" --image IMAGE > defrag.yaml
+  # Who writes, how far is the backup, and when was it proven?
+  kubectl etcd agent status`
 
-  # Back up into a folder that is mounted on the node
-  kubectl etcd agent manifest --archive /mnt/etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml`
+const agentLong = `The agent backs up etcd from inside the cluster: a full backup every 30 minutes, and each change
+within 10 seconds.
 
-const agentLong = `Prints the YAML of a Deployment that backs up etcd continuously from a control plane node.
-
-The pod runs kubectl etcd backup --follow. It reads three files of its node (a client certificate,
-its key and the CA certificate) and has no permissions in Kubernetes. It knows only the public key of
-the archive, so it can't read its own backups.
-
-With --defrag the output is a CronJob that runs kubectl etcd defrag --auto on a schedule. Most runs
-find nothing to do.
-
-The YAML contains the addresses of the members. Print and apply it again after you add or move a
-member. Until then the CronJob fails, because it can't reach every member.`
+Each control plane node has an agent. One of them writes, and another takes over if it stops. They
+have no permissions in Kubernetes, and know only the public key of the archive.`
 
 const agentName = "kubectl-etcd-agent"
 
-// agentOptions are the options of "kubectl etcd agent manifest".
+// agentOptions describe an agent, for "kubectl etcd agent install" and "manifest".
 type agentOptions struct {
 	backupOptions
 	agentDefrag
 	image, name, space, envFrom, signFrom string
+	serviceAccount, node                  string
+	port                                  int
+	proveEvery                            time.Duration
+
+	place store.Location
 }
 
 // newAgentCommand builds "kubectl etcd agent".
@@ -57,83 +53,124 @@ func newAgentCommand(s *session) *cobra.Command {
 		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample, GroupID: groupBackup,
 		Args: onlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(newAgentManifestCommand(s))
+	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s), newAgentRunCommand(s))
 	return c
 }
 
-func newAgentManifestCommand(s *session) *cobra.Command {
-	o := &agentOptions{backupOptions: backupOptions{target: newTarget(s)}}
-	c := &cobra.Command{
-		Use: "manifest [CLUSTER]", Short: "Print the YAML of the backup agent", Long: agentLong, Example: agentExample,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			o.follow = true
-			if o.image == "" {
-				return again(usagef("--image is missing: build the image with make image in this program's source, and push it to your registry"), "--image", "REGISTRY/kubectl-etcd:TAG")
-			}
-			if o.defrag {
-				return o.runDefrag(c.Context(), c.Flags(), args)
-			}
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			if !o.toArchive() {
-				return again(usagef("--archive is missing: say where to store the backups"), "--archive", "s3://BUCKET/PREFIX")
-			}
-			return o.run(c.Context())
-		},
-	}
-	flags := c.Flags()
-	flags.StringVar(&o.image, "image", relayImage, "container `IMAGE` that contains kubectl-etcd")
-	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the Deployment (with --defrag, of the CronJob: default kubectl-etcd-defrag)")
-	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the Deployment or CronJob")
-	o.addDefrag(flags)
+func newAgentOptions(s *session) agentOptions {
+	return agentOptions{backupOptions: backupOptions{target: newTarget(s), abortAtQuota: "90%", now: time.Now}}
+}
+
+// addAgentFlags adds the flags that install and manifest share, besides those of the backup.
+func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
+	o.addAgentName(flags)
 	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
 	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with the key to sign backups with, in its field sign-key")
-	o.abortAtQuota = "90%"
-	o.addArchiveFlags(flags)
-	o.addFlags(flags)
-	return c
+	flags.StringVar(&o.node, "node", "", "run the agent only on this control plane `NODE`")
+	addDaemonFlags(flags, &o.port, &o.proveEvery)
 }
 
-func (o *agentOptions) run(ctx context.Context) error {
-	cluster, k, err := o.cluster(ctx)
-	if err != nil {
+func (o *agentOptions) addAgentName(flags *pflag.FlagSet) {
+	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet")
+	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents")
+}
+
+// addDaemonFlags adds the flags that only a running agent has.
+func addDaemonFlags(flags *pflag.FlagSet, port *int, proveEvery *time.Duration) {
+	flags.IntVar(port, "agent-port", agent.DefaultPort, "`PORT` on each node's loopback address at which its agent answers")
+	flags.DurationVar(proveEvery, "prove-every", 24*time.Hour, "`TIME` between the proofs that the backup can be restored; 0 for none")
+}
+
+// checkDaemonFlags checks the values of addDaemonFlags.
+func checkDaemonFlags(port int, proveEvery time.Duration) error {
+	switch {
+	case port < 1 || port > 65535:
+		return againWithout(usagef("--agent-port %d is not a port: use 1 to 65535, or leave it out", port), "--agent-port", "--yes")
+	case proveEvery != 0 && proveEvery < minEvery:
+		return withHint(usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, minEvery),
+			"run this: %s", command.Again("--prove-every", "TIME").Without("--yes"))
+	}
+	return nil
+}
+
+// completeAgent checks the flags for the backup. Without a retention rule, it keeps 48 hours and 14 days.
+func (o *agentOptions) completeAgent() (err error) {
+	if o.take(o.getenv); o.location == "" {
+		return withHint(usagef("--archive is missing: say where to store the backups"), "run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--yes"))
+	}
+	if o.place, err = store.ParseLocation(o.location); err != nil {
 		return err
 	}
+	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+		return withHint(usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder),
+			"run this: %s", command.Again("--archive", "LOCATION").Without(o.location, "--yes"))
+	}
+	if _, err := metricsPort(o.metrics); err != nil {
+		return err
+	}
+	if err := o.completeSchedule(); err != nil {
+		return err
+	}
+	if o.keep.rules.IsZero() && !o.keep.all {
+		o.keep.within, o.keep.rules.Daily = "48h", 14
+	}
+	return checkDaemonFlags(o.port, o.proveEvery)
+}
+
+// metricsPort returns the port of --metrics, or 0 without that flag.
+func metricsPort(address string) (int, error) {
+	if address == "" {
+		return 0, nil
+	}
+	_, text, _ := net.SplitHostPort(address) // then text is empty
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || port == 0 {
+		return 0, withHint(usagef("--metrics %q is not an address with a port, such as :9979", address), "run this: %s", command.Again("--metrics", "ADDRESS").Without("--yes"))
+	}
+	return int(port), nil
+}
+
+// options returns the description of the agents of a cluster.
+func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k *connect.Kubernetes) (agent.Options, store.ArchiveID, error) {
 	id, uid, err := o.archiveIdentity(ctx, cluster.Name, k)
 	if err != nil {
-		return err
+		return agent.Options{}, id, err
+	}
+	if err := id.Validate(); err != nil {
+		return agent.Options{}, id, &usageError{err}
 	}
 	files := nodeFilesOf(cluster)
 	if files == nil {
-		return withHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
+		return agent.Options{}, id, withHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
 			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
-	options := agent.Options{
-		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom,
-		CA: files.CA, Cert: files.Cert, Key: files.Key,
-		Args: o.args(cluster, id.Name, id.Etcd, uid),
+	if nodes := nodesOf(cluster); o.node != "" && !slices.Contains(nodes, o.node) {
+		return agent.Options{}, id, withHint(usagef("--node %s has no member of etcd %s", o.node, cluster.Name),
+			"choose one of %s: %s", strings.Join(nodes, ", "), command.Again("--node", "NODE").Without("--yes"))
 	}
-	if !strings.Contains(o.location, "://") {
-		if !filepath.IsAbs(o.location) {
-			return again(usagef("--archive %s: use an absolute path for a folder on the node", o.location), "--archive", "/mnt/backups")
-		}
-		options.Folder = o.location
-		o.notice("warning: this folder is on the same node as etcd: mount storage from another machine there, or use --archive s3://BUCKET/PREFIX")
+	ca, err := o.readCA()
+	if err != nil {
+		return agent.Options{}, id, err
 	}
 	if o.signKey != "" && o.signFrom == "" {
 		o.notice("warning: the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
 			o.signKey, command.Quote(o.space), command.Quote(o.signKey))
 	}
-	return o.printYAML(agent.Objects(options))
+	metrics, _ := metricsPort(o.metrics) // checked before
+	return agent.Options{
+		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
+		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node,
+		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca),
+		Args: o.args(cluster, id.Name, id.Etcd, uid),
+	}, id, nil
 }
 
 // cluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
-// found would be permanently missing from the manifest.
-func (o *agentOptions) cluster(ctx context.Context) (discover.Cluster, *connect.Kubernetes, error) {
-	k, err := o.find(ctx)
+// found would get no agent.
+func (t *target) cluster(ctx context.Context) (discover.Cluster, *connect.Kubernetes, error) {
+	k, err := t.find(ctx)
 	if err != nil {
 		return discover.Cluster{}, nil, err
 	}
@@ -142,7 +179,7 @@ func (o *agentOptions) cluster(ctx context.Context) (discover.Cluster, *connect.
 		return discover.Cluster{}, nil, err
 	}
 	for _, note := range k.Notes {
-		o.notice("note: %s", note)
+		t.notice("note: %s", note)
 	}
 	return cluster, k, nil
 }
@@ -157,12 +194,21 @@ func nodeFilesOf(c discover.Cluster) *discover.NodeFiles {
 	return nil
 }
 
+func nodesOf(c discover.Cluster) (nodes []string) {
+	for _, pod := range c.Pods {
+		nodes = append(nodes, pod.Node)
+	}
+	return nodes
+}
+
 // args returns the arguments of the backup, which runs without Kubernetes.
 func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
-	args := []string{
-		"--endpoints", strings.Join(endpointsOf(c), ","), "--archive", o.location, "--archive-name", name, "--archive-etcd", etcdName,
-		"--cluster-uid", uid, "--every", o.every.String(), "--flush", o.flush.String(), "--spool-max", o.spoolMax, "--rate", o.rate,
+	args := []string{"--endpoints", ownMember(c), "--archive", o.place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	if uid != "" {
+		args = append(args, "--cluster-uid", uid)
 	}
+	args = append(args, "--every", shortDuration(o.every), "--flush", shortDuration(o.flush), "--prove-every", shortDuration(o.proveEvery),
+		"--spool-max", o.spoolMax, "--rate", o.rate)
 	for _, r := range o.recipients {
 		for _, key := range publicKeys(r) {
 			args = append(args, "--recipient", key)
@@ -177,17 +223,28 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 	return append(args, o.keep.args()...)
 }
 
-// endpointsOf returns the members' client URLs, as their nodes reach them.
-func endpointsOf(c discover.Cluster) []string {
-	var endpoints []string
-	for _, pod := range c.Pods {
-		scheme := "http://"
-		if pod.TLS {
-			scheme = "https://"
-		}
-		endpoints = append(endpoints, scheme+net.JoinHostPort(pod.PodIP, strconv.Itoa(pod.ClientPort)))
+// shortDuration writes a duration without its zero parts: 30m, and not 30m0s.
+func shortDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
 	}
-	return endpoints
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// ownMember returns the URL at which a pod on a node's network reaches that node's member.
+func ownMember(c discover.Cluster) string {
+	if len(c.Pods) == 0 {
+		return ""
+	}
+	scheme := "http://"
+	if c.Pods[0].TLS {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Pods[0].ClientPort))
 }
 
 // publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
@@ -203,20 +260,4 @@ func publicKeys(recipient string) (keys []string) {
 		}
 	}
 	return keys
-}
-
-func (o *agentOptions) printYAML(objects []runtime.Object) error {
-	var out bytes.Buffer
-	for i, object := range objects {
-		b, err := yaml.Marshal(object)
-		if err != nil {
-			return fmt.Errorf("print manifest: %w", err)
-		}
-		if i > 0 {
-			out.WriteString("---\n")
-		}
-		out.Write(bytes.ReplaceAll(b, []byte("status: {}\n"), nil))
-	}
-	_, err := render.Raw(o.Out).Write(out.Bytes())
-	return err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/robfig/cron/v3"
@@ -24,15 +23,15 @@ var forwardedFlags = []struct {
 	{"min-free", isBytes}, {"min-fragmentation", isShare}, {"min-quota-usage", isShare}, {"disk-speed", isBytes}, {"settle", isDuration},
 }
 
-// agentDefrag are the flags of "kubectl etcd agent manifest --defrag".
+// agentDefrag are the flags of "kubectl etcd agent install --defrag" and "manifest --defrag".
 type agentDefrag struct {
 	defrag   bool
 	schedule string
 	values   map[string]*string // by flag
 }
 
-func (d *agentDefrag) addDefrag(flags *pflag.FlagSet) {
-	flags.BoolVar(&d.defrag, "defrag", false, "print a CronJob that defragments etcd, instead of the backup agent")
+func (d *agentDefrag) addDefrag(flags *pflag.FlagSet, usage string) {
+	flags.BoolVar(&d.defrag, "defrag", false, usage)
 	flags.StringVar(&d.schedule, "schedule", "17 3 * * 0", "with --defrag: `CRON` schedule, in the time zone of the controller-manager")
 	d.values = map[string]*string{}
 	for _, f := range forwardedFlags {
@@ -49,8 +48,8 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 	if err != nil {
 		return err
 	}
-	if owner := cluster.Owner; owner.Managed {
-		return withHint(fmt.Errorf("%s manages etcd %q: use its own procedure to defragment it", owner.Kind, cluster.Name), "%s", cmp.Or(owner.Upkeep, owner.Advice))
+	if err := refuseOwnedDefrag(cluster); err != nil {
+		return err
 	}
 	files := nodeFilesOf(cluster)
 	if files == nil {
@@ -59,17 +58,26 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
 	return o.printYAML(agent.Defragmentation(agent.Options{
-		Namespace: o.space, Name: o.name, Image: o.image, CA: files.CA, Cert: files.Cert, Key: files.Key,
-		Args: slices.Concat([]string{"--auto", "--endpoints", strings.Join(endpointsOf(cluster), ",")}, o.agentDefrag.args(flags), maxPauseArgs(cluster)),
+		Namespace: o.space, Name: o.name, Image: o.image, CA: files.CA, Cert: files.Cert, Key: files.Key, Node: o.node,
+		Args: o.defragArgs(flags, cluster),
 	}, o.schedule))
+}
+
+func refuseOwnedDefrag(cluster discover.Cluster) error {
+	if owner := cluster.Owner; owner.Managed {
+		return withHint(fmt.Errorf("%s manages etcd %q: use its own procedure to defragment it", owner.Kind, cluster.Name), "%s", cmp.Or(owner.Upkeep, owner.Advice))
+	}
+	return nil
+}
+
+// defragArgs returns the arguments of the CronJob's defrag.
+func (d *agentDefrag) defragArgs(flags *pflag.FlagSet, cluster discover.Cluster) []string {
+	return slices.Concat([]string{"--auto", "--endpoints", ownMember(cluster), "--all-members"}, d.args(flags), maxPauseArgs(cluster))
 }
 
 func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error {
 	if err := o.target.complete(args); err != nil {
 		return err
-	}
-	if _, err := cron.ParseStandard(o.schedule); err != nil {
-		return again(usagef("--schedule %q is not a cron schedule: %w", o.schedule, err), "--schedule", "0 3 * * *")
 	}
 	if o.location != "" {
 		return againWithout(usagef("--defrag and --archive can't be combined: run the command twice, once with each of them"), "--archive")
@@ -77,11 +85,19 @@ func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error
 	if !flags.Changed("agent-name") {
 		o.name = "kubectl-etcd-defrag"
 	}
+	return o.checkDefrag(flags)
+}
+
+// checkDefrag checks the schedule and the forwarded flags.
+func (d *agentDefrag) checkDefrag(flags *pflag.FlagSet) error {
+	if _, err := cron.ParseStandard(d.schedule); err != nil {
+		return withHint(usagef("--schedule %q is not a cron schedule: %w", d.schedule, err), "for example: %s", command.Again("--schedule", "0 3 * * *").Without("--yes"))
+	}
 	for _, f := range forwardedFlags {
 		if !flags.Changed(f.name) {
 			continue
 		}
-		if err := f.check(*o.values[f.name]); err != nil {
+		if err := f.check(*d.values[f.name]); err != nil {
 			return againWithout(usagef("--%s %w", f.name, err), "--"+f.name)
 		}
 	}

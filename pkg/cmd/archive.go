@@ -48,8 +48,9 @@ type archiveFlags struct {
 	trusted      []string
 	timeline     string
 	scratchDir   string
-	signed       bool // its agent signs, whatever the archive contains now
-	writesBack   bool // what is read may get into the cluster, so a signed archive needs trusted
+	access       store.Access // of the agent that writes it
+	signed       bool         // its agent signs, whatever the archive contains now
+	writesBack   bool         // what is read may get into the cluster, so a signed archive needs trusted
 }
 
 func (f *archiveFlags) addPlace(flags *pflag.FlagSet) {
@@ -216,7 +217,7 @@ func (f *archiveFlags) openBucket(ctx context.Context, create bool) (*store.Buck
 	if err != nil {
 		return nil, err
 	}
-	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: ca})
+	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: slices.Concat(ca, f.access.CA), Env: f.access.Env})
 }
 
 // maxCAFile is several times the size of all public roots together.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // findArchive chooses an archive for history that the running etcd no longer has: the one in the environment,
@@ -51,6 +53,7 @@ func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.
 				"copy or mount that folder here, then run this: %s", command.Again("--archive", "DIR"))
 		}
 		f.location, f.archiveName, t.name = location, cmp.Or(f.archiveName, agent.Flag(pod.Spec, "--archive-name")), c.Name
+		f.access = agentAccess(ctx, t, c, agent.OptionsOf(pod.ObjectMeta, pod.Spec))
 		f.signed = agent.Flag(pod.Spec, "--sign-key") != ""
 		t.hintFlags.Archive = []string{"--archive", f.location, "--archive-name", f.archiveName}
 		if f.caFile != "" {
@@ -59,4 +62,24 @@ func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.
 		break
 	}
 	return nil
+}
+
+// ownLogin lists the variables with which users choose their own access to a store.
+var ownLogin = []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT"}
+
+// agentAccess returns an agent's way to its store: its CA and, unless the user has chosen a login, its keys.
+func agentAccess(ctx context.Context, t *target, c *connect.Cluster, o agent.Options) store.Access {
+	access := store.Access{CA: []byte(o.StoreCA)}
+	if o.EnvFrom == "" || slices.ContainsFunc(ownLogin, func(name string) bool { return t.getenv(name) != "" }) {
+		return access
+	}
+	env, err := agent.SecretEnv(ctx, c.Kubernetes.Client.CoreV1(), o.Namespace, o.EnvFrom)
+	if err != nil {
+		t.log.Info("can't use the agent's keys for the store", "because", err)
+	}
+	if env["AWS_ACCESS_KEY_ID"]+env["AZURE_STORAGE_KEY"]+env["AZURE_STORAGE_SAS_TOKEN"]+env["AZURE_STORAGE_CONNECTION_STRING"] != "" {
+		t.notice("using the keys for the store in Secret %s/%s", o.Namespace, o.EnvFrom)
+		access.Env = env
+	}
+	return access
 }

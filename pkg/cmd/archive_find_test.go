@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 func TestFindArchive(t *testing.T) {
@@ -29,7 +30,7 @@ func TestFindArchive(t *testing.T) {
 		"one that signs":        {namespace: "kube-system", etcd: "main", location: "s3://a", want: "s3://a", signKey: "key"},
 	} {
 		var installed agentOptions
-		installed.location = test.location
+		installed.place, _ = store.ParseLocation(test.location)
 		template := agent.Objects(agent.Options{SignKey: test.signKey, Args: installed.args(discover.Cluster{}, "prod", test.etcd, "uid")})[0].(*appsv1.Deployment).Spec.Template
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		pod.Namespace, pod.Annotations, pod.Spec.NodeName = test.namespace, map[string]string{test.annotation: ""}, "node1"

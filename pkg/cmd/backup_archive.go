@@ -59,23 +59,13 @@ func (o *backupOptions) completeArchive() (err error) {
 		return o.intoArchive(usagef("--sign-key works only with an archive: add --archive LOCATION"))
 	case !o.toArchive():
 		return nil
-	case o.every < minEvery:
-		return again(usagef("--every %s is too short, because a full backup reads the whole database; use at least %s", o.every, minEvery), "--every", "30m")
-	case o.flush < time.Second:
-		return again(usagef("--flush %s is too short: use at least 1s", o.flush), "--flush", "10s")
 	}
 	if o.follow {
 		if err := o.linesOnly("--follow"); err != nil {
 			return err
 		}
 	}
-	if o.spoolBytes, err = parseBytes(o.spoolMax); err != nil {
-		return again(usagef("--spool-max: %w", err), "--spool-max", "1GiB")
-	}
-	if o.rateBytes, err = parseBytes(o.rate); err != nil {
-		return again(usagef("--rate: %w", err), "--rate", "20MB")
-	}
-	if err := o.keep.complete(); err != nil {
+	if err := o.completeSchedule(); err != nil {
 		return err
 	}
 	if o.dryRun {
@@ -87,6 +77,23 @@ func (o *backupOptions) completeArchive() (err error) {
 	}
 	o.writer, err = o.writerKeys(o.session)
 	return err
+}
+
+// completeSchedule checks how often and how fast backups are taken, and which are kept.
+func (o *backupOptions) completeSchedule() (err error) {
+	switch {
+	case o.every < minEvery:
+		return again(usagef("--every %s is too short, because a full backup reads the whole database; use at least %s", o.every, minEvery), "--every", "30m")
+	case o.flush < time.Second:
+		return again(usagef("--flush %s is too short: use at least 1s", o.flush), "--flush", "10s")
+	}
+	if o.spoolBytes, err = parseBytes(o.spoolMax); err != nil {
+		return again(usagef("--spool-max: %w", err), "--spool-max", "1GiB")
+	}
+	if o.rateBytes, err = parseBytes(o.rate); err != nil {
+		return again(usagef("--rate: %w", err), "--rate", "20MB")
+	}
+	return o.keep.complete()
 }
 
 // intoArchive adds to err the command line that backs up into an archive.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -35,17 +36,8 @@ func (o *backupOptions) followInto(ctx context.Context, options backup.ArchiveOp
 		return err
 	}
 	defer func() { err = errors.Join(err, watch.close()) }()
-	options.OnNotice = func(n backup.Notice) {
-		watch.see(n)
-		log.see(n)
-	}
-	if !o.keep.all {
-		options.AfterBase = func(ctx context.Context) error {
-			return o.keep.apply(ctx, options.Archive.Own(), o.now(), log.pruned)
-		}
-	}
 	o.endless = true
-	err = backup.Follow(ctx, options)
+	err = backup.Follow(ctx, o.observed(options, log, watch))
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		if err.Error() != context.Canceled.Error() { // there is another error, too
 			log.line(o.now(), "error", err.Error(), nil)
@@ -56,11 +48,27 @@ func (o *backupOptions) followInto(ctx context.Context, options backup.ArchiveOp
 	return err
 }
 
+// observed returns the options with the log, the metrics, and the pruning after each base.
+func (o *backupOptions) observed(options backup.ArchiveOptions, log *followLog, watch *metrics) backup.ArchiveOptions {
+	options.OnNotice = func(n backup.Notice) {
+		watch.see(n)
+		log.see(n)
+	}
+	if !o.keep.all {
+		options.AfterBase = func(ctx context.Context) error {
+			return o.keep.apply(ctx, options.Archive.Own(), o.now(), log.pruned)
+		}
+	}
+	return options
+}
+
 // followLog writes a line for every event.
 type followLog struct {
 	out   io.Writer
 	json  bool
 	every time.Duration
+
+	mu sync.Mutex // for out
 }
 
 func (l *followLog) see(n backup.Notice) {
@@ -125,6 +133,8 @@ func (l *followLog) pruned(p *store.Pruning) {
 }
 
 func (l *followLog) line(at time.Time, what, text string, fields map[string]any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if !l.json {
 		_, _ = fmt.Fprintln(l.out, strings.TrimRight(fmt.Sprintf("%s  %-9s %s", render.Time(at), what, render.Message(text)), " "))
 		return

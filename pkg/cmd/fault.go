@@ -14,6 +14,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -297,6 +299,12 @@ func plainHints(err error) []command.Text {
 			command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node"))},
 		{recover.ErrPartial, command.Textf("use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "snapshot.db", "--live", "--etcd", "events"))},
 		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release that you use here (%s), and pass its kubectl-etcd: %s", command.New(command.Nothing, "version"), command.Again("--program", "FILE"))},
+		{nodeprogram.ErrDynamic, command.Textf("build it again with CGO_ENABLED=0 in the environment, and pass that file: %s", command.Again("--program", "FILE"))},
+		{agent.ErrHelm, command.Textf("change it with helm upgrade, or remove it with helm uninstall")},
+		{agent.ErrNoNode, command.Textf("see which members are down: %s", seeStatus)},
+		{agent.ErrExpiringKeys, command.Textf("use keys that don't expire, or a workload identity: %s", command.Again("--service-account", "NAME").Without("--env-from", "--yes"))},
+		{agent.ErrNotStarted, command.Textf("see each agent: %s", seeAgents)},
+		{agent.ErrNotReadBack, command.Textf("see each agent: %s", seeAgents)},
 		{remote.ErrNoData, command.Textf("name a backup: %s", command.Again("--from-file", "snapshot.db"))},
 		{recover.ErrNoOldData, command.Textf("restore a backup instead: %s", command.New(command.Nothing, "recover", "snapshot.db"))},
 		{recover.ErrUndone, command.Textf("nothing to do; see whether etcd works: %s", seeStatus)},

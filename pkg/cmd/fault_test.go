@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -48,7 +49,7 @@ var sentinels = map[string]error{
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
-	"recover.ErrPartial": recover.ErrPartial, "remote.ErrProgram": remote.ErrProgram, "remote.ErrNoData": remote.ErrNoData,
+	"recover.ErrPartial": recover.ErrPartial, "remote.ErrNoData": remote.ErrNoData,
 	"recover.ErrNoOldData": recover.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrNoKeys": registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,
 	"relay.ErrForeign": relay.ErrForeign, "relay.ErrTarget": relay.ErrTarget, "relay.ErrMember": relay.ErrMember,
@@ -66,6 +67,8 @@ var sentinels = map[string]error{
 	"store.ErrRegion": store.ErrRegion, "store.ErrPathStyle": store.ErrPathStyle, "store.ErrPlainHTTP": store.ErrPlainHTTP, "store.ErrUnknownCA": store.ErrUnknownCA,
 	"store.ErrServerName": store.ErrServerName, "store.ErrExpired": store.ErrExpired, "store.ErrCA": store.ErrCA, "store.ErrClock": store.ErrClock,
 	"store.ErrDenied": store.ErrDenied, "store.ErrWrongKeys": store.ErrWrongKeys, "store.ErrNoKeys": store.ErrNoKeys, "store.ErrNoStaticKeys": store.ErrNoStaticKeys,
+	"agent.ErrHelm": agent.ErrHelm, "agent.ErrNoNode": agent.ErrNoNode, "agent.ErrExpiringKeys": agent.ErrExpiringKeys,
+	"agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,

@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
-// TestBackupJobs: a job that is suspended, or has ended for good, neither counts as a
+// TestBackupJobs: a job that is suspended neither counts as a
 // backup nor is overdue.
 func TestBackupJobs(t *testing.T) {
 	on := time.Now().Add(-time.Hour)
@@ -23,22 +23,13 @@ func TestBackupJobs(t *testing.T) {
 		job.Status.LastSuccessfulTime = &metav1.Time{Time: on}
 		return job
 	}
-	agent := func(name string, phase corev1.PodPhase) *corev1.Pod {
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ops", Name: name, Labels: map[string]string{"app.kubernetes.io/name": "kubectl-etcd-agent"}}}
-		pod.Status.Phase = phase
-		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Ready: phase == corev1.PodRunning}}
-		return pod
-	}
-	static := agent("agent-worker7", corev1.PodRunning)
-	static.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: ""}
-	client := fake.NewClientset(static, cron("etcd-daily", false), cron("etcd-of-old", true),
-		agent("agent-1", corev1.PodRunning), agent("agent-0", corev1.PodFailed), agent("agent-2", corev1.PodPending))
+	client := fake.NewClientset(cron("etcd-daily", false), cron("etcd-of-old", true))
 	jobs := (&kubeHealth{Kubernetes: &connect.Kubernetes{Client: client}}).jobs(t.Context())
 	got := map[string]bool{} // has succeeded
 	for _, job := range jobs.Value {
 		got[job.Name] = !job.LastSuccess.IsZero()
 	}
-	if len(got) != 3 || !got["etcd-daily"] || !got["agent-1"] || got["agent-2"] {
+	if len(got) != 1 || !got["etcd-daily"] {
 		t.Errorf("%v %s", got, jobs.Reason)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -43,6 +44,7 @@ func (k *kubeHealth) look(whole context.Context) *health.Kubernetes {
 	var asked sync.WaitGroup
 	asked.Go(func() { found.Metrics = k.metrics(ctx) })
 	asked.Go(func() { found.Jobs = k.jobs(ctx) })
+	asked.Go(func() { found.Agents = k.agents(ctx) })
 	asked.Go(func() { found.Nodes = k.nodes(ctx) })
 	asked.Go(func() { k.readKeys(whole, found) }) // without the timeout
 	asked.Wait()
@@ -126,7 +128,7 @@ func (k *kubeHealth) nodes(ctx context.Context) health.Fact[int] {
 	return health.Known(n)
 }
 
-// jobs returns the workloads that back up etcd in the cluster, recognized by name,
+// jobs returns the CronJobs that back up etcd in the cluster, recognized by name,
 // image or command.
 func (k *kubeHealth) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 	crons, err := k.Client.BatchV1().CronJobs("").List(ctx, metav1.ListOptions{})
@@ -139,35 +141,31 @@ func (k *kubeHealth) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 			found = append(found, cronBackup(job))
 		}
 	}
-	agents, err := k.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{LabelSelector: agentSelector})
-	if err != nil {
-		return health.Unknown[[]health.BackupJob](whyNot("pods", err))
-	}
-	for i := range agents.Items {
-		if phase := agents.Items[i].Status.Phase; phase == corev1.PodFailed || phase == corev1.PodSucceeded {
-			continue // it was evicted, and another pod has replaced it
-		}
-		if _, static := agents.Items[i].Annotations[corev1.MirrorPodAnnotationKey]; static {
-			continue // an agent belongs to a Deployment; this pod is only reported by a node
-		}
-		found = append(found, agentBackup(&agents.Items[i], time.Now()))
-	}
 	return health.Known(found)
 }
 
-// agentSelector selects the pods of "agent manifest".
-const agentSelector = "app.kubernetes.io/name=kubectl-etcd-agent"
-
-// agentBackup returns the backup of an agent. If its pod is ready, it is capturing changes; --archive shows
-// more.
-func agentBackup(pod *corev1.Pod, now time.Time) health.BackupJob {
-	job := health.BackupJob{Kind: "agent", Namespace: pod.Namespace, Name: pod.Name}
-	for _, status := range pod.Status.ContainerStatuses {
-		if status.Ready {
-			job.LastSuccess = now
+// agents returns what the backup agents say.
+func (k *kubeHealth) agents(ctx context.Context) (found []health.Agent) {
+	for _, b := range askAgents(ctx, k.Kubernetes, k.cluster.Cluster, k.timeout) {
+		one := health.Agent{Name: strings.Trim(b.Namespace+"/"+b.Name, "/"), Text: strings.Join(append([]string{backupSummary(b)}, b.Reasons...), "; "), Fix: backupFix(b)}
+		switch b.State {
+		case agent.None:
+			continue
+		case agent.Good:
+			one.Level = health.OK
+		case agent.Unknown:
+			one.Level = health.Unmeasured
+		case agent.Damaged:
+			one.Level = health.Critical
+		default:
+			one.Level = health.Warning
 		}
+		if b.Stored != nil {
+			one.Age = b.Stored.Age
+		}
+		found = append(found, one)
 	}
-	return job
+	return found
 }
 
 // isOff reports whether a job is suspended. A suspended job takes no backups and

@@ -30,6 +30,7 @@ var lessUsed = []string{
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
 	"override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
+	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.

@@ -64,8 +64,7 @@ func (s *session) keygen(path string, now time.Time) error {
 		return fmt.Errorf("make a key: %w", err)
 	}
 	recipient := identity.Recipient().String()
-	text := fmt.Sprintf("# created: %s by %s keygen\n# public key: %s\n%s\n", now.UTC().Format(time.RFC3339), commandName, recipient, identity)
-	if err := writeKey(path, []byte(text)); err != nil {
+	if err := writeKey(path, keyFileText(identity, now)); err != nil {
 		return err
 	}
 	made := struct {
@@ -76,6 +75,11 @@ func (s *session) keygen(path string, now time.Time) error {
 		return s.format.Print(s.Out, render.Object{Kind: "ArchiveKey", Name: filepath.Base(path), Value: made})
 	}
 	return s.showKey(path, "recipient", recipient, "--recipient", recipient)
+}
+
+// keyFileText returns a key file as age-keygen writes it.
+func keyFileText(identity *age.X25519Identity, now time.Time) []byte {
+	return fmt.Appendf(nil, "# created: %s by %s keygen\n# public key: %s\n%s\n", now.UTC().Format(time.RFC3339), commandName, identity.Recipient(), identity)
 }
 
 // keygenSigning creates a key pair to sign backups.

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -37,7 +38,8 @@ ETCDCTL_ENDPOINTS is ignored; use --endpoints.
 
 To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
 
-A certificate that expires within 30 days is a warning, within 7 days critical.
+A certificate that expires within 30 days is a warning, within 7 days critical. A continuous backup
+that is late, stopped or damaged is a warning.
 
 With --on-node the API server is not needed: the members are found through the files on the node
 (kubeadm and RKE2).
@@ -62,6 +64,8 @@ type clusterStatus struct {
 	etcd.Overview
 	Spread time.Duration `json:"spread"` // between the first and the last member's answer
 	Notes  []string      `json:"notes,omitempty"`
+	// Backups are the continuous backups. There is none if that can't be looked up, as with --endpoints.
+	Backups []agent.Backup `json:"backups,omitempty"`
 }
 
 // newStatusCommand builds "kubectl etcd status".
@@ -171,13 +175,33 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 	var group errgroup.Group
 	for i, c := range reached {
 		group.Go(func() error {
+			backups := make(chan []agent.Backup, 1)
+			group.Go(func() error { backups <- o.backupsOf(ctx, c); return nil })
 			overview, err := c.Observe(ctx, o.timeout)
 			overview.Verdict.Fix = o.fixFor(c, overview.Verdict.State, overview.Verdict.Fix)
 			clusters[i] = newClusterStatus(c, overview)
+			clusters[i].Backups = <-backups
 			return err
 		})
 	}
 	return clusters, group.Wait()
+}
+
+// backupsOf returns the state of the continuous backups of the control plane's own etcd.
+func (t *target) backupsOf(ctx context.Context, c *connect.Cluster) []agent.Backup {
+	switch {
+	case c.Kubernetes != nil && c.ControlPlane:
+		if backups := askAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || len(backups[0].Agents) > 0 {
+			return backups
+		}
+	case c.Node != nil && c.Name == "main" && t.nodeRoot == "/":
+		ctx, cancel := context.WithTimeout(ctx, t.timeout)
+		defer cancel()
+		if here, ok := agent.AskHere(ctx, agent.DefaultPort); ok {
+			return agent.Judge([]agent.Agent{here})
+		}
+	}
+	return nil
 }
 
 // defragOnNode is for users without a client certificate: while etcd is full, no pod can be created to get one.
@@ -266,6 +290,9 @@ func (o *statusOptions) hint(clusters []clusterStatus) {
 func (o *statusOptions) verdict(clusters []clusterStatus) error {
 	for _, c := range clusters {
 		level := c.Verdict.Level
+		if level == etcd.LevelOK && slices.ContainsFunc(c.Backups, func(b agent.Backup) bool { return b.State.Fails() }) {
+			level = etcd.LevelWarning
+		}
 		if o.failOn != "never" && (level == etcd.LevelCritical || level == etcd.LevelWarning && o.failOn == string(etcd.LevelWarning)) {
 			return exitWith(exitFindings)
 		}

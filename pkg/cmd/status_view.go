@@ -59,6 +59,9 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 		s.Text(0, "note: "+note, render.Dim)
 	}
 	s.Line()
+	for _, b := range c.Backups {
+		viewBackupLine(s, b)
+	}
 	viewVerdict(s, c.Verdict.State, levelTone(c.Verdict.Level), c.Verdict.Summary)
 	for _, reason := range c.Verdict.Reasons {
 		s.Item(reason, render.Plain)

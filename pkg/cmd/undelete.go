@@ -266,8 +266,7 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	case errors.Is(err, past.ErrNotDeleted):
 		return withHints(fmt.Errorf("%s %s not deleted in the time that etcd remembers: %w", what, was, err),
 			command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", seeBackups),
-			command.Textf("to keep every change from now on: %s", command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h")),
-			command.Textf("to let the cluster itself do that: %s", command.New(command.Nothing, "help", "agent")))
+			command.Textf("to keep every change from now on: %s", installAgent))
 	case errors.Is(err, past.ErrForgotten):
 		return withHint(fmt.Errorf("%s: %w", what, err), "look for an older state in your backups: %s", seeBackups)
 	case errors.Is(err, undelete.ErrTerminating):

@@ -173,7 +173,7 @@ func TestUndelete(t *testing.T) {
 				t.Fatal(err)
 			}
 			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") ||
-				!strings.Contains(stderr, "since 2026-07-25") || !strings.Contains(stderr, "backup --follow") || !strings.Contains(stderr, "help agent") {
+				!strings.Contains(stderr, "since 2026-07-25") || !strings.Contains(stderr, "agent install") {
 				t.Errorf("%s: after the compaction: code %d, %s", name, code, stderr)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -112,6 +113,7 @@ type Kubernetes struct {
 	Counts          Fact[map[string]int64] // number of keys by resource, for example "deployments.apps"
 	Large           Fact[[]Object]         // the largest objects
 	Jobs            Fact[[]BackupJob]
+	Agents          []Agent
 	Nodes           Fact[int]
 }
 
@@ -136,6 +138,15 @@ type BackupJob struct {
 	Kind, Namespace, Name string
 	LastSuccess           time.Time     // zero if it has never succeeded
 	Every                 time.Duration // 0 if unknown
+}
+
+// Agent is the state of a continuous backup, as its agents report it.
+type Agent struct {
+	Name  string
+	Level Level // Unmeasured if they can't be asked
+	Text  string
+	Fix   command.Text
+	Age   time.Duration // of the newest state that the store has confirmed; 0 if unknown
 }
 
 // Archive describes what the given archive contains of this cluster.

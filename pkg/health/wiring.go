@@ -55,9 +55,9 @@ func wiringChecks() []Check {
 		{
 			ID: "H57", Title: "backups", Category: Wiring, judge: judgeBackups,
 			Limits:   []string{"backup-age", "backup-age-critical", "backup-late", "backup-late-critical"},
-			Measures: "the newest change in the archive, else the last success of what in the cluster backs etcd up",
+			Measures: "the newest change in the archive, else what the store has confirmed to the agents, and the last success of backup CronJobs",
 			Source:   kubeClusters + " (back up periodically); Gardener (2 and 3 times the interval); the ages are ours",
-			Remedy:   command.Textf("take a backup now: %s; to back up every change from now on, create a key: %s; then pass its public key, and a folder or s3:// URL: %s", backupNow, createKey, followChanges),
+			Remedy:   command.Textf("take a backup now: %s; back up every change from now on: %s", backupNow, installAgent),
 		},
 		{
 			ID: "H58", Title: "members' pods", Category: Wiring, judge: judgePods, Limits: []string{"restart-window"},

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -418,6 +419,13 @@ func backupsCases() []checkCase {
 			f.Kubernetes.Jobs = Known(jobs)
 		}
 	}
+	agents := func(agent Agent) func(*Facts) {
+		return func(f *Facts) {
+			jobs()(f)
+			agent.Name, agent.Fix = "kube-system/a", command.Textf("read their logs")
+			f.Kubernetes.Agents = []Agent{agent}
+		}
+	}
 	return []checkCase{
 		{id: "H57", name: "followed", change: resize(3), level: OK, says: "in archive /backup is from 5s ago"},
 		{id: "H57", name: "a day late", change: captured(26 * time.Hour), level: Warning, says: "26h0m ago", fix: "start it again: kubectl etcd backup --follow"},
@@ -432,7 +440,7 @@ func backupsCases() []checkCase {
 			captured(26 * time.Hour)(f)
 			f.Archive.Value.LastVerify = time.Time{}
 		}},
-		{id: "H57", name: "an archive of nothing", level: Warning, says: "contains nothing", fix: "backup --follow", change: func(f *Facts) {
+		{id: "H57", name: "an archive of nothing", level: Warning, says: "contains nothing", fix: "agent install", change: func(f *Facts) {
 			f.Archive = Known(Archive{Location: "/backup"})
 		}},
 		{id: "H57", name: "job", change: jobs(backupJob(time.Hour, 6*time.Hour)), level: OK, says: "CronJob kube-system/etcd-backup last succeeded 1h0m ago, and is due every 6h0m"},
@@ -443,7 +451,11 @@ func backupsCases() []checkCase {
 		{id: "H57", name: "job that never succeeded", change: jobs(BackupJob{Kind: "CronJob", Namespace: "a", Name: "b"}), level: Warning, says: "CronJob a/b has never succeeded"},
 		{id: "H57", name: "job of a tenant", change: jobs(BackupJob{Kind: "agent", Namespace: "shop", Name: "b", LastSuccess: noon}), level: Warning, says: "none is in kube-system"},
 		{id: "H57", name: "agent that is not ready", change: jobs(BackupJob{Kind: "agent", Namespace: "kube-system", Name: "b"}), level: Warning, says: "never succeeded", fix: "kubectl describe pod b"},
-		{id: "H57", name: "none", change: jobs(), level: Warning, says: "Velero, can't be seen", fix: "kubectl etcd backup --follow"},
+		{id: "H57", name: "none", change: jobs(), level: Warning, says: "Velero, can't be seen", fix: "kubectl etcd agent install"},
+		{id: "H57", name: "agents that keep up", change: agents(Agent{Level: OK, Text: "up to 6s ago"}), level: OK, says: "agent kube-system/a: up to 6s ago"},
+		{id: "H57", name: "agents that are late", change: agents(Agent{Level: Warning, Text: "only up to 2m ago", Age: 2 * time.Minute}), level: Warning, says: "only up to 2m ago", fix: "read their logs"},
+		{id: "H57", name: "agents that are days late", change: agents(Agent{Level: Warning, Text: "only up to 4d ago", Age: 96 * time.Hour}), level: Critical, says: "4d ago"},
+		{id: "H57", name: "agents that can't be asked", change: agents(Agent{Level: Unmeasured, Text: "no writer could be asked"}), level: Unmeasured, says: "no writer could be asked"},
 		{id: "H57", name: "none of the events'", level: Info, says: "only events would be lost", change: func(f *Facts) {
 			asEvents(f)
 			jobs()(f)

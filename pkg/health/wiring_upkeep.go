@@ -28,7 +28,7 @@ func judgeBackups(f *Facts, limits Limits, o *outcome) {
 // The commands that fix missing backups.
 var (
 	backupNow     = command.New(command.Cluster, "backup", "-f", "snapshot.db")
-	createKey     = command.New(command.Nothing, "keygen", "-f", "archive-key.txt")
+	installAgent  = command.New(command.Cluster, "agent", "install", "s3://BUCKET/PREFIX")
 	followChanges = command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h", "--keep-daily", "14")
 )
 
@@ -59,6 +59,11 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 
 func (f *Facts) judgeJobs(limits Limits, o *outcome) {
 	k := f.Kubernetes
+	if k != nil && k.Serves != "" {
+		for _, agent := range k.Agents {
+			judgeAgent(agent, limits, o)
+		}
+	}
 	switch {
 	case k == nil:
 		o.unknown("backup jobs", f.WithoutKubernetes)
@@ -71,12 +76,27 @@ func (f *Facts) judgeJobs(limits Limits, o *outcome) {
 			judgeJob(job, f.At, limits, o)
 		}
 		// Any tenant can create a job that looks like a backup.
-		if k.Serves != "events" && !slices.ContainsFunc(k.Jobs.Value, func(job BackupJob) bool { return job.Namespace == "kube-system" }) {
+		if k.Serves != "events" && len(k.Agents) == 0 && !slices.ContainsFunc(k.Jobs.Value, func(job BackupJob) bool { return job.Namespace == "kube-system" }) {
 			o.warn("the backup jobs may be for another etcd, because none is in kube-system")
 			o.fixSummary("move your job to kube-system, or check the backups themselves: %s", command.New(command.Cluster, "health", "--archive", "LOCATION"))
 		}
-	default:
+	case len(k.Agents) == 0:
 		sayNoBackup(k, o)
+	}
+}
+
+func judgeAgent(agent Agent, limits Limits, o *outcome) {
+	name := strings.TrimSpace("agent " + agent.Name)
+	switch {
+	case agent.Level == Unmeasured:
+		o.unknown(name, agent.Text)
+		return
+	case agent.Age.Seconds() >= limits.at("backup-age-critical"):
+		agent.Level = Critical
+	}
+	o.say(agent.Level, "%s: %s", name, agent.Text)
+	if o.leads && agent.Level.AtLeast(Warning) {
+		o.remedy = agent.Fix
 	}
 }
 

@@ -1,0 +1,215 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const installExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  kubectl etcd agent install s3://bucket/etcd
+
+  # Change a setting, or upgrade to this version; all other settings stay
+  kubectl etcd agent install --keep-within 7d --keep-daily 30`
+
+const installLong = `Starts the continuous backup on the control plane nodes, and ends when the first backup was read back.
+
+It tries the store, shows its plan, and asks. It creates the private key archive-key.txt, unless that
+file exists or you give --recipient. It copies your keys for the store into a Secret, unless you give
+--env-from or --service-account. Without an image, it copies this program to the nodes.
+
+By default, every change is kept for 48 hours, and one full backup per day for 14 days.
+
+Run it again to change settings, to upgrade, after a node has joined, or to replace the single agent
+of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are.
+
+LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
+or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
+
+// installAgent is the command that starts a continuous backup.
+var installAgent = command.New(command.Cluster, "agent", "install", "s3://BUCKET/PREFIX")
+
+// installOptions are the options of "kubectl etcd agent install".
+type installOptions struct {
+	agentOptions
+	flags                         *pflag.FlagSet
+	yes, copyCredentials, untried bool
+
+	key archiveKey
+}
+
+func newAgentInstallCommand(s *session) *cobra.Command {
+	o := &installOptions{agentOptions: newAgentOptions(s)}
+	c := &cobra.Command{
+		Use: "install [LOCATION]", Short: "Start or change the continuous backup", Long: installLong, Example: installExample,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	o.flags = c.Flags()
+	o.flags.BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	o.flags.BoolVar(&o.dryRun, "dry-run", false, "try the store and show the plan, and change nothing")
+	o.flags.StringVar(&o.image, "image", relayImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
+	o.flags.StringArrayVar(&o.identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+identityEnv+")")
+	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
+	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
+	o.addAgentFlags(o.flags)
+	o.addDefrag(o.flags, "also defragment on a schedule, if a member needs it")
+	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
+	o.addArchiveFlags(settings)
+	settings.VisitAll(func(f *pflag.Flag) {
+		if f.Usage = strings.TrimPrefix(f.Usage, "with --follow: "); !slices.Contains([]string{"follow", "dry-run", "scratch-dir", "cluster-uid"}, f.Name) {
+			o.flags.AddFlag(f)
+		}
+	})
+	o.addFlags(o.flags)
+	return c
+}
+
+func (o *installOptions) complete(args []string) error {
+	if len(args) > 0 && o.location != "" {
+		return againWithout(usagef("both %s and --archive name a location: leave out one", withoutPassword(args[0])), "--archive", "--yes")
+	}
+	if len(args) > 0 {
+		o.location = args[0]
+	}
+	if o.copyCredentials && (o.envFrom != "" || o.serviceAccount != "") {
+		return againWithout(usagef("--copy-credentials can't be combined with --env-from or --service-account: leave out one"), "--copy-credentials", "--yes")
+	}
+	return o.completeInCluster()
+}
+
+func (o *installOptions) run(ctx context.Context) (err error) {
+	site, err := o.openSite(ctx, o.flags)
+	if err != nil {
+		return err
+	}
+	defer site.close(ctx)
+	if err := o.settle(site); err != nil {
+		return err
+	}
+	request, err := o.request(ctx, site)
+	if bucket := request.Store.Bucket; bucket != nil {
+		defer func() { err = errors.Join(err, bucket.Close()) }()
+	}
+	if err != nil {
+		return err
+	}
+	plan, err := site.Plan(ctx, request, site.installed)
+	if err != nil {
+		return err
+	}
+	if o.dryRun && o.format.Structured() {
+		return o.format.Print(o.Out, render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan})
+	}
+	screen := o.planScreen()
+	o.viewPlan(screen, site, plan)
+	upkeepFlags{dryRun: o.dryRun}.nothingDone(screen, false, nil)
+	if err := screen.Flush(); err != nil || o.dryRun {
+		return err
+	}
+	if err := o.agreed(ctx, fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.contextName()), o.yes); err != nil {
+		return err
+	}
+	if err := o.key.save(o.session); err != nil {
+		return err
+	}
+	result, err := site.Install(ctx, plan)
+	if err != nil {
+		return site.explain(err)
+	}
+	return o.print(result)
+}
+
+// request tries the store, and returns what to install. The caller closes its bucket, also after an error.
+func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.Request, err error) {
+	options, id, err := o.options(ctx, site.cluster, site.k)
+	if err != nil {
+		return r, err
+	}
+	if o.caFile == "" {
+		options.StoreCA = site.installed.Options().StoreCA
+	}
+	r = agent.Request{
+		Options: options, Program: o.nodeProgram(o.program), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
+		CopyIfNotPulled: !o.flags.Changed("image"), HasKey: o.noEncryption || len(o.key.identities) > 0,
+	}
+	if r.Program != "" && !o.flags.Changed("image") {
+		r.Options.Image = ""
+	}
+	if o.defrag {
+		if err := refuseOwnedDefrag(site.cluster); err != nil {
+			return r, err
+		}
+		r.DefragSchedule, r.DefragArgs = o.schedule, o.defragArgs(o.flags, site.cluster)
+	}
+	o.noticeTTY("trying the store %s", o.place)
+	r.Store, err = site.TryStore(ctx, agent.StoreRequest{Location: o.place, Options: options, Untried: o.untried, NeverDeletes: o.keep.all})
+	if err != nil {
+		return r, o.explainStore(err)
+	}
+	if r.Store.Bucket == nil {
+		return r, nil
+	}
+	if r.Archive, err = store.NewArchive(r.Store.Bucket, id, store.Keys{Identities: o.key.identities}); err != nil {
+		return r, err
+	}
+	if earlier, _ := r.Archive.Timelines(ctx); len(earlier) > 0 && o.key.fresh != nil {
+		r.Store.Warnings = append(r.Store.Warnings, "the archive has earlier backups, which the new key doesn't open: keep their key too")
+	}
+	return r, nil
+}
+
+// explainStore adds the hints that only install has to a failure of the store.
+func (o *installOptions) explainStore(err error) error {
+	hints := storeHints(err)
+	switch {
+	case errors.Is(err, store.ErrUnreachable):
+		hints = append(hints, command.Textf("if only the nodes can reach it: %s", command.Again("--skip-store-check")))
+	case errors.Is(err, store.ErrNoKeys), errors.Is(err, store.ErrNoStaticKeys):
+		hints = append(hints, otherCredentials...)
+	case hints != nil && o.envFrom != "" && !o.flags.Changed("env-from"):
+		hints = append(hints, command.Textf("these were the installed agent's keys; to replace them with yours: %s", command.Again("--copy-credentials")))
+	case hints == nil:
+		return err
+	}
+	return withHints(fmt.Errorf("%w; nothing was changed", err), hints...)
+}
+
+// otherCredentials are the ways to give an agent credentials that are not the caller's.
+var otherCredentials = []command.Text{
+	command.Textf("to use keys in a Secret: %s", command.Again("--env-from", "SECRET").Without("--copy-credentials", "--yes")),
+	command.Textf("to use a workload identity: %s", command.Again("--service-account", "NAME").Without("--copy-credentials", "--yes")),
+}
+
+func (o *installOptions) print(result *agent.Result) error {
+	if o.format.Structured() {
+		if err := o.format.Print(o.Out, render.Object{Kind: "AgentInstallation", Name: result.Plan.Name, Value: result}); err != nil {
+			return err
+		}
+	} else {
+		screen := o.screen()
+		o.viewInstalled(screen, result)
+		if err := screen.Flush(); err != nil {
+			return err
+		}
+	}
+	if len(result.Missing) > 0 {
+		return exitWith(exitFindings)
+	}
+	return nil
+}

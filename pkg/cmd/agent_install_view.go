@@ -1,0 +1,82 @@
+package cmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// viewPlan shows what install will do.
+func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan) {
+	verb := "install"
+	if p.Updates || p.Replaces {
+		verb = "update"
+	}
+	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name), Tone: render.Strong})
+	fact(s, "archive", "%s", o.place)
+	fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.flush), shortDuration(o.every))
+	fact(s, "keeps", "%s", strings.Join(o.keep.args(), " "))
+	fact(s, "key", "%s", o.key.text(o.noEncryption, len(o.recipients)))
+	switch {
+	case p.Secret != "":
+		fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
+	case o.envFrom != "":
+		fact(s, "login", "the keys in Secret %s", o.envFrom)
+	case o.serviceAccount != "":
+		fact(s, "login", "service account %s; only the agents can try it", o.serviceAccount)
+	}
+	fact(s, "agents", "DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", "))
+	if p.FolderNode != "" {
+		fact(s, "folder", "privileged pods check whether the nodes share it; if not, only %s gets an agent", p.FolderNode)
+	}
+	switch {
+	case p.Program != "":
+		fact(s, "program", "temporary privileged pods copy it to %s on each node", nodeprogram.Home)
+	case o.flags.Changed("image"):
+		fact(s, "image", "%s", p.Image)
+	default:
+		fact(s, "image", "%s; if the nodes can't pull it, privileged pods copy this program to them", p.Image)
+	}
+	if p.Replaces {
+		fact(s, "replaces", "Deployment %s, once the new agents write", p.Name)
+	}
+	if p.Defrag != "" || p.RemovesDefrag {
+		fact(s, "defrag", "%s", cmp.Or(p.Defrag, "its CronJob is deleted"))
+	}
+	for _, node := range p.LeftOut {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": node " + node + " or its member of etcd is not ready: run this again when it is"})
+	}
+	for _, warning := range p.Warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+	}
+}
+
+// viewInstalled shows what install has achieved, and ends with its verdict.
+func (o *installOptions) viewInstalled(s *render.Screen, r *agent.Result) {
+	s.Line()
+	if writer, ok := r.Backup.Writer(); ok {
+		fact(s, "writer", "%s", writer.Node)
+	}
+	if r.Proof != nil && r.Proof.Outcome == agent.Passed {
+		fact(s, "proof", "%s", proofLine(r.Proof))
+	}
+	switch {
+	case r.ReadBack == agent.WithKey && !o.noEncryption:
+		fact(s, "key", "%s opens the backup. Keep it away from the cluster: without it, no backup can be read", o.key.file)
+	case !o.noEncryption:
+		fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
+	}
+	for _, text := range slices.Concat(r.Warnings, r.Missing) {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + text})
+	}
+	if len(r.Missing) > 0 {
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", but see the warnings", Tone: render.Strong})
+		return
+	}
+	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", and the backup was read back", Tone: render.Strong})
+}

@@ -1,0 +1,121 @@
+package cmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const defaultKeyFile = "archive-key.txt"
+
+// archiveKey is the private key with which install reads the first backup.
+type archiveKey struct {
+	file       string
+	identities []age.Identity      // none if the user has only given a public key
+	fresh      *age.X25519Identity // the new key, until it is saved
+}
+
+// chooseKey finds or makes the archive's key. Without a recipient, it becomes the recipient.
+func (o *installOptions) chooseKey() (err error) {
+	if o.noEncryption {
+		_, err := o.writerRecipients(o.session)
+		return err
+	}
+	files, named := o.identities, len(o.identities) > 0
+	if !named {
+		files = []string{defaultKeyFile}
+	}
+	o.key.file = strings.Join(files, ", ")
+	if _, err := os.Lstat(files[0]); errors.Is(err, fs.ErrNotExist) && len(files) == 1 && len(o.recipients) == 0 {
+		if o.key.fresh, err = age.GenerateX25519Identity(); err != nil {
+			return fmt.Errorf("make a key: %w", err)
+		}
+		o.key.identities, o.recipients = []age.Identity{o.key.fresh}, []string{o.key.fresh.Recipient().String()}
+		return nil
+	}
+	needed := named || len(o.recipients) == 0 // otherwise the file is only used if it happens to fit
+	if o.key.identities, err = store.ReadIdentities(files, o.askPassphrase); err != nil && needed {
+		return err
+	}
+	if len(o.recipients) == 0 {
+		if o.recipients = recipientsOf(o.key.identities); len(o.recipients) == 0 {
+			return withHint(usagef("%s is an SSH key: name its public key too", o.key.file), "run this: %s", command.Again("--recipient", "KEY").Without("--yes"))
+		}
+	}
+	recipients, err := store.ParseRecipients(o.recipients)
+	if err != nil {
+		return &usageError{err}
+	}
+	switch opens, err := opensFor(o.key.identities, recipients); {
+	case err != nil:
+		return &usageError{fmt.Errorf("%w: %w", store.ErrKeys, err)}
+	case !opens && needed:
+		return withHint(usagef("%s is not the private key of any recipient", o.key.file),
+			"to encrypt with that key from now on, name its public key: %s", command.Again("--recipient", "KEY").Without("--yes"))
+	case !opens:
+		o.key.identities = nil
+	}
+	return nil
+}
+
+// recipientsOf returns the public keys of age's own kinds of private keys.
+func recipientsOf(identities []age.Identity) (recipients []string) {
+	for _, identity := range identities {
+		switch key := identity.(type) {
+		case *age.X25519Identity:
+			recipients = append(recipients, key.Recipient().String())
+		case *age.HybridIdentity:
+			recipients = append(recipients, key.Recipient().String())
+		}
+	}
+	return recipients
+}
+
+// opensFor reports whether one of the identities decrypts what is encrypted for the recipients.
+func opensFor(identities []age.Identity, recipients []age.Recipient) (bool, error) {
+	var sealed bytes.Buffer
+	w, err := age.Encrypt(&sealed, recipients...)
+	if err != nil {
+		return false, err
+	}
+	if err := w.Close(); err != nil {
+		return false, err
+	}
+	_, err = age.Decrypt(&sealed, identities...)
+	return err == nil, nil
+}
+
+// save writes a new key to its file.
+func (k archiveKey) save(s *session) error {
+	if k.fresh == nil {
+		return nil
+	}
+	if err := writeKey(k.file, keyFileText(k.fresh, time.Now())); err != nil {
+		return withHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", command.Again("--identity", "FILE"))
+	}
+	s.notice("saved the private key in %s", k.file)
+	return nil
+}
+
+// text describes the key in a plan.
+func (k archiveKey) text(plain bool, recipients int) string {
+	switch {
+	case plain:
+		return "none: the archive is not encrypted, and contains every Secret"
+	case k.fresh != nil:
+		return "creates " + k.file + "; the cluster gets only its public key"
+	case len(k.identities) > 0 && recipients == 1:
+		return "the one in " + k.file + "; the cluster gets only its public key"
+	}
+	return "encrypts for " + etcd.Count(recipients, "recipient")
+}

@@ -1,0 +1,195 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+)
+
+// agentSite is a cluster in which an agent is installed or removed.
+type agentSite struct {
+	agent.Installer
+	k         *connect.Kubernetes
+	cluster   discover.Cluster
+	installed agent.Installed
+	lastNode  string // of a single agent that is installed
+	freePort  int    // one that no other agent has
+
+	mu     sync.Mutex
+	shells map[string]*relay.Shell // by node
+}
+
+// withApps adds the API group of DaemonSets to a client.
+type withApps struct {
+	connect.Client
+	apps appsclient.AppsV1Interface
+}
+
+func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
+
+// completeInCluster is complete for commands that need Kubernetes.
+func (t *target) completeInCluster() error {
+	if len(t.endpoints) > 0 || t.onNode {
+		return againWithout(usagef("the agent is managed through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--on-node", "--yes")
+	}
+	return t.complete(nil)
+}
+
+// openSite finds the etcd that the flags name, and its agent. Unless the flags name the agent, it is the installed one.
+func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*agentSite, error) {
+	cluster, k, err := o.cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	site, err := o.newSite(cluster, k)
+	if err != nil {
+		return nil, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	pods, err := agent.Pods(bounded, k.Client.CoreV1(), "", nodesOf(cluster))
+	if err != nil {
+		return nil, err
+	}
+	if err := o.nameAgent(flags, cluster.Name, pods); err != nil {
+		return nil, err
+	}
+	if site.installed, err = site.Find(ctx, o.space, o.name); err != nil {
+		return nil, err
+	}
+	if t := site.installed.Template(); t != nil && !agent.BacksUp(t.Spec, cluster.Name) {
+		return nil, withHint(usagef("the agent %s/%s backs up another etcd", o.space, o.name), "choose another name: %s", command.Again("--agent-name", "NAME").Without("--yes"))
+	}
+	taken := map[int]bool{}
+	for _, pod := range pods {
+		if other := agent.OptionsOf(pod.ObjectMeta, pod.Spec); other.Namespace == o.space && other.Name == o.name {
+			site.lastNode = cmp.Or(site.lastNode, pod.Spec.NodeName)
+		} else {
+			taken[other.Port] = true
+		}
+	}
+	for site.freePort = agent.DefaultPort; taken[site.freePort]; {
+		site.freePort--
+	}
+	return site, nil
+}
+
+// nameAgent sets the agent's name and namespace, unless the user has given its name.
+func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []corev1.Pod) error {
+	if flags.Changed("agent-name") {
+		return nil
+	}
+	if etcdName != "main" {
+		o.name += "-" + safeName(etcdName)
+	}
+	var found [][2]string
+	for _, pod := range pods {
+		one := agent.OptionsOf(pod.ObjectMeta, pod.Spec)
+		wanted := agent.BacksUp(pod.Spec, etcdName) && (!flags.Changed("agent-namespace") || one.Namespace == o.space)
+		if name := [2]string{one.Namespace, one.Name}; wanted && !slices.Contains(found, name) {
+			found = append(found, name)
+		}
+	}
+	switch len(found) {
+	case 0:
+	case 1:
+		o.space, o.name = found[0][0], found[0][1]
+	default:
+		return withHints(usagef("etcd %q has %d agents: choose one", etcdName, len(found)),
+			command.Textf("see their names: %s", seeAgents), command.Textf("then run this: %s", command.Again("--agent-name", "NAME").Without("--yes")))
+	}
+	return nil
+}
+
+func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) (*agentSite, error) {
+	config, err := o.restConfig()
+	if err != nil {
+		return nil, err
+	}
+	apps, err := appsclient.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	var saying sync.Mutex
+	site := &agentSite{k: k, cluster: cluster, shells: map[string]*relay.Shell{}}
+	site.Installer = agent.Installer{Client: withApps{k.Client, apps}, Dial: k.DialPod, Notice: func(text string) {
+		saying.Lock()
+		defer saying.Unlock()
+		o.noticeWrapped("%s", text)
+	}}
+	for _, pod := range cluster.Pods {
+		if slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {
+			continue
+		}
+		site.Nodes = append(site.Nodes, agent.Node{
+			Name: pod.Node, Ready: pod.NodeReady, EtcdReady: pod.Ready,
+			Shell: func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+				shell, err := site.shell(ctx, pod, o.helperImage)
+				if err != nil {
+					return err
+				}
+				return shell.Run(ctx, script, stdin, stdout)
+			},
+		})
+	}
+	return site, nil
+}
+
+// shell returns the one shell on a pod's node.
+func (s *agentSite) shell(ctx context.Context, pod discover.Pod, image string) (_ *relay.Shell, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.shells[pod.Node] == nil {
+		shell, err := s.k.Shell(ctx, pod, image)
+		if err != nil {
+			return nil, err
+		}
+		s.shells[pod.Node] = shell
+	}
+	return s.shells[pod.Node], nil
+}
+
+// close deletes the privileged pods.
+func (s *agentSite) close(ctx context.Context) {
+	var closing sync.WaitGroup
+	for _, shell := range s.shells {
+		closing.Go(func() {
+			if err := shell.Close(ctx); err != nil {
+				s.Notice("warning: " + err.Error())
+			}
+		})
+	}
+	closing.Wait()
+}
+
+// explain adds the next steps to an error of Install or Uninstall.
+func (s *agentSite) explain(err error) error {
+	switch {
+	case errors.Is(err, relay.ErrNotStarted):
+		return withHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", command.Again("--helper-image", "IMAGE"))
+	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
+		return withHints(err, agentLogs(s.installed.Namespace, s.installed.Name),
+			command.Textf("the agents keep trying; fix the cause, then run this again: %s", sameAgain),
+			command.Textf("or remove them: %s", command.New(command.Cluster, "agent", "uninstall")))
+	}
+	return err
+}
+
+// agentLogs is the hint to read the logs of an agent's pods.
+func agentLogs(namespace, name string) command.Text {
+	return command.Textf("read their logs: kubectl logs -n %s -l %s --prefix", command.Quote(namespace), command.Quote("app.kubernetes.io/instance="+name))
+}

@@ -1,0 +1,144 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+)
+
+const agentStatusExample = `  # Who writes, how far is the backup, and when was it proven?
+  kubectl etcd agent status
+
+  # Prove now that the newest backup can be restored
+  kubectl etcd agent status --prove`
+
+const agentStatusLong = `Asks each agent how far the backup is. Only what the store has confirmed counts.
+
+Once a day, the writer proves the backup: it reads the newest state back from the store, and compares
+its hash with that of etcd's members. --prove does that now. It needs no key.
+
+The exit code is 0 if the backup is ok, 5 if its proof has failed, and 3 otherwise.`
+
+var seeAgents = command.New(command.Cluster, "agent", "status")
+
+// agentStatusOptions are the options of "kubectl etcd agent status".
+type agentStatusOptions struct {
+	target
+	prove bool
+}
+
+func newAgentStatusCommand(s *session) *cobra.Command {
+	o := &agentStatusOptions{target: newTarget(s)}
+	c := &cobra.Command{
+		Use: "status", Short: "Show who writes the backup, and how far it is", Long: agentStatusLong, Example: agentStatusExample,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := o.completeInCluster(); err != nil {
+				return withHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&o.prove, "prove", false, "read the newest backup back now, and compare it with etcd")
+	o.addFlags(c.Flags())
+	return c
+}
+
+func (o *agentStatusOptions) run(ctx context.Context) error {
+	k, err := o.find(ctx)
+	if err != nil {
+		return err
+	}
+	var backups []agent.Backup
+	for _, cluster := range k.Clusters {
+		found := askAgents(ctx, k, cluster, o.timeout)
+		if o.prove && found[0].State != agent.None {
+			if err := o.proveAll(ctx, k, found); err != nil {
+				return err
+			}
+			found = askAgents(ctx, k, cluster, o.timeout)
+		}
+		if found[0].State != agent.None || cluster.Name != "events" || len(k.Clusters) == 1 {
+			backups = append(backups, found...)
+		}
+	}
+	if err := errors.Join(ctx.Err(), o.print(backups)); err != nil {
+		return err
+	}
+	switch {
+	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State == agent.Damaged }):
+		return exitWith(exitDamaged)
+	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.Good }):
+		return exitWith(exitFindings)
+	}
+	return nil
+}
+
+// askAgents returns the state of an etcd's continuous backups, at least one.
+func askAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
+	listing, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	pods, err := agent.Pods(listing, k.Client.CoreV1(), cluster.Name, nodesOf(cluster))
+	if err != nil {
+		return []agent.Backup{{State: agent.Unknown, Reasons: []string{whyNot("the agents' pods", errors.Unwrap(err))}}}
+	}
+	return agent.Judge(agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+		conn, err := k.DialPod(ctx, namespace, pod, port)
+		if errors.Is(err, tunnel.ErrForbidden) {
+			err = errors.New("the right to create pods/portforward is missing")
+		}
+		return conn, err
+	}, pods, timeout))
+}
+
+// proveAll makes the writer of each backup run the proof.
+func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes, backups []agent.Backup) error {
+	for _, b := range backups {
+		writer, writes := b.Writer()
+		switch {
+		case !writes:
+			return withHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s", seeAgents)
+		case b.Proofs.Off:
+			return withHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Cluster, "agent", "install", "--prove-every", "24h"))
+		}
+		o.noticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
+		if _, err := writer.Prove(ctx, k.DialPod); err != nil {
+			return withHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", sameAgain)
+		}
+	}
+	return nil
+}
+
+func (o *agentStatusOptions) print(backups []agent.Backup) error {
+	if o.format.Structured() {
+		list := render.List{Kind: "AgentStatusList"}
+		for _, b := range backups {
+			list.Items = append(list.Items, render.Object{Kind: "AgentStatus", Name: b.Name, Value: b})
+		}
+		return o.format.Print(o.Out, list)
+	}
+	screen := o.screen()
+	for i, b := range backups {
+		if i > 0 {
+			screen.Line()
+		}
+		if len(backups) > 1 {
+			screen.Line(render.Cell{Text: strings.Trim(b.Namespace+"/"+b.Name, "/"), Tone: render.Strong})
+		}
+		viewAgents(screen, b, o.hintFlags)
+	}
+	return screen.Flush()
+}

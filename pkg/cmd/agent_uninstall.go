@@ -1,0 +1,100 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secret,
+the CronJob that defragments, and the program on the nodes.
+
+The archive and your private key stay, so you can still restore from them.`
+
+// uninstallOptions are the options of "kubectl etcd agent uninstall".
+type uninstallOptions struct {
+	agentOptions
+	yes bool
+}
+
+func newAgentUninstallCommand(s *session) *cobra.Command {
+	o := &uninstallOptions{agentOptions: newAgentOptions(s)}
+	c := &cobra.Command{
+		Use: "uninstall", Short: "Stop the continuous backup; the archive stays", Long: uninstallLong,
+		Example: "  # See what would be removed\n  kubectl etcd agent uninstall --dry-run", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := o.completeInCluster(); err != nil {
+				return err
+			}
+			return o.run(c.Context(), c.Flags())
+		},
+	}
+	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
+	o.addAgentName(c.Flags())
+	o.addFlags(c.Flags())
+	return c
+}
+
+func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error {
+	site, err := o.openSite(ctx, flags)
+	if err != nil {
+		return err
+	}
+	defer site.close(ctx)
+	plan := site.PlanRemoval(site.installed)
+	if len(plan.Objects) == 0 {
+		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
+	}
+	screen := o.planScreen()
+	viewRemoval(screen, site.cluster.Name, plan)
+	upkeepFlags{dryRun: o.dryRun}.nothingDone(screen, false, nil)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if o.dryRun {
+		return o.print(plan, "")
+	}
+	if err := o.agreed(ctx, fmt.Sprintf("Stop backing up etcd %q of context %q?", site.cluster.Name, o.contextName()), o.yes); err != nil {
+		return err
+	}
+	if err := site.Uninstall(ctx, site.installed); err != nil {
+		return site.explain(err)
+	}
+	return o.print(plan, "the agent is removed; the archive stays")
+}
+
+func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
+	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: stop the continuous backup of etcd %q", etcdName), Tone: render.Strong})
+	fact(s, "deletes", "%s in namespace %s", strings.Join(plan.Objects, ", "), plan.Namespace)
+	if plan.Program != "" {
+		fact(s, "program", "temporary privileged pods remove it from %s on each node", plan.Program)
+	}
+	fact(s, "keeps", "the archive, and your private key")
+}
+
+// print shows the result. It has no verdict after a dry run.
+func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error) {
+	if len(plan.LeftOut) > 0 && verdict != "" {
+		err = exitWith(exitFindings)
+	}
+	if o.format.Structured() {
+		return cmp.Or(o.format.Print(o.Out, render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}), err)
+	}
+	s := o.screen()
+	switch {
+	case err != nil:
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Tone: render.Strong,
+			Text: ": " + verdict + ". Not ready, so its pod and the program may still be there: " + strings.Join(plan.LeftOut, ", ")})
+	case verdict != "":
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+	}
+	return cmp.Or(s.Flush(), err)
+}
