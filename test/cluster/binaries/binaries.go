@@ -50,6 +50,10 @@ const (
 	Debian Set = "debian"
 	// SSHD has OpenSSH's server, unpacked like Debian.
 	SSHD Set = "sshd"
+	// Helm has helm.
+	Helm Set = "helm-4.3.2"
+	// Prometheus has usr/bin/prometheus and usr/bin/promtool, unpacked like Debian.
+	Prometheus Set = "prometheus"
 	// Pause has the program that keeps a pod's namespaces open.
 	Pause Set = "pause-" + PauseVersion
 )

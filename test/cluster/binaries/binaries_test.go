@@ -18,6 +18,7 @@ func TestVersionsAreThoseOfTheTools(t *testing.T) {
 	for _, c := range []struct{ module, line string }{
 		{"../tools/go.mod", "k8s.io/kubernetes v" + KubernetesVersion},
 		{"../tools/go.mod", "go.etcd.io/etcd/server/v3 v" + EtcdVersion},
+		{"../tools/helm/go.mod", "helm.sh/helm/v4 v" + strings.TrimPrefix(string(Helm), "helm-")},
 		{"../tools/etcd-3.5/go.mod", "go.etcd.io/etcd/server/v3 v" + strings.TrimPrefix(string(Etcd35), "etcd-")},
 		{"../tools/etcd-3.6/go.mod", "go.etcd.io/etcd/server/v3 v" + strings.TrimPrefix(string(Etcd36), "etcd-")},
 		{"../tools/versitygw/go.mod", "github.com/versity/versitygw v" + strings.TrimPrefix(string(VersityGW), "versitygw-")},

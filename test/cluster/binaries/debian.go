@@ -32,6 +32,17 @@ func unpackEtcd34(ctx context.Context, log io.Writer, dir string) error {
 	return os.Rename(filepath.Join(dir, "usr", "bin", "etcd"), filepath.Join(dir, "etcd"))
 }
 
+// unpackPrometheus takes promtool from a package of its own, if that of the server lacks it.
+func unpackPrometheus(ctx context.Context, log io.Writer, dir string) error {
+	if err := unpack(ctx, log, dir, "prometheus"); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, "usr", "bin", "promtool")); err == nil {
+		return nil
+	}
+	return unpack(ctx, log, dir, "promtool")
+}
+
 // folder returns the set's name in the cache. The contents of Debian depend on the machine's
 // release and architecture.
 func (s Set) folder() (string, error) {

@@ -42,6 +42,10 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return func(ctx context.Context, log io.Writer, dir string) error {
 			return unpack(ctx, log, dir, "openssh-server", "libwrap0", "libnsl2", "libtirpc3")
 		}, nil
+	case Helm:
+		return buildServer(Helm, "helm", "helm.sh/helm/v4/cmd/helm"), nil
+	case Prometheus:
+		return unpackPrometheus, nil
 	case Pause:
 		return compilePause, nil
 	}
