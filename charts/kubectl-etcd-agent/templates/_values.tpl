@@ -1,0 +1,110 @@
+{{/* agent.text prints a value as the user wrote it. A number from a values file would become 1e+06. */}}
+{{- define "agent.text" -}}
+{{ kindIs "string" . | ternary . (toJson .) }}
+{{- end }}
+
+{{/* agent.seconds converts a duration that the schema allows, such as 1h30m. */}}
+{{- define "agent.seconds" -}}
+{{- $sum := 0 }}
+{{- range $unit, $seconds := dict "h" 3600 "m" 60 "s" 1 }}
+  {{- $sum = regexFind (print "[0-9]+" $unit) (toString $) | trimSuffix $unit | atoi | mul $seconds | add $sum }}
+{{- end }}
+{{- $sum }}
+{{- end }}
+
+{{- define "agent.image" -}}
+{{ .Values.image | default (index .Chart.Annotations "kubectl-etcd.dev/image") | required "image is missing, because this chart is not from a release: build one with make image, push it, and add --set image=REGISTRY/kubectl-etcd:TAG" }}
+{{- end }}
+
+{{- define "agent.clusterUID" -}}
+{{- if .Values.clusterUID }}
+  {{- .Values.clusterUID }}
+{{- else }}
+  {{- lookup "v1" "Namespace" "" "kube-system" | dig "metadata" "uid" "" | required "clusterUID is missing, and can't be read without a cluster: set it to the output of kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'" }}
+{{- end }}
+{{- end }}
+
+{{- define "agent.archiveName" -}}
+{{- if .Values.archiveName }}
+  {{- .Values.archiveName }}
+{{- else }}
+  {{- $cluster := regexReplaceAll "[^A-Za-z0-9._]" .Values.clusterName "-" | trimAll "-._" | default "cluster" | trunc 100 }}
+  {{- print $cluster "-" (include "agent.clusterUID" . | trunc 8) }}
+{{- end }}
+{{- end }}
+
+{{/* agent.archiveLabel is the value of the label "archive" on this release's metrics. */}}
+{{- define "agent.archiveLabel" -}}
+{{ include "agent.archiveName" . }}/{{ .Values.etcd.name }}
+{{- end }}
+
+{{- define "agent.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary .Release.Name "" .Values.serviceAccount.create) }}
+{{- end }}
+
+{{- define "agent.labels" -}}
+app.kubernetes.io/name: kubectl-etcd-agent
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+app.kubernetes.io/component: backup
+{{- end }}
+
+{{/* agent.check fails for the mistakes that values.schema.json can't explain. It never prints a key. */}}
+{{- define "agent.check" -}}
+{{- $v := .Values }}
+{{- $folder := hasPrefix "/" $v.archive }}
+{{- if not $v.archive }}
+  {{- fail "archive is missing: say where to store the backups with --set archive=s3://BUCKET/PREFIX" }}
+{{- else if not (or $folder (regexMatch "^(s3|gs|azblob|https?)://[^/?]" $v.archive)) }}
+  {{- fail "archive must begin with s3://, gs://, azblob:// or https://, or be the absolute path of a folder" }}
+{{- else if regexMatch "^[a-z0-9]+://[^?]*:[^?]*@" $v.archive }}
+  {{- fail "archive contains a password: put the credentials into a Secret, and name it in existingSecret" }}
+{{- else if and $folder (not $v.node) (not $v.sharedFolder) }}
+  {{- fail "archive is a folder, and each node would have its own: set sharedFolder=true if all control plane nodes mount the same storage there, or else node=NAME" }}
+{{- else if and $v.sharedFolder (not $folder) }}
+  {{- fail "sharedFolder is only for an archive that is a folder: leave out sharedFolder" }}
+{{- end }}
+
+{{- if and $v.noEncryption $v.recipients }}
+  {{- fail "noEncryption and recipients can't be combined: leave out noEncryption" }}
+{{- else if not (or $v.noEncryption $v.recipients) }}
+  {{- fail "recipients is missing, because an archive contains every Secret: create a key with kubectl etcd keygen -f archive-key.txt, and add --set recipients[0]=PUBLIC_KEY (noEncryption=true stores plain text)" }}
+{{- end }}
+{{- range $i, $key := $v.recipients }}
+  {{- if regexMatch "(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY" $key }}
+    {{- fail (printf "recipients[%d] is a private key: keep it away from the cluster, and use its public key" $i) }}
+  {{- else if not (regexMatch "^(age1[a-z0-9]+|ssh-(ed25519|rsa) .+)$" (trim $key)) }}
+    {{- fail (printf "recipients[%d] is not one public key: use the key itself, which begins with age1, ssh-ed25519 or ssh-rsa" $i) }}
+  {{- end }}
+{{- end }}
+{{- if contains "PRIVATE KEY" $v.storeCA }}
+  {{- fail "storeCA contains a private key: use only the CA's certificate" }}
+{{- else if and $v.storeCA (not (contains "-----BEGIN CERTIFICATE-----" $v.storeCA)) }}
+  {{- fail "storeCA is not a certificate in PEM: use --set-file storeCA=FILE" }}
+{{- end }}
+
+{{- $keep := $v.keep }}
+{{- if regexMatch "^[0-9.]+m$" $keep.within }}
+  {{- fail (printf "keep.within %s would mean minutes, not months: use hours or days, such as 48h or 180d" $keep.within) }}
+{{- else if not (regexMatch "^([1-9][0-9]*[hd])?$" $keep.within) }}
+  {{- fail (printf "keep.within %q is not a number of hours or days, such as 48h or 14d" $keep.within) }}
+{{- else if and $keep.all (omit $keep "all" | values | compact) }}
+  {{- fail "keep.all keeps everything: leave out the other values of keep" }}
+{{- end }}
+
+{{- if lt (include "agent.seconds" $v.every | atoi) 300 }}
+  {{- fail (printf "every %s is too short, because a full backup reads the whole database: use at least 5m" $v.every) }}
+{{- else if lt (include "agent.seconds" $v.flush | atoi) 1 }}
+  {{- fail (printf "flush %s is too short: use at least 1s" $v.flush) }}
+{{- else if gt (include "agent.seconds" $v.podMonitor.interval | atoi) 60 }}
+  {{- fail (printf "podMonitor.interval %s is too long for the alerts: use at most 1m" $v.podMonitor.interval) }}
+{{- end }}
+
+{{- $metrics := or $v.metrics.enabled $v.podMonitor.enabled }}
+{{- if and $v.serviceAccount.annotations (not $v.serviceAccount.create) }}
+  {{- fail "serviceAccount.annotations works only for a new service account: set serviceAccount.create=true" }}
+{{- else if and (or $v.prometheusRule.enabled $v.dashboard.enabled) (not $metrics) }}
+  {{- fail "prometheusRule and dashboard need metrics: set podMonitor.enabled=true, or metrics.enabled=true if Prometheus finds the agents in another way" }}
+{{- else if and $metrics (eq (int $v.metrics.port) (int $v.agentPort)) }}
+  {{- fail "metrics.port and agentPort are the same: change one of them" }}
+{{- end }}
+{{- end }}

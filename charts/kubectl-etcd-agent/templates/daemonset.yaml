@@ -1,0 +1,102 @@
+{{- include "agent.check" . }}
+{{- $v := .Values }}
+{{- $folder := hasPrefix "/" $v.archive }}
+{{- $metrics := or $v.metrics.enabled $v.podMonitor.enabled }}
+{{- $account := include "agent.serviceAccount" . }}
+
+{{- $args := concat (list "agent" "run" "--agent-port" $v.agentPort "--scratch-dir" "/scratch") (include "agent.certFlags" . | splitList " ") }}
+{{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive" $v.archive "--archive-name" (include "agent.archiveName" .)) }}
+{{- $args = concat $args (list "--archive-etcd" $v.etcd.name "--cluster-uid" (include "agent.clusterUID" .)) }}
+{{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--prove-every" $v.proveEvery "--spool-max" $v.spoolMax "--rate" $v.rate) }}
+{{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
+{{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
+{{- if $metrics }}{{ $args = concat $args (list "--metrics" (printf ":%d" (int $v.metrics.port))) }}{{ end }}
+{{- $keep := values $v.keep | compact | empty | ternary (dict "daily" 14 "within" "48h") $v.keep }}
+{{- range $rule := list "last" "hourly" "daily" "weekly" "monthly" "within" }}
+  {{- with get $keep $rule }}{{ $args = concat $args (list (print "--keep-" $rule) .) }}{{ end }}
+{{- end }}
+{{- with $keep.maxSize }}{{ $args = concat $args (list "--max-size" .) }}{{ end }}
+{{- if $keep.all }}{{ $args = append $args "--keep-all" }}{{ end }}
+{{- if $v.signKeySecret }}{{ $args = concat $args (list "--sign-key" "/writer-key/sign-key") }}{{ end }}
+{{- if $v.storeCA }}{{ $args = concat $args (list "--ca-file" "/store-ca/ca.crt") }}{{ end -}}
+
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: {{ quote .Release.Name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "agent.labels" . | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "agent.labels" . | nindent 6 }}
+  updateStrategy: {type: RollingUpdate}
+  template:
+    metadata:
+      labels: {{- include "agent.labels" . | nindent 8 }}
+        {{- if and $account (hasPrefix "azblob:" $v.archive) }}
+        azure.workload.identity/use: "true"
+        {{- end }}
+      {{- with $v.storeCA }}
+      annotations:
+        kubectl-etcd.dev/store-ca: {{ quote . }}
+      {{- end }}
+    spec:
+      {{- include "agent.pod" . | nindent 6 }}
+      {{- include "agent.affinity" $v.node | nindent 6 }}
+      dnsPolicy: {{ $v.clusterDNS | ternary "ClusterFirstWithHostNet" "Default" }}
+      priorityClassName: system-node-critical
+      terminationGracePeriodSeconds: 60
+      {{- with $account }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      containers:
+        - name: backup
+          {{- include "agent.container" . | nindent 10 }}
+          {{- include "agent.args" $args | nindent 10 }}
+          env:
+            - {name: KUBECTL_ETCD_AGENT_NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: KUBECTL_ETCD_AGENT_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          {{- with $v.existingSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
+          {{- if $metrics }}
+          ports:
+            - {name: metrics, containerPort: {{ int $v.metrics.port }}}
+          {{- end }}
+          readinessProbe:
+            httpGet: {host: 127.0.0.1, port: {{ int $v.agentPort }}, path: /readyz}
+            periodSeconds: 3
+            timeoutSeconds: 3
+            failureThreshold: 5
+          livenessProbe:
+            httpGet: {host: 127.0.0.1, port: {{ int $v.agentPort }}, path: /livez}
+            periodSeconds: 20
+            timeoutSeconds: 10
+            failureThreshold: 6
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            {{- include "agent.mounts" . | nindent 12 }}
+            {{- if $folder }}
+            - {name: archive, mountPath: {{ quote $v.archive }}}
+            {{- end }}
+            {{- if $v.signKeySecret }}
+            - {name: sign-key, mountPath: /writer-key, readOnly: true}
+            {{- end }}
+            {{- if $v.storeCA }}
+            - {name: store-ca, mountPath: /store-ca, readOnly: true}
+            {{- end }}
+      volumes:
+        {{- include "agent.volumes" . | nindent 8 }}
+        {{- if $folder }}
+        - {name: archive, hostPath: {path: {{ quote $v.archive }}, type: DirectoryOrCreate}}
+        {{- end }}
+        {{- with $v.signKeySecret }}
+        - {name: sign-key, secret: {secretName: {{ quote . }}, defaultMode: 256}} # 0400
+        {{- end }}
+        {{- if $v.storeCA }}
+        - name: store-ca
+          downwardAPI:
+            items:
+              - {path: ca.crt, fieldRef: {fieldPath: "metadata.annotations['kubectl-etcd.dev/store-ca']"}}
+        {{- end }}

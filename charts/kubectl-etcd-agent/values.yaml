@@ -1,0 +1,122 @@
+# Required: where to store the backups: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or
+# https://HOST/BUCKET/PREFIX for another S3 server.
+# An absolute path is a folder on the nodes, and needs node or sharedFolder.
+archive: ""
+# Required: the public keys (age or SSH) to encrypt for. Create one with: kubectl etcd keygen -f archive-key.txt
+recipients: []
+# Store everything as plain text, including every Secret, instead of using recipients.
+noEncryption: false
+
+# The UID of the namespace kube-system, which tells clusters apart. helm install reads it from the cluster.
+# Set it for helm template and Argo CD: kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'
+clusterUID: ""
+# The cluster's name in your kubeconfig. It is used only for the default of archiveName.
+clusterName: kubernetes
+# The archive's name in the store. Default: clusterName, "-", and the first 8 characters of clusterUID.
+archiveName: ""
+
+# The image that contains kubectl-etcd. Default: that of this chart's release, by digest.
+image: ""
+
+# Time between full backups, at least 5m.
+every: 30m
+# Longest time that a change waits before it is stored, at least 1s.
+flush: 10s
+# Time between two proofs, which read the backup back and compare it with etcd. 0 turns them off.
+proveEvery: 24h
+# Disk space on the node for changes that wait for the store.
+spoolMax: 1GiB
+# Limit for reading a full backup, in bytes per second, such as 20MB. 0 means no limit.
+rate: 0
+
+# What to keep. If you set none of these, the default is within: 48h and daily: 14.
+# If you set any, only those apply.
+keep:
+  # Every change for this time, in hours or days, such as 48h or 14d.
+  within: ""
+  # The last N full backups, and every change since.
+  last: 0
+  # One full backup per hour, day, week or month, for N of them.
+  hourly: 0
+  daily: 0
+  weekly: 0
+  monthly: 0
+  # Delete the oldest backups once the archive exceeds this size, such as 100GiB.
+  maxSize: ""
+  # Delete nothing.
+  all: false
+
+# An existing Secret with the store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+existingSecret: ""
+# An existing Secret with the key to sign backups with, in its field sign-key.
+signKeySecret: ""
+# The service account for workload identity. It needs no permissions in Kubernetes.
+serviceAccount:
+  # Its name. With create, the default is the release's name.
+  name: ""
+  create: false
+  # With create: its annotations, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+# The certificates of the store's private CA, as PEM: --set-file storeCA=ca.crt
+storeCA: ""
+# Resolve names through the cluster's DNS, not the node's. Use it only if the store is a Service.
+clusterDNS: false
+
+# Run only one agent, on this control plane node. The backup stops when that node fails.
+node: ""
+# The folder in archive is the same network storage on every control plane node.
+sharedFolder: false
+# The port on each node's loopback address where the agent answers probes and kubectl etcd agent status.
+agentPort: 9978
+
+# How an agent reaches the etcd member on its node. The defaults are kubeadm's.
+etcd:
+  # The etcd's name in the archive. For a second etcd, such as events, install a second release with other ports.
+  name: main
+  endpoint: https://127.0.0.1:2379
+  # Files on the node.
+  ca: /etc/kubernetes/pki/etcd/ca.crt
+  cert: /etc/kubernetes/pki/etcd/healthcheck-client.crt
+  key: /etc/kubernetes/pki/etcd/healthcheck-client.key
+
+# A CronJob that runs kubectl etcd defrag --auto. Most runs find nothing to do.
+defrag:
+  enabled: false
+  # In the time zone of the controller-manager.
+  schedule: 17 3 * * 0
+  # Longest pause of a member: half of the time that its liveness probe allows.
+  maxPause: 40s
+  # The flags of kubectl etcd defrag with the same names. Empty means the flag's default.
+  minFree: ""
+  minFragmentation: ""
+  minQuotaUsage: ""
+  diskSpeed: ""
+  settle: ""
+
+# Serve Prometheus metrics on this port of each node, on all its addresses and without a login.
+metrics:
+  # podMonitor turns this on too.
+  enabled: false
+  port: 9979
+# A PodMonitor, for the Prometheus Operator.
+podMonitor:
+  enabled: false
+  # The labels that your Prometheus selects, such as release: kube-prometheus-stack.
+  labels: {}
+  # Time between scrapes, at most 1m.
+  interval: 30s
+# The alerts, as a PrometheusRule. docs/monitoring.md says what to do for each.
+prometheusRule:
+  enabled: false
+  # The labels that your Prometheus selects.
+  labels: {}
+  # More labels on every alert, for routing.
+  alertLabels: {}
+# A Grafana dashboard, as a ConfigMap.
+dashboard:
+  enabled: false
+  # The labels that Grafana's sidecar selects.
+  labels:
+    grafana_dashboard: "1"
+  # Default: the release's namespace.
+  namespace: ""
