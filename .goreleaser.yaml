@@ -1,5 +1,5 @@
 # What a release consists of; make release runs it, without network and publishing nothing.
-# VERSION, RELAY_IMAGE, IMAGE_TAR, COMMIT_TIME and COMMIT_DATE come from test/release/release.sh.
+# VERSION, RELAY_IMAGE, IMAGE_TAR, CHART, COMMIT_TIME and COMMIT_DATE come from test/release/release.sh.
 version: 2
 project_name: kubectl-etcd
 
@@ -32,6 +32,7 @@ checksum:
   name_template: checksums.txt
   extra_files:
     - {glob: "{{ .Env.IMAGE_TAR }}"}
+    - {glob: "{{ .Env.CHART }}"}
 
 snapshot:
   version_template: '{{ trimprefix .Env.VERSION "v" }}'

@@ -68,7 +68,7 @@ image: linux ## write bin/image.tar for --relay-image, for amd64 and arm64 (IMAG
 RELEASE ?= $(if $(filter v%,$(VERSION)),$(VERSION),v0.0.0-g$(VERSION))
 RELEASE_IMAGE ?= kubectl-etcd.dev/kubectl-etcd
 
-release: ## build a release in dist, without publishing it: archives, SBOMs, checksums, the image, krew's manifest (VERSION=v1.2.3, RELEASE_IMAGE=registry/name)
+release: ## build a release in dist, without publishing it: archives, SBOMs, checksums, the image, the chart, krew's manifest (VERSION=v1.2.3, RELEASE_IMAGE=registry/name)
 	@test/release/release.sh '$(RELEASE)' '$(RELEASE_IMAGE)'
 
 test-release: ## run make release and test the result: krew installs, upgrades and removes it, for every platform

@@ -56,4 +56,4 @@ jobs:
           kind=()
           if [[ $VERSION == *-* ]]; then kind=(--prerelease); fi # else v1.2.3-rc.1 would be the latest
           gh release create "$VERSION" "${kind[@]}" --repo "$GITHUB_REPOSITORY" --verify-tag --title "$VERSION" --notes-file dist/notes.md \
-            dist/*.tar.gz dist/*.zip dist/*.tar dist/*.cdx.json dist/checksums.txt dist/checksums.txt.sigstore.json dist/krew-manifest.yaml
+            dist/*.tar.gz dist/*.zip dist/*.tar dist/*.tgz dist/*.cdx.json dist/checksums.txt dist/checksums.txt.sigstore.json dist/krew-manifest.yaml

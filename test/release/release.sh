@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds into dist what a release consists of: the image for relay and agent, six archives
-# with the image's digest compiled in, SBOMs, checksums, and krew's manifest, validated.
+# with the image's digest compiled in, the Helm chart, SBOMs, checksums, and krew's manifest, validated.
 # It asks no server for anything once the modules are there, and publishes nothing.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -26,12 +26,13 @@ echo "image: $relay"
 # All that goreleaser needs is here by now; where that may be done it gets no network.
 for system in linux darwin windows; do GOOS=$system go list -deps ./cmd/kubectl-etcd >/dev/null; done
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+chart=$(SOURCE_DATE_EPOCH=$epoch test/release/chart.sh "$version" "$relay" bin)
 alone=()
 if unshare --net true 2>/dev/null; then alone=(unshare --net); fi
-VERSION=$version RELAY_IMAGE=$relay IMAGE_TAR=$tar PATH=$tools:$PATH \
+VERSION=$version RELAY_IMAGE=$relay IMAGE_TAR=$tar CHART=bin/${chart##*/} PATH=$tools:$PATH \
 	COMMIT_TIME=$epoch COMMIT_DATE=$(date -u -d "@$epoch" +%FT%TZ) \
 	GOPROXY=off "${alone[@]}" "$tools/goreleaser" release --snapshot --clean
-mv "$tar" dist/
+mv "$tar" "$chart" dist/
 echo "$relay" >dist/image.txt
 notes() { awk -v of="## $1" '$0 == of { on = 1; next } /^## / { on = 0 } on' CHANGELOG.md; }
 notes "$version" >dist/notes.md

@@ -175,7 +175,7 @@ func TestChecksums(t *testing.T) {
 		sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		want[name] = sum
 	}
-	names := []string{"kubectl-etcd_" + version + "_image.tar"}
+	names := []string{"kubectl-etcd_" + version + "_image.tar", chartFile}
 	for _, platform := range platforms {
 		base := filepath.Base(archiveOf(platform))
 		names = append(names, base, strings.TrimSuffix(strings.TrimSuffix(base, ".zip"), ".tar.gz")+".cdx.json")

@@ -43,7 +43,7 @@ func TestWorkflow(t *testing.T) {
 			}
 		}
 	}
-	for glob := range strings.FieldsSeq("dist/*.tar.gz dist/*.zip dist/*.tar dist/*.cdx.json dist/checksums.txt dist/krew-manifest.yaml dist/notes.md dist/image.txt") {
+	for glob := range strings.FieldsSeq("dist/*.tar.gz dist/*.zip dist/*.tar dist/*.tgz dist/*.cdx.json dist/checksums.txt dist/krew-manifest.yaml dist/notes.md dist/image.txt") {
 		if found, err := filepath.Glob(filepath.Join(root, glob)); err != nil || len(found) == 0 || !strings.Contains(string(content), glob) {
 			t.Errorf("%s: the release has %v, %v, or the workflow does not name it", glob, found, err)
 		}
