@@ -144,14 +144,20 @@ func helm(t testing.TB, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// write returns the path of a new file with some content.
+// write returns the path of a new file with some content. It is not in t.TempDir, which is named after the test: helm
+// splits a path at its commas.
 func write(t testing.TB, content string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "file.yaml")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+	file, err := os.CreateTemp("", "chart-*.yaml")
+	if err != nil {
 		t.Fatal(err)
 	}
-	return path
+	t.Cleanup(func() { _ = os.Remove(file.Name()) })
+	_, err = file.WriteString(content)
+	if err := errors.Join(err, file.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return file.Name()
 }
 
 // objects returns the objects of a manifest as JSON, by their kind.

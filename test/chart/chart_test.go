@@ -1,0 +1,276 @@
+//go:build unix
+
+package chart
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	gocmp "github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+)
+
+const sshKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"
+
+// manifest returns the output of kubectl etcd agent manifest.
+func manifest(t *testing.T, kubeconfig string, flags ...string) []byte {
+	t.Helper()
+	streams, _, out, stderr := genericiooptions.NewTestIOStreams()
+	args := append([]string{"agent", "manifest", "--kubeconfig", kubeconfig, "--image", image}, flags...)
+	if code := cmd.Main(t.Context(), args, streams); code != 0 {
+		t.Fatalf("%v: exit code %d: %s", args, code, stderr)
+	}
+	return out.Bytes()
+}
+
+// compare compares the objects of one kind. A field that Kubernetes doesn't know is an error.
+func compare[T any](t *testing.T, kind string, plugin, chart []byte) {
+	t.Helper()
+	var both [2]T
+	for i, manifest := range [][]byte{plugin, chart} {
+		object := objects(t, manifest)[kind]
+		if err := yaml.UnmarshalStrict(object, &both[i]); err != nil || object == nil {
+			t.Fatalf("read the %s: %v in:\n%s", kind, err, manifest)
+		}
+	}
+	if diff := gocmp.Diff(both[0], both[1]); diff != "" {
+		t.Errorf("%s (-agent manifest +chart):\n%s", kind, diff)
+	}
+}
+
+func kinds(t *testing.T, manifest []byte) []string {
+	t.Helper()
+	return slices.Sorted(maps.Keys(objects(t, manifest)))
+}
+
+func certificate() string {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+}
+
+func TestSameDaemonSetAsAgentManifest(t *testing.T) {
+	t.Parallel()
+	ca := write(t, certificate())
+	for _, c := range []struct {
+		name, values string
+		helmArgs     []string
+		// archive and keys replace the default flags.
+		archive       string
+		keys, flags   []string
+		cluster, call string   // the test cluster, and its name in the kubeconfig
+		edits         []string // to the test cluster
+		more          []string // the kinds of the chart's other objects
+	}{
+		{name: "defaults"},
+		{name: "namespace", helmArgs: []string{"--namespace=backup"}, flags: []string{"--agent-namespace=backup"}},
+		{name: "cluster name", values: "clusterName: '-arn:aws/prod é'", call: "-arn:aws/prod é"},
+		{name: "archive name", values: "archiveName: '007'", flags: []string{"--archive-name=007"}},
+		{name: "times", values: "{every: 1h30m, flush: 1m, proveEvery: 168h}", flags: []string{"--every=1h30m", "--flush=1m", "--prove-every=168h"}},
+		{name: "no proof", values: "proveEvery: 0", flags: []string{"--prove-every=0"}},
+		{name: "sizes", values: "{spoolMax: 5GiB, rate: 20MB}", flags: []string{"--spool-max=5GiB", "--rate=20MB"}},
+		{
+			name: "large numbers", values: "{spoolMax: 5000000000, rate: 1000000, keep: {last: 1000000, maxSize: 100000000000}}",
+			flags: []string{"--spool-max=5000000000", "--rate=1000000", "--keep-last=1000000", "--max-size=100000000000"},
+		},
+		{
+			name: "every keep rule", values: "keep: {within: 14d, last: 1, hourly: 2, daily: 3, weekly: 4, monthly: 5, maxSize: 100GiB}",
+			flags: strings.Fields("--keep-within=14d --keep-last=1 --keep-hourly=2 --keep-daily=3 --keep-weekly=4 --keep-monthly=5 --max-size=100GiB"),
+		},
+		{name: "one keep rule", helmArgs: []string{"--set=keep.weekly=8"}, flags: []string{"--keep-weekly=8"}},
+		{name: "keep all", values: "keep: {all: true}", flags: []string{"--keep-all"}},
+		{
+			name: "two recipients", values: fmt.Sprintf("recipients: [%s, %q]", recipient, sshKey+` "me": #1 $(HOME) {{ . }}`),
+			keys: []string{"--recipient", recipient, "--recipient", sshKey + ` "me": #1 $(HOME) {{ . }}`},
+		},
+		{name: "no encryption", values: "{recipients: [], noEncryption: true}", keys: []string{"--no-encryption"}},
+		{name: "existing Secret", values: "existingSecret: '123'", flags: []string{"--env-from=123"}},
+		{name: "signing key", values: "signKeySecret: 'true'", flags: []string{"--sign-key-from=true"}},
+		{name: "existing service account", values: "serviceAccount: {name: backup}", flags: []string{"--service-account=backup"}},
+		{name: "new service account", values: "serviceAccount: {create: true}", flags: []string{"--service-account=" + release}, more: []string{"ServiceAccount"}},
+		{name: "Azure's workload identity", values: "serviceAccount: {name: backup}", archive: "azblob://container/etcd", flags: []string{"--service-account=backup"}},
+		{name: "Azure with a key", archive: "azblob://container/etcd"},
+		{name: "private CA", helmArgs: []string{"--set-file=storeCA=" + ca}, flags: []string{"--ca-file", ca}},
+		{name: "a store that is a Service", values: "clusterDNS: true", archive: "s3://bucket/etcd?endpoint=http://minio.minio.svc:9000"},
+		{name: "folder on one node", values: "node: node1", archive: `/mnt/a: b #$(HOME) "c"`, flags: []string{"--node=node1"}},
+		{name: "shared folder", values: "sharedFolder: true", archive: "/mnt/etcd", flags: []string{"--shared-folder"}},
+		{name: "agent port", values: "agentPort: 9000", flags: []string{"--agent-port=9000"}},
+		{name: "metrics", values: "metrics: {enabled: true, port: 9100}", flags: []string{"--metrics=:9100"}},
+		{
+			name: "other certificates", edits: []string{"/etc/kubernetes/pki/etcd", "/srv/pki"},
+			values: "etcd: {ca: /srv/pki/ca.crt, cert: /srv/pki/healthcheck-client.crt, key: /srv/pki/healthcheck-client.key}",
+		},
+		{
+			name: "everything", helmArgs: []string{"--set-file=storeCA=" + ca}, archive: "/mnt/etcd",
+			values: `{sharedFolder: true, existingSecret: keys, signKeySecret: sign, serviceAccount: {create: true, name: backup},
+  defrag: {enabled: true}, podMonitor: {enabled: true}, prometheusRule: {enabled: true}, dashboard: {enabled: true}}`,
+			flags: []string{"--shared-folder", "--env-from=keys", "--sign-key-from=sign", "--service-account=backup", "--metrics=:9979", "--ca-file", ca},
+			more:  []string{"ConfigMap", "CronJob", "PodMonitor", "PrometheusRule", "ServiceAccount"},
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			archive := cmp.Or(c.archive, location)
+			if c.keys == nil {
+				c.keys = []string{"--recipient", recipient}
+			}
+			config := kubeconfig(t, cmp.Or(c.cluster, "kubeadm"), cmp.Or(c.call, "kubernetes"), c.edits...)
+			plugin := manifest(t, config, slices.Concat([]string{"--archive", archive}, c.keys, c.flags)...)
+			chart := render(t, c.values, append(c.helmArgs, "--set-literal=archive="+archive)...)
+			compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
+			if got, want := kinds(t, chart), slices.Sorted(slices.Values(append(kinds(t, plugin), c.more...))); !slices.Equal(got, want) {
+				t.Errorf("the chart has %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+func TestSameCronJobAsAgentManifest(t *testing.T) {
+	t.Parallel()
+	for values, flags := range map[string][]string{
+		"":                          nil,
+		"schedule: '*/30 2 * * *'":  {"--schedule=*/30 2 * * *"},
+		"minFree: 1000000":          {"--min-free=1000000"},
+		"minFree: 0, settle: 1m30s": {"--min-free=0", "--settle=1m30s"},
+		"minFree: 1GiB, minFragmentation: 0.4, minQuotaUsage: 70%, diskSpeed: 50MB, settle: 20s": strings.Fields(
+			"--min-free=1GiB --min-fragmentation=0.4 --min-quota-usage=70% --disk-speed=50MB --settle=20s"),
+	} {
+		t.Run(cmp.Or(values, "defaults"), func(t *testing.T) {
+			t.Parallel()
+			plugin := manifest(t, kubeconfig(t, "kubeadm", "kubernetes"), append(flags, "--defrag")...)
+			// The backup's settings must not reach the CronJob.
+			chart := render(t, "{defrag: {enabled: true, "+values+"}, node: node1, existingSecret: keys, signKeySecret: sign, serviceAccount: {name: backup}}")
+			compare[batchv1.CronJob](t, "CronJob", plugin, chart)
+		})
+	}
+}
+
+func TestClusterUIDIsReadFromTheCluster(t *testing.T) {
+	t.Parallel()
+	chart := render(t, "clusterUID: ''", "--dry-run=server", "--disable-openapi-validation", "--kubeconfig", kubeconfig(t, "kubeadm", "kubernetes"))
+	pod := find[appsv1.DaemonSet](t, chart, "DaemonSet").Spec.Template.Spec
+	if uid, name := agent.Flag(pod, "--cluster-uid"), agent.Flag(pod, "--archive-name"); uid != clusterUID || name+"/main" != Archive {
+		t.Errorf("the UID is %q, and the archive's name %q", uid, name)
+	}
+}
+
+// Nothing of one release may replace an object of another, or select its pods.
+func TestTwoReleases(t *testing.T) {
+	t.Parallel()
+	const all = "--set=defrag.enabled=true,podMonitor.enabled=true,prometheusRule.enabled=true,dashboard.enabled=true,serviceAccount.create=true"
+	first := render(t, "", all)
+	second, err := helm(t, "template", "events", Dir(t), "--namespace=kube-system", "--values", write(t, required), all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range kinds(t, first) {
+		a, b := find[metav1.PartialObjectMetadata](t, first, kind), find[metav1.PartialObjectMetadata](t, second, kind)
+		if a.Name == b.Name || maps.Equal(a.Labels, b.Labels) {
+			t.Errorf("%s: %s has %v, and %s has %v", kind, a.Name, a.Labels, b.Name, b.Labels)
+		}
+	}
+}
+
+func TestObjectsBesidesTheAgent(t *testing.T) {
+	t.Parallel()
+	chart := render(t, `{podMonitor: {enabled: true, labels: {release: '1'}}, prometheusRule: {enabled: true, labels: {release: '2'}},
+  dashboard: {enabled: true, namespace: grafana}, serviceAccount: {create: true, annotations: {example.com/role: 'a: #b'}}}`)
+	set := find[appsv1.DaemonSet](t, chart, "DaemonSet").Spec
+	monitor := find[struct {
+		Metadata metav1.ObjectMeta
+		Spec     struct {
+			Selector            metav1.LabelSelector
+			PodMetricsEndpoints []struct {
+				Port        string
+				HonorLabels bool
+				Relabelings []struct{ TargetLabel, Replacement string }
+			}
+		}
+	}](t, chart, "PodMonitor")
+	endpoint := monitor.Spec.PodMetricsEndpoints[0]
+	if !maps.Equal(monitor.Spec.Selector.MatchLabels, set.Selector.MatchLabels) || endpoint.Port != set.Template.Spec.Containers[0].Ports[0].Name {
+		t.Errorf("the PodMonitor doesn't lead to the agents: %+v", monitor.Spec)
+	}
+	if label := endpoint.Relabelings[0]; !endpoint.HonorLabels || label.TargetLabel != "archive" || label.Replacement != Archive {
+		t.Errorf("the targets don't get the archive's label: %+v", endpoint)
+	}
+	if rule := find[metav1.PartialObjectMetadata](t, chart, "PrometheusRule"); monitor.Metadata.Labels["release"] != "1" || rule.Labels["release"] != "2" {
+		t.Errorf("the PodMonitor has %v, and the PrometheusRule %v", monitor.Metadata.Labels, rule.Labels)
+	}
+	if d := find[corev1.ConfigMap](t, chart, "ConfigMap"); d.Labels["grafana_dashboard"] != "1" || d.Namespace != "grafana" {
+		t.Errorf("the dashboard is in %s with %v", d.Namespace, d.Labels)
+	}
+	if a := find[corev1.ServiceAccount](t, chart, "ServiceAccount"); a.Name != set.Template.Spec.ServiceAccountName || a.Annotations["example.com/role"] != "a: #b" {
+		t.Errorf("the service account is %s with %v", a.Name, a.Annotations)
+	}
+}
+
+func TestWrongValues(t *testing.T) {
+	t.Parallel()
+	const secret = "S3CR3T" // no message may contain it
+	for values, want := range map[string]string{
+		"image: ''":                           "image is missing",
+		"clusterUID: ''":                      "clusterUID is missing",
+		"clusterUID: kube-system":             "clusterUID",
+		"archive: ''":                         "archive is missing",
+		"archive: s3:/bucket":                 "archive must begin with",
+		"archive: backups":                    "archive must begin with",
+		"archive: 's3://id:S3CR3T@host/b'":    "archive contains a password",
+		"archive: /mnt/etcd":                  "set sharedFolder=true",
+		"sharedFolder: true":                  "leave out sharedFolder",
+		"archiveName: a/b":                    "archiveName",
+		"recipients: []":                      "recipients is missing",
+		"noEncryption: true":                  "leave out noEncryption",
+		"recipients: [AGE-SECRET-KEY-S3CR3T]": "recipients[0] is a private key",
+		"recipients: [archive-key.txt]":       "recipients[0] is not one public key",
+		"recipients: [" + recipient + ", '-----BEGIN OPENSSH PRIVATE KEY----- S3CR3T']": "recipients[1] is a private key",
+		"storeCA: ca.crt": "storeCA is not a certificate",
+		"storeCA: '-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY----- S3CR3T'": "storeCA contains a private key",
+		"keep: {within: 6m}":          "would mean minutes",
+		"keep: {within: 1y}":          "not a number of hours or days",
+		"keep: {within: 0h}":          "not a number of hours or days",
+		"keep: {daily: -1}":           "daily",
+		"keep: {dayly: 7}":            "dayly",
+		"keep: {all: true, daily: 7}": "keep.all keeps everything",
+		"every: 4m59s":                "use at least 5m",
+		"every: 30":                   "every",
+		"flush: 0s":                   "use at least 1s",
+		"rate: fast":                  "rate",
+		"existingSecrets: keys":       "existingSecrets",
+		"podMonitor: {interval: 2m}":  "use at most 1m",
+		"serviceAccount: {name: a, annotations: {b: c}}": "set serviceAccount.create=true",
+		"prometheusRule: {enabled: true}":                "need metrics",
+		"dashboard: {enabled: true}":                     "need metrics",
+		"metrics: {enabled: true, port: 9978}":           "are the same",
+	} {
+		t.Run(values, func(t *testing.T) {
+			t.Parallel()
+			if _, err := template(t, values); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		})
+	}
+}
+
+func TestLint(t *testing.T) {
+	t.Parallel()
+	out, err := helm(t, "lint", "--strict", Dir(t), "--values", write(t, required))
+	if err != nil || !bytes.Contains(out, []byte("0 chart(s) failed")) {
+		t.Errorf("%v: %s", err, out)
+	}
+}
