@@ -273,7 +273,7 @@ func TestAgent(t *testing.T) {
 		})
 	})
 	eventually(t, 2*time.Minute, "the agent has a base and segments", func() error {
-		log, err := tryKubectl("logs", "-n", "kube-system", "deploy/kubectl-etcd-agent")
+		log, err := tryKubectl("logs", "-n", "kube-system", "daemonset/kubectl-etcd-agent")
 		if err != nil {
 			return err
 		}

@@ -15,8 +15,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,11 +47,11 @@ func runAll(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a folder of the system's own
 	plugin = filepath.Join(dir, "kubectl-etcd")
-	build := []string{"build", "-o", plugin, "../../cmd/kubectl-etcd"}
+	build := staticBuild(ctx, plugin)
 	if !testing.Short() {
-		build = slices.Insert(build, 1, "-race")
+		build = exec.CommandContext(ctx, "go", "build", "-race", "-o", plugin, "../../cmd/kubectl-etcd")
 	}
-	if out, err := exec.CommandContext(ctx, "go", build...).CombinedOutput(); err != nil {
+	if out, err := build.CombinedOutput(); err != nil {
 		return fail(fmt.Errorf("build the plugin: %w: %s", err, out))
 	}
 	if err := os.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH")); err != nil {
@@ -81,6 +81,34 @@ func runAll(m *testing.M) int {
 		return fail(err)
 	}
 	return code
+}
+
+// staticBuild builds the plugin as the README does.
+func staticBuild(ctx context.Context, file string) *exec.Cmd {
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", file, "../../cmd/kubectl-etcd")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	return build
+}
+
+// staticPlugin is a build that runs in a pod, which one with the race detector doesn't.
+var staticPlugin = sync.OnceValues(func() (string, error) {
+	if out, err := staticBuild(context.Background(), plugin+"-static").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build the plugin: %w: %s", err, out)
+	}
+	return plugin + "-static", nil
+})
+
+// programEnv returns the environment in which the plugin can copy a program into pods.
+func programEnv(t *testing.T) []string {
+	t.Helper()
+	if testing.Short() {
+		return nil
+	}
+	file, err := staticPlugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []string{"KUBECTL_ETCD_PROGRAM=" + file}
 }
 
 func sharedOptions() cluster.Options {

@@ -31,7 +31,7 @@ func TestUndeleteFindsTheAgent(t *testing.T) {
 	if err := applyText(manifest.stdout); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { kubectl(t, "delete", "deployment/idle", "-n", "kube-system", "--cascade=foreground") })
+	t.Cleanup(func() { kubectl(t, "delete", "daemonset/idle", "-n", "kube-system", "--cascade=foreground") })
 	eventually(t, time.Minute, "the agent has a pod", func() error {
 		if kubectl(t, "get", "pods", "-n", "kube-system", "-l", "app.kubernetes.io/instance=idle", "-o", "name") == "" {
 			return errors.New("it has none")

@@ -1,0 +1,207 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+)
+
+// TestAgentJourney follows the README: one command, and a namespace that etcd has forgotten comes back. It needs a
+// cluster, because pods, images and certificates are what can go wrong.
+func TestAgentJourney(t *testing.T) {
+	if readme := readFile(t, "../../README.md"); !strings.Contains(string(readme), "```\nkubectl etcd "+readmeInstall+"\n```") {
+		t.Errorf("the README has no block with only %q", readmeInstall)
+	}
+	o := newOperator(t)
+	o.run("status").wantStdout(t, "backup: none")
+	untrusted := o.runIn(o.store.env()[:3], readmeInstall+" --yes")
+	untrusted.wantExit(t, 1)
+	untrusted.wantStderr(t, "nothing was changed", "--ca-file")
+	o.run(readmeInstall).wantExit(t, 2) // there is no terminal to confirm at
+	wantFiles(t, o.dir)
+	wantNoAgent(t)
+
+	o.install("").wantStdout(t, "creates archive-key.txt", "copies your keys", "the same hash as on", "archive-key.txt opens the backup", "ok: etcd is backed up to s3://bucket/etcd")
+	o.runIn(nil, "status").wantStdout(t, "backup: up to ", "s ago in s3://bucket/etcd, proven ")
+	o.runIn(nil, "health --check H57 --sample 0 --fail-on warning -o wide").wantStdout(t, "ago in s3://bucket/etcd")
+	if key := strings.TrimSpace(string(readFile(t, filepath.Join(o.dir, "archive-key.txt")))); strings.Contains(
+		kubectl(t, "get", "daemonsets,secrets,configmaps", "-n", "kube-system", "-o", "yaml"), key[strings.LastIndex(key, "AGE-SECRET-KEY-"):]) {
+		t.Error("the private key is in the cluster")
+	}
+
+	kubectl(t, "create", "namespace", "shop")
+	t.Cleanup(func() { kubectl(t, "delete", "namespace", "shop", "--ignore-not-found", "--wait=false") })
+	kubectl(t, "create", "secret", "generic", "-n", "shop", "password", "--from-literal=word=sesame")
+	uids := func() string {
+		return kubectl(t, "get", "-n", "shop", "namespace/shop", "secret/password", "-o", "jsonpath={.items[*].metadata.uid}")
+	}
+	before := uids()
+	kubectl(t, "delete", "namespace", "shop", "--wait=false")
+	kubectl(t, "wait", "--for=delete", "namespace/shop", "--timeout=1m", "--request-timeout=0")
+	forgotten := o.note(node(t, "node0"), true)
+	o.awaitStored(forgotten)
+	if _, err := member(t, "etcd-node0").Raw().Compact(t.Context(), forgotten, clientv3.WithCompactPhysical()); err != nil {
+		t.Fatal(err)
+	}
+	back := o.runIn(nil, "undelete namespace/shop --identity archive-key.txt --yes --wait 0") // it needs neither the location nor the store's keys
+	back.wantExit(t, 0)
+	back.wantStderr(t, "it is read from the archive")
+	if after := uids(); after != before {
+		t.Errorf("the UIDs are %s, and were %s", after, before)
+	}
+	o.wantExact(1)
+
+	o.run("agent uninstall --yes").wantStdout(t, "ok: the agent is removed")
+	wantNoAgent(t)
+	o.run("verify --archive s3://bucket/etcd --identity archive-key.txt").wantExit(t, 0)
+}
+
+// wantNoAgent checks that nothing of an agent is in the cluster or on the nodes.
+func wantNoAgent(t *testing.T) {
+	t.Helper()
+	if left := kubectl(t, "get", "daemonsets,deployments,cronjobs,secrets,pods", "-A", "-o", "name"); strings.Contains(left, "kubectl-etcd-agent") {
+		t.Errorf("these objects exist:\n%s", left)
+	}
+	for _, n := range shared.Nodes() {
+		shell(t, n, "! ls /var/lib/kubectl-etcd | grep -E '^[0-9a-f]{64}$'")
+	}
+}
+
+// TestAgentChanges runs install again: for a setting, for a node without the program, and with wrong keys.
+func TestAgentChanges(t *testing.T) {
+	o := newOperator(t)
+	o.install("--keep-last 7 --defrag --min-free 1KiB")
+	defer underLoad(t)()
+	o.note(node(t, "node0"), true)
+
+	changed := o.runIn(nil, "agent install --flush 5s --yes") // the store and its keys are the agent's
+	changed.wantExit(t, 0)
+	changed.wantStdout(t, "plan: update", "--keep-last 7", "within 5s", "the one in archive-key.txt", "17 3 * * 0")
+	o.note(node(t, "node0"), true)
+
+	late := node(t, "node2")
+	shell(t, late, "rm -rf /var/lib/kubectl-etcd")
+	kubectl(t, "delete", "-n", "kube-system", agentPod(t, late), "--wait=false")
+	eventually(t, time.Minute, "status names the node", func() error {
+		if got := o.run("agent status"); got.code != 3 || !strings.Contains(got.stdout, "the agent on node2 can't take over: it is starting, or its node lacks the program") || !strings.Contains(got.stdout, "agent install") {
+			return errors.New(got.stdout)
+		}
+		return nil
+	})
+	o.run("agent install --yes").wantExit(t, 0)
+	o.awaitState(time.Minute, "ok")
+
+	kubectl(t, "create", "secret", "generic", "-n", "kube-system", "wrong", "--from-literal=AWS_ACCESS_KEY_ID=test", "--from-literal=AWS_SECRET_ACCESS_KEY=wrong", "--from-literal=AWS_ENDPOINT_URL="+o.store.endpoint)
+	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "wrong") })
+	o.run("agent install --env-from wrong --yes").wantStderr(t, "SignatureDoesNotMatch", "nothing was changed")
+	broken := o.run("agent install --env-from wrong --skip-store-check --yes")
+	broken.wantExit(t, 1)
+	broken.wantStderr(t, "the agent doesn't get ready", "SignatureDoesNotMatch")
+	o.awaitState(time.Minute, "degraded") // the other two go on
+	o.note(node(t, "node0"), true)
+	o.run("agent install --copy-credentials --yes").wantExit(t, 0)
+	o.note(node(t, "node0"), true)
+	o.wantExact(1)
+
+	kubectl(t, "create", "job", "-n", "kube-system", "--from=cronjob/kubectl-etcd-agent-defrag", "now")
+	defer kubectl(t, "delete", "job", "-n", "kube-system", "now")
+	kubectl(t, "wait", "-n", "kube-system", "--for=condition=complete", "--timeout=3m", "--request-timeout=0", "job/now")
+	if log := kubectl(t, "logs", "-n", "kube-system", "job/now"); !strings.Contains(log, "3 members") {
+		t.Errorf("the defragmentation says %s", log)
+	}
+}
+
+// TestAgentTakesOver replaces the Deployment of an older manifest, with its settings and without a gap.
+func TestAgentTakesOver(t *testing.T) {
+	loadRelayImage(t)
+	o := newOperator(t)
+	var made struct{ Recipient string }
+	o.run("keygen -f archive-key.txt -o json").decode(t, &made)
+	kubectl(t, "create", "secret", "generic", "-n", "kube-system", "etcd-archive", "--from-literal=AWS_ACCESS_KEY_ID="+o.store.AccessKey, "--from-literal=AWS_SECRET_ACCESS_KEY="+o.store.SecretKey)
+	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "etcd-archive") })
+	const pki = "/etc/kubernetes/pki/etcd/"
+	old, err := yaml.Marshal(agent.Objects(agent.Options{
+		Namespace: "kube-system", Name: "old-agent", Image: relayImageName, EnvFrom: "etcd-archive", CA: pki + "ca.crt", Cert: pki + "healthcheck-client.crt", Key: pki + "healthcheck-client.key",
+		Args: []string{
+			"--endpoints", endpoints(t), "--archive", "s3://bucket/etcd?use_path_style=true&endpoint=" + o.store.plain, "--archive-name", "prod", "--archive-etcd", "main",
+			"--cluster-uid", kubectl(t, "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"), "--every", "20m0s", "--flush", "10s", "--spool-max", "1GiB",
+			"--rate", "0", "--recipient", made.Recipient, "--metrics", ":9979", "--keep-within", "72h",
+		},
+	})[0])
+	if err = errors.Join(err, applyText(string(old))); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, 2*time.Minute, "the old agent has a base", func() error {
+		if log, err := tryKubectl("logs", "-n", "kube-system", "deploy/old-agent"); !strings.Contains(log, "  base  ") {
+			return fmt.Errorf("it says %s: %w", log, err)
+		}
+		return nil
+	})
+	defer underLoad(t)()
+	o.note(node(t, "node0"), true)
+	o.run("status").wantStdout(t, "backup: not known", "older kind")
+	if level, _ := readHealth(t, "--check", "H57", "--sample", "0").finding(t, "H57"); level == "ok" {
+		t.Error("health calls a backup ok that it can't ask")
+	}
+
+	got := o.runIn(nil, "agent install --yes")
+	got.wantExit(t, 0)
+	got.wantStdout(t, "replaces  Deployment old-agent", "in full every 20m", "--keep-within 72h", "the keys in Secret etcd-archive")
+	if left := kubectl(t, "get", "deployments", "-n", "kube-system", "-o", "name"); strings.Contains(left, "old-agent") {
+		t.Errorf("these are left: %s", left)
+	}
+	o.awaitState(time.Minute, "ok")
+	o.note(node(t, "node0"), true)
+	o.wantExact(1)
+	o.run("verify --archive s3://bucket/etcd --identity archive-key.txt --deep --scratch-dir .").wantExit(t, 0)
+}
+
+// TestAgentInAFolder ties the agent to one node, unless the nodes share the folder.
+func TestAgentInAFolder(t *testing.T) {
+	o := newOperator(t)
+	const own = "/var/lib/etcd/archive.test" // inside a folder that test nodes don't share
+	t.Cleanup(func() { _ = os.RemoveAll(node(t, "node0").Path(own)) })
+	tied := o.run("agent install " + own + " --yes")
+	tied.wantExit(t, 0)
+	tied.wantStdout(t, "only node0 has an agent", "the same hash as on", "no private key was tried")
+	if pods := kubectl(t, "get", "pods", "-n", "kube-system", "-l", agent.Selector, "-o", "jsonpath={.items[*].spec.nodeName}"); pods != "node0" {
+		t.Errorf("the agents are on %s", pods)
+	}
+	common := filepath.Join(t.TempDir(), "archive") // the nodes see this machine's /tmp
+	if got := o.run("agent install " + common + " --yes"); got.code != 0 || strings.Contains(got.stdout, "has an agent") {
+		t.Errorf("exit %d: %s%s", got.code, got.stdout, got.stderr)
+	}
+	o.awaitState(time.Minute, "ok")
+	o.run("verify --identity archive-key.txt --archive "+common).wantExit(t, 0)
+	o.run("agent uninstall --yes").wantExit(t, 0)
+	wantNoAgent(t)
+}
+
+// TestRelayWithoutAnImage uses the nodes' certificates with a build that knows no image.
+func TestRelayWithoutAnImage(t *testing.T) {
+	t.Cleanup(func() {
+		for _, n := range shared.Nodes() {
+			_, _ = n.Run(context.WithoutCancel(t.Context()), "rm -rf /var/lib/kubectl-etcd/????????????????*")
+		}
+	})
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	got := runWith(t, append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig()), "backup", "--relay", "-f", file)
+	got.wantExit(t, 0)
+	got.wantStderr(t, "puts this program into /var/lib/kubectl-etcd")
+	got.wantStdout(t, "ok: snapshot in")
+	if left := kubectl(t, "get", "pods", "-n", "kube-system", "-l", "app.kubernetes.io/managed-by=kubectl-etcd", "-o", "name"); left != "" {
+		t.Errorf("these pods are left: %s", left)
+	}
+}
