@@ -22,11 +22,11 @@ image: ""
 every: 30m
 # Longest time that a change waits before it is stored, at least 1s.
 flush: 10s
-# Time between two proofs, which read the backup back and compare it with etcd. 0 turns them off.
+# Time between two proofs, which read the backup back and compare it with etcd: at least 5m. 0 turns them off.
 proveEvery: 24h
 # Disk space on the node for changes that wait for the store.
 spoolMax: 1GiB
-# Limit for reading a full backup, in bytes per second, such as 20MB. 0 means no limit.
+# Maximum speed of a full backup, in bytes per second, such as 20MB. 0 means no limit.
 rate: 0
 
 # What to keep. If you set none of these, the default is within: 48h and daily: 14.
@@ -60,9 +60,10 @@ serviceAccount:
 # The certificates of the store's private CA, as PEM: --set-file storeCA=ca.crt
 storeCA: ""
 # Resolve names through the cluster's DNS, not the node's. Use it only if the store is a Service.
+# It is always on if the host in archive is NAME.NAMESPACE.svc.
 clusterDNS: false
 
-# Run only one agent, on this control plane node. The backup stops when that node fails.
+# Run only one agent, and defrag, on this control plane node. The backup stops when that node fails.
 node: ""
 # The folder in archive is the same network storage on every control plane node.
 sharedFolder: false

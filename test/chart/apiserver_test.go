@@ -17,7 +17,7 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// fixedPages are what helm asks before it installs, and the namespace whose UID identifies the cluster.
+// fixedPages are what helm asks before it installs, a store that is a Service, and the namespace whose UID identifies the cluster.
 var fixedPages = map[string]string{
 	"/version": `{"major": "1", "minor": "37", "gitVersion": "v1.37.2"}`,
 	"/api":     `{"kind": "APIVersions", "versions": ["v1"]}`,
@@ -25,7 +25,8 @@ var fixedPages = map[string]string{
 	"/api/v1":  `{"kind": "APIResourceList", "groupVersion": "v1", "resources": [{"name": "namespaces", "kind": "Namespace"}]}`,
 	"/apis/apps/v1": `{"kind": "APIResourceList", "groupVersion": "apps/v1",
 		"resources": [{"name": "daemonsets", "kind": "DaemonSet", "namespaced": true}]}`,
-	"/api/v1/namespaces/kube-system": `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system", "uid": "` + clusterUID + `"}}`,
+	"/api/v1/namespaces/minio/services/minio": `{"apiVersion": "v1", "kind": "Service"}`,
+	"/api/v1/namespaces/kube-system":          `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system", "uid": "` + clusterUID + `"}}`,
 }
 
 // kubeconfig starts an API server with the pods and nodes of one of discover's test clusters, in which edits are

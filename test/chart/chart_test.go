@@ -106,7 +106,13 @@ func TestSameDaemonSetAsAgentManifest(t *testing.T) {
 		{name: "Azure's workload identity", values: "serviceAccount: {name: backup}", archive: "azblob://container/etcd", flags: []string{"--service-account=backup"}},
 		{name: "Azure with a key", archive: "azblob://container/etcd"},
 		{name: "private CA", helmArgs: []string{"--set-file=storeCA=" + ca}, flags: []string{"--ca-file", ca}},
-		{name: "a store that is a Service", values: "clusterDNS: true", archive: "s3://bucket/etcd?endpoint=http://minio.minio.svc:9000"},
+		{name: "a store that is a Service", archive: "s3://bucket/etcd?endpoint=http://minio.minio.svc:9000"},
+		{name: "a Service with a short name", values: "clusterDNS: true", archive: "s3://bucket/etcd?endpoint=http://minio.minio:9000"},
+		{name: "a store that is no Service", archive: "s3://bucket/etcd?endpoint=https://s3.example.svcs.com"},
+		{
+			name: "the etcd for events", cluster: "kubeadm-events", flags: []string{"events"},
+			values: "{agentPort: 9977, etcd: {name: events, endpoint: 'https://127.0.0.1:2479'}}",
+		},
 		{name: "folder on one node", values: "node: node1", archive: `/mnt/a: b #$(HOME) "c"`, flags: []string{"--node=node1"}},
 		{name: "shared folder", values: "sharedFolder: true", archive: "/mnt/etcd", flags: []string{"--shared-folder"}},
 		{name: "agent port", values: "agentPort: 9000", flags: []string{"--agent-port=9000"}},
@@ -152,8 +158,8 @@ func TestSameCronJobAsAgentManifest(t *testing.T) {
 	} {
 		t.Run(cmp.Or(values, "defaults"), func(t *testing.T) {
 			t.Parallel()
-			plugin := manifest(t, kubeconfig(t, "kubeadm", "kubernetes"), append(flags, "--defrag")...)
-			// The backup's settings must not reach the CronJob.
+			plugin := manifest(t, kubeconfig(t, "kubeadm", "kubernetes"), append(flags, "--defrag", "--node=node1")...)
+			// Except for the node, the backup's settings must not reach the CronJob.
 			chart := render(t, "{defrag: {enabled: true, "+values+"}, node: node1, existingSecret: keys, signKeySecret: sign, serviceAccount: {name: backup}}")
 			compare[batchv1.CronJob](t, "CronJob", plugin, chart)
 		})
@@ -232,6 +238,8 @@ func TestWrongValues(t *testing.T) {
 		"archive: backups":                    "archive must begin with",
 		"archive: 's3://id:S3CR3T@host/b'":    "archive contains a password",
 		"archive: /mnt/etcd":                  "set sharedFolder=true",
+		"{archive: /, sharedFolder: true}":    "root folder",
+		"proveEvery: 1m":                      "or 0 for none",
 		"sharedFolder: true":                  "leave out sharedFolder",
 		"archiveName: a/b":                    "archiveName",
 		"recipients: []":                      "recipients is missing",

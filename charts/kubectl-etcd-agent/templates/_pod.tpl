@@ -10,17 +10,13 @@ securityContext:
   runAsUser: 0
   seccompProfile: {type: RuntimeDefault}
   seLinuxOptions: {type: spc_t}
-{{- end }}
-
-{{/* agent.affinity takes the name of one node, or "" for all control plane nodes. */}}
-{{- define "agent.affinity" -}}
 affinity:
   nodeAffinity:
     requiredDuringSchedulingIgnoredDuringExecution:
       nodeSelectorTerms:
         - matchExpressions:
             - {key: node-role.kubernetes.io/control-plane, operator: Exists}
-          {{- with . }}
+          {{- with .Values.node }}
           matchFields:
             - {key: metadata.name, operator: In, values: [{{ quote . }}]}
           {{- end }}

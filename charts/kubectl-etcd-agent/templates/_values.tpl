@@ -42,6 +42,11 @@
 {{ .Values.serviceAccount.name | default (ternary .Release.Name "" .Values.serviceAccount.create) }}
 {{- end }}
 
+{{/* agent.clusterDNS is not empty if the store is a Service. */}}
+{{- define "agent.clusterDNS" -}}
+{{- if or .Values.clusterDNS (regexMatch `(^https?://|^s3://|endpoint=(https?://)?)[\w-]+\.[\w-]+\.svc([.:/&]|$)` .Values.archive) }}true{{ end }}
+{{- end }}
+
 {{- define "agent.labels" -}}
 app.kubernetes.io/name: kubectl-etcd-agent
 app.kubernetes.io/instance: {{ quote .Release.Name }}
@@ -58,6 +63,8 @@ app.kubernetes.io/component: backup
   {{- fail "archive must begin with s3://, gs://, azblob:// or https://, or be the absolute path of a folder" }}
 {{- else if regexMatch "^[a-z0-9]+://[^?]*:[^?]*@" $v.archive }}
   {{- fail "archive contains a password: put the credentials into a Secret, and name it in existingSecret" }}
+{{- else if eq (clean $v.archive) "/" }}
+  {{- fail "archive is the nodes' root folder: use a folder below it, such as /mnt/backups" }}
 {{- else if and $folder (not $v.node) (not $v.sharedFolder) }}
   {{- fail "archive is a folder, and each node would have its own: set sharedFolder=true if all control plane nodes mount the same storage there, or else node=NAME" }}
 {{- else if and $v.sharedFolder (not $folder) }}
@@ -91,7 +98,10 @@ app.kubernetes.io/component: backup
   {{- fail "keep.all keeps everything: leave out the other values of keep" }}
 {{- end }}
 
-{{- if lt (include "agent.seconds" $v.every | atoi) 300 }}
+{{- $proveEvery := include "agent.seconds" $v.proveEvery | atoi }}
+{{- if and $proveEvery (lt $proveEvery 300) }}
+  {{- fail (printf "proveEvery %s is too short, because a proof reads the whole database: use at least 5m, or 0 for none" $v.proveEvery) }}
+{{- else if lt (include "agent.seconds" $v.every | atoi) 300 }}
   {{- fail (printf "every %s is too short, because a full backup reads the whole database: use at least 5m" $v.every) }}
 {{- else if lt (include "agent.seconds" $v.flush | atoi) 1 }}
   {{- fail (printf "flush %s is too short: use at least 1s" $v.flush) }}

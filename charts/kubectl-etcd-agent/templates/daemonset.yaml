@@ -7,7 +7,7 @@
 {{- $args := concat (list "agent" "run" "--agent-port" $v.agentPort "--scratch-dir" "/scratch") (include "agent.certFlags" . | splitList " ") }}
 {{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive" $v.archive "--archive-name" (include "agent.archiveName" .)) }}
 {{- $args = concat $args (list "--archive-etcd" $v.etcd.name "--cluster-uid" (include "agent.clusterUID" .)) }}
-{{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--prove-every" $v.proveEvery "--spool-max" $v.spoolMax "--rate" $v.rate) }}
+{{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--prove-every" (eq (include "agent.seconds" $v.proveEvery) "0" | ternary "0s" $v.proveEvery) "--spool-max" $v.spoolMax "--rate" $v.rate) }}
 {{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
 {{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
 {{- if $metrics }}{{ $args = concat $args (list "--metrics" (printf ":%d" (int $v.metrics.port))) }}{{ end }}
@@ -42,8 +42,7 @@ spec:
       {{- end }}
     spec:
       {{- include "agent.pod" . | nindent 6 }}
-      {{- include "agent.affinity" $v.node | nindent 6 }}
-      dnsPolicy: {{ $v.clusterDNS | ternary "ClusterFirstWithHostNet" "Default" }}
+      dnsPolicy: {{ include "agent.clusterDNS" . | empty | ternary "Default" "ClusterFirstWithHostNet" }}
       priorityClassName: system-node-critical
       terminationGracePeriodSeconds: 60
       {{- with $account }}

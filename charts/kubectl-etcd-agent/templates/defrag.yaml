@@ -30,7 +30,6 @@ spec:
           labels: {{- $labels | nindent 12 }}
         spec:
           {{- include "agent.pod" . | nindent 10 }}
-          {{- include "agent.affinity" "" | nindent 10 }}
           dnsPolicy: ClusterFirstWithHostNet
           priorityClassName: system-cluster-critical
           restartPolicy: Never
