@@ -100,6 +100,7 @@ type session struct {
 	tip      *tip
 	point    capture.Point // where the changes continue
 	timeline store.TimelineID
+	document store.Timeline // of timeline
 	state    state
 	up       *uploader
 }
@@ -289,6 +290,7 @@ func (s *session) bases(ctx context.Context) error {
 			s.timeline = notice.Timeline
 			s.up.decide(s.timeline, before)
 		}
+		s.repair(ctx, s.document)
 		s.notify(Notice{Base: notice})
 		if s.options.AfterBase != nil {
 			if err := s.options.AfterBase(ctx); err != nil {

@@ -23,6 +23,12 @@ func (s *session) locate(ctx context.Context) error {
 	for _, err := range tip.unusable {
 		s.notify(Notice{Warning: err.Error()})
 	}
+	for _, t := range tip.lost {
+		s.repair(ctx, t)
+		if t.ID == tip.timeline.ID {
+			tip.timeline = t
+		}
+	}
 	asked := s.options.Now()
 	head, cluster, err := capture.Head(ctx, s.options.Sources, callTimeout)
 	if err != nil {
@@ -89,6 +95,18 @@ func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail s
 	return t.ID, nil
 }
 
+// repair writes a timeline's document again if it is missing or can't be read. The backup goes on without it.
+func (s *session) repair(ctx context.Context, t store.Timeline) {
+	switch repaired, err := s.options.Archive.RepairTimeline(ctx, t); {
+	case err != nil:
+		s.notify(Notice{Warning: fmt.Sprintf("timeline.json of timeline %s was not checked or repaired: %v", t.ID, err)})
+	case repaired:
+		s.notify(Notice{Warning: fmt.Sprintf("timeline.json of timeline %s was missing or unreadable, and was written again; check that no lifecycle rule of the bucket deletes or moves old objects", t.ID)})
+	}
+}
+
+// notifyTimeline reports and remembers the timeline that is written to.
 func (s *session) notifyTimeline(t store.Timeline, opened bool) {
+	s.document = t
 	s.options.OnNotice(Notice{Time: s.options.Now(), Timeline: &TimelineNotice{Timeline: t, Opened: opened, Until: s.tip.point.Time}})
 }

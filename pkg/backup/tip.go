@@ -25,46 +25,30 @@ type tip struct {
 	// unusable says which other timelines were ignored, because they are damaged or of another
 	// cluster.
 	unusable []error
+	// lost are the documents of timelines that are missing or can't be read.
+	lost []store.Timeline
 }
 
-// findTip returns the newest timeline and its end: the one that no other timeline continues, and if there are several,
-// the one opened last. Its cluster must match identity.
+// findTip returns the newest timeline (store.Current) and its end. Its cluster must match identity.
 //
-// Unusable timelines are ignored as long as there is another one. Otherwise anyone who can write to
+// Unusable timelines are ignored, except if there are only those of another cluster. Otherwise anyone who can write to
 // the bucket could stop the backup by adding one.
 func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (*tip, error) {
-	timelines, err := a.Timelines(ctx)
-	if err != nil && !store.OnlyDamaged(err) {
+	tips, unusable, err := tipsOf(ctx, a, identity)
+	if err != nil {
 		return nil, err
 	}
-	var unusable []error
-	if err != nil {
-		unusable = append(unusable, err)
+	if err := errors.Join(unusable...); len(tips) == 0 && errors.Is(err, store.ErrOtherCluster) {
+		return nil, errors.Join(slices.DeleteFunc(unusable, func(err error) bool { return errors.Is(err, store.ErrDamaged) })...)
 	}
-	continued := map[store.TimelineID]bool{}
-	var tips []*tip
-	for _, t := range timelines {
-		if err := store.SameCluster(t.Identity.Segment(), identity); err != nil {
-			unusable = append(unusable, fmt.Errorf("archive %s, timeline %s: %w", a.Location(), t.ID, err))
-			continue
-		}
-		p, err := tipOf(ctx, a, t)
-		if err != nil {
-			return nil, err
-		}
-		if p.point.Revision > 0 {
-			continued[t.Parent] = true
-		}
-		tips = append(tips, p)
-	}
-	if len(tips) == 0 && len(unusable) > 0 {
-		return nil, errors.Join(unusable...)
+	var all []*store.Contents
+	for _, p := range tips {
+		all = append(all, p.contents)
 	}
 	best := &tip{}
-	for _, p := range tips {
-		if p.point.Revision > 0 && !continued[p.timeline.ID] {
-			best = p
-		}
+	if i := slices.Index(all, store.Current(all)); i >= 0 {
+		best = tips[i]
+		best.lost = lostDocuments(all, all[i])
 	}
 	for _, p := range tips {
 		if p.point.Revision == 0 && p.timeline.Parent == best.timeline.ID {
@@ -84,13 +68,76 @@ func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (
 	return best, nil
 }
 
-// tipOf returns the end of one timeline.
-func tipOf(ctx context.Context, a *store.Archive, t store.Timeline) (*tip, error) {
-	contents, err := a.Contents(ctx, t)
-	if err != nil {
-		return nil, err
+// tipsOf returns the ends of a cluster's timelines, and why others are ignored.
+func tipsOf(ctx context.Context, a *store.Archive, identity segment.Identity) (tips []*tip, unusable []error, err error) {
+	timelines, err := a.Timelines(ctx)
+	if err != nil && !store.OnlyDamaged(err) {
+		return nil, nil, err
 	}
-	return tipIn(ctx, a, contents)
+	if err != nil {
+		unusable = append(unusable, err)
+	}
+	for _, t := range timelines {
+		if t.Damage != nil {
+			var usable bool
+			if t, usable, err = identified(ctx, a, t, identity); err != nil {
+				return nil, nil, err
+			}
+			if !usable {
+				continue
+			}
+		}
+		if err := store.SameCluster(t.Identity.Segment(), identity); err != nil {
+			unusable = append(unusable, fmt.Errorf("archive %s, timeline %s: %w", a.Location(), t.ID, err))
+			continue
+		}
+		contents, err := a.Contents(ctx, t)
+		if err != nil {
+			return nil, nil, err
+		}
+		p, err := tipIn(ctx, a, contents)
+		if err != nil {
+			return nil, nil, err
+		}
+		tips = append(tips, p)
+	}
+	return tips, unusable, nil
+}
+
+// identified returns a timeline that has no document, as this cluster's if any of its bases is: planted ones must not
+// outvote it. The timeline is usable only with a base, which must be the writer's own if it signs.
+func identified(ctx context.Context, a *store.Archive, t store.Timeline, identity segment.Identity) (_ store.Timeline, usable bool, _ error) {
+	own, err := a.Own().Contents(ctx, t)
+	if err != nil {
+		return t, false, err
+	}
+	for _, b := range own.Bases {
+		usable = usable || b.Refused == nil
+		if b.Refused == nil && store.SameCluster(b.Info.Identity.Segment(), identity) == nil {
+			t.Identity = b.Info.Identity
+			break
+		}
+	}
+	return t, usable, nil
+}
+
+// lostDocuments returns the documents to write again: that of the current timeline, and those of older ones. Each
+// continues the timeline that is the newest without it, so that they keep their order.
+func lostDocuments(all []*store.Contents, current *store.Contents) (lost []store.Timeline) {
+	left := slices.Clone(all)
+	for c := current; c != nil; {
+		left = slices.DeleteFunc(left, func(other *store.Contents) bool { return other == c })
+		t, before := c.Timeline, store.Current(left)
+		if t.Damage != nil && !t.Opened.After(current.Timeline.Opened) { // a later one would become the newest
+			if before != nil && !before.Timeline.Opened.Truncate(time.Second).After(t.Opened) {
+				t.Parent = before.Timeline.ID
+				t.After, _ = before.Latest()
+			}
+			lost = append(lost, t)
+		}
+		c = before
+	}
+	return lost
 }
 
 func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*tip, error) {
@@ -108,7 +155,7 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 			continue
 		}
 		e, err := a.Envelope(ctx, t.ID, s)
-		if errors.Is(err, store.ErrDamaged) || errors.Is(err, segment.ErrVersion) { // treat it as missing: the timeline ends before it
+		if errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNotFound) || errors.Is(err, segment.ErrVersion) { // treat it as missing: the timeline ends before it
 			return tipIn(ctx, a, contents.Without(nil, []store.Segment{s}))
 		}
 		if err != nil {

@@ -51,6 +51,7 @@ type archiveFlags struct {
 	access       store.Access // of the agent that writes it
 	signed       bool         // its agent signs, whatever the archive contains now
 	writesBack   bool         // what is read may get into the cluster, so a signed archive needs trusted
+	anyLatest    bool         // the user didn't ask for the latest state, so the newest that can be read will do
 }
 
 func (f *archiveFlags) addPlace(flags *pflag.FlagSet) {
@@ -324,7 +325,10 @@ func (f *archiveFlags) openTimeline(ctx context.Context, s *session, etcdName st
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	c, _, err := f.history(ctx, a)
+	c, all, err := f.history(ctx, a)
+	if err == nil {
+		err = f.reportDamage(s, c, all)
+	}
 	if err != nil {
 		return nil, nil, nil, errors.Join(err, closeArchive())
 	}
@@ -349,7 +353,7 @@ func isSigned(c *store.Contents) bool {
 // must choose.
 func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Contents, []*store.Contents, error) {
 	timelines, err := a.Timelines(ctx)
-	switch {
+	switch err := store.Unlisted(timelines, err); {
 	case err == nil:
 	case !store.OnlyDamaged(err):
 		return nil, nil, err
@@ -366,7 +370,7 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 			return nil, nil, err
 		}
 		all = append(all, c)
-		if f.timeline == "" && len(c.Bases) > 0 || f.timeline == string(t.ID) {
+		if f.timeline == "" && offered(c) || f.timeline == string(t.ID) {
 			chosen = append(chosen, c)
 		}
 	}
@@ -379,7 +383,7 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 	case f.timeline != "":
 		return nil, all, withHint(fmt.Errorf("archive %s has no timeline %s: %w", a.Location(), f.timeline, store.ErrNotFound), "choose one from this list: %s", seeBackups)
 	case len(chosen) == 0:
-		return nil, all, withHint(fmt.Errorf("archive %s has no full backup yet: %w", a.Location(), store.ErrNoBase), "use another archive or a snapshot file; or, if etcd still runs, take one: %s", takeBase)
+		return nil, all, noBase(a, all)
 	}
 	lines := []string{fmt.Sprintf("the archive has %d timelines:", len(chosen))}
 	for _, c := range chosen {
@@ -390,5 +394,5 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 		}
 		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, render.Time(at), keys, c.Timeline.Reason))
 	}
-	return nil, all, withHint(usagef("%s", strings.Join(lines, "\n")), "this restores the newest: %s", command.Again("--timeline", string(chosen[len(chosen)-1].Timeline.ID)))
+	return nil, all, withHint(usagef("%s", strings.Join(lines, "\n")), "this restores the newest: %s", command.Again("--timeline", string(cmp.Or(store.Current(all), chosen[len(chosen)-1]).Timeline.ID)))
 }

@@ -208,7 +208,7 @@ func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, er
 		if err != nil {
 			return nil, err
 		}
-		records, err := past.OpenArchive(ctx, a.archive, a.plan, scratch)
+		records, err := a.records(ctx, scratch)
 		if err != nil {
 			return nil, err
 		}

@@ -92,7 +92,7 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, closeArchive()) }()
 	timelines, damage := a.Timelines(ctx)
-	if damage != nil && !errors.Is(damage, store.ErrDamaged) {
+	if damage = store.Unlisted(timelines, damage); damage != nil && !store.OnlyDamaged(damage) {
 		return damage
 	}
 	var list []history
@@ -129,9 +129,12 @@ func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (histo
 	for _, err := range c.Damaged {
 		h.Damaged = append(h.Damaged, err.Error())
 	}
+	if trace, ok := c.Beyond(); ok && trace.Lost && len(h.Damaged) == 0 {
+		h.Damaged = append(h.Damaged, fmt.Sprintf("%s, but changes before it are missing", trace))
+	}
 	h.Verified, err = a.LastVerified(ctx, t.ID)
 	if errors.Is(err, store.ErrDamaged) {
-		h.Damaged, err = append(h.Damaged, err.Error()), nil
+		h.Damaged, h.Verified, err = append(h.Damaged, err.Error()), nil, nil
 	}
 	return h, err
 }

@@ -294,7 +294,7 @@ func (o *objectOptions) archived(ctx context.Context, live undelete.Etcd, target
 	when := o.when
 	switch {
 	case o.at == "" && o.named == "":
-		when = restore.When{Latest: true}
+		when, o.anyLatest = restore.When{Latest: true}, true
 	case o.at == "":
 		a, c, closeArchive, err := o.openTimeline(ctx, o.session, o.name)
 		if err != nil {
@@ -316,7 +316,7 @@ func (o *objectOptions) archived(ctx context.Context, live undelete.Etcd, target
 		return nil, 0, nil, err
 	}
 	defer func() { err = errors.Join(err, source.close()) }()
-	records, err := past.OpenArchive(ctx, source.archive, source.plan, scratch)
+	records, err := source.records(ctx, scratch)
 	if err != nil {
 		return nil, 0, nil, err
 	}

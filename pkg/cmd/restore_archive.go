@@ -18,9 +18,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -107,8 +109,10 @@ type archiveSource struct {
 	archive *store.Archive
 	close   func() error
 	plan    *restore.ArchivePlan
-	asked   time.Time // of --to-time; else zero
-	highest int64     // of all timelines
+	objects *store.Contents // of the plan's timeline
+	asked   time.Time       // of --to-time; else zero
+	highest int64           // of all timelines
+	warn    func(error)     // of a damaged base that another one replaces
 }
 
 // openSource finds the state in the archive.
@@ -122,15 +126,25 @@ func (f *archiveFlags) openSource(ctx context.Context, s *session, etcdName stri
 		return nil, err
 	}
 	source := &archiveSource{archive: a, close: closeArchive, asked: when.Time}
+	source.warn = func(err error) {
+		s.notice("warning: %v; another full backup is used instead; check the archive: %s", err, seeDamage.With(s.hintFlags))
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, closeArchive())
 		}
 	}()
 	chosen, all, err := f.history(ctx, a)
+	if err == nil {
+		err = f.reportDamage(s, chosen, all)
+	}
+	if err == nil && when.Latest {
+		err = reportNewer(s, chosen, !f.anyLatest)
+	}
 	if err != nil {
 		return nil, err
 	}
+	source.objects = chosen
 	source.plan, err = restore.PlanArchive(ctx, a, chosen, when)
 	if clocks := new(restore.ClocksError); errors.As(err, &clocks) {
 		changed := slices.Concat([]string{"tail"}, f.readAgain(), []string{"--from", fmt.Sprint(clocks.First), "--to", fmt.Sprint(clocks.Last)})
@@ -218,8 +232,15 @@ type made struct {
 // write writes the snapshot of the selected state into an empty file, and verifies it.
 func (a *archiveSource) write(ctx context.Context, file *os.File, say func(string)) (*made, error) {
 	p := a.plan
-	say(fmt.Sprintf("reading the base of revision %d, %s", p.Chain.Base.Info.Last, render.Bytes(p.Chain.Base.Info.StoredSize)))
-	base, err := restore.FetchBase(ctx, a.archive, p.Timeline.ID, p.Chain.Base, file)
+	var base *snapshot.File
+	err := a.withBase(ctx, func() (err error) {
+		say(fmt.Sprintf("reading the base of revision %d, %s", p.Chain.Base.Info.Last, render.Bytes(p.Chain.Base.Info.StoredSize)))
+		if base, err = restore.FetchBase(ctx, a.archive, p.Timeline.ID, p.Chain.Base, file); err != nil {
+			_, seekErr := file.Seek(0, io.SeekStart)
+			return errors.Join(err, seekErr, file.Truncate(0))
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -237,6 +258,37 @@ func (a *archiveSource) write(ctx context.Context, file *os.File, say func(strin
 	}
 	origin := a.archive.Origin()
 	return &made{moment, proof, &origin}, nil
+}
+
+// withBase calls read, which uses the plan's base. If that base is damaged and another one leads to the same revision,
+// it changes the plan to that one and calls read again.
+func (a *archiveSource) withBase(ctx context.Context, read func() error) error {
+	for {
+		p, err := a.plan, read()
+		if !errors.Is(err, store.ErrDamaged) && !errors.Is(err, snapshot.ErrDamaged) {
+			return err
+		}
+		a.objects = a.objects.Without([]store.Mark{p.Chain.Base.Mark}, nil)
+		other, planErr := restore.PlanArchive(ctx, a.archive, a.objects, restore.When{Revision: p.Revision})
+		if planErr != nil {
+			return err
+		}
+		damage := a.archive.CheckStored(ctx, p.Timeline.ID, p.Chain.Base)
+		if !errors.Is(damage, store.ErrDamaged) {
+			return err
+		}
+		a.warn(damage)
+		p.Chain, p.Bytes = other.Chain, other.Bytes
+	}
+}
+
+// records opens the objects of the selected state.
+func (a *archiveSource) records(ctx context.Context, scratch string) (records *past.Records, err error) {
+	err = a.withBase(ctx, func() error {
+		records, err = past.OpenArchive(ctx, a.archive, a.plan, scratch)
+		return err
+	})
+	return records, err
 }
 
 // scratchBeside returns the name of a temporary file on the target's disk.

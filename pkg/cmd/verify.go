@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +26,7 @@ const verifyExample = `  # Read, decrypt and check the whole archive
   kubectl etcd verify --archive archive`
 
 const verifyLong = `Checks that an archive can be restored: reads everything back, and looks for damage and gaps.
+It also fails if there is no full backup to check.
 
 Without --identity only the encrypted files are checked, not their contents.
 
@@ -69,7 +72,7 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, closeArchive()) }()
 	timelines, damage := a.Timelines(ctx)
-	if damage != nil && !errors.Is(damage, store.ErrDamaged) {
+	if damage = store.Unlisted(timelines, damage); damage != nil && !store.OnlyDamaged(damage) {
 		return damage
 	}
 	var list []*restore.Verification
@@ -86,7 +89,14 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 	if o.timeline != "" && len(list) == 0 {
 		return withHint(fmt.Errorf("archive %s has no timeline %s: %w", a.Location(), o.timeline, store.ErrNotFound), "choose one from this list: %s", seeBackups)
 	}
-	return errors.Join(o.print(list), damage, faulty(list))
+	if err := errors.Join(o.print(list), damage, faulty(list)); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(list, func(v *restore.Verification) bool { return v.Bases > 0 }) {
+		return withHint(fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.timeline), store.ErrNoBase),
+			"see what the archive contains: %s", seeBackups)
+	}
+	return nil
 }
 
 func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline) (*restore.Verification, error) {
@@ -103,6 +113,13 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	})
 	if err != nil {
 		return nil, err
+	}
+	if trace, ok := c.Beyond(); ok && !trace.Lost {
+		o.notice("warning: %s in timeline %s can't be restored: a full backup is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+			trace.Object, t.ID, seeBackups.With(o.hintFlags))
+	}
+	if v.Bases == 0 && len(v.Faults) == 0 {
+		return v, nil // a record would make it look verified
 	}
 	last, _ := c.Latest()
 	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: v.Deep, Last: last, Faults: len(v.Faults)}
@@ -162,9 +179,12 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 	if !v.Opened {
 		how = "read as stored, not decrypted"
 	}
-	if len(v.Faults) > 0 {
+	switch {
+	case len(v.Faults) > 0:
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
-	} else {
+	case v.Bases == 0:
+		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
+	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
 	}
 	for _, f := range v.Faults {

@@ -273,6 +273,10 @@ func chainTo(ctx context.Context, a *store.Archive, c *store.Contents, revision 
 	var refused []store.Mark
 	if chain.Base.Refused != nil {
 		refused = []store.Mark{chain.Base.Mark}
+	} else if len(c.Bases) > 1 { // other errors come again when the base is read
+		if err := a.ProbeBase(ctx, c.Timeline.ID, chain.Base); errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNotFound) {
+			refused = []store.Mark{chain.Base.Mark}
+		}
 	}
 	if len(bad)+len(refused) > 0 {
 		if other, err := chainTo(ctx, a, c.Without(refused, bad), revision, read); err == nil {

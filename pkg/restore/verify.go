@@ -67,6 +67,9 @@ func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o VerifyOp
 		v.out.fault(string(c.Timeline.ID), err)
 	}
 	v.unreachable()
+	if trace, ok := c.Beyond(); ok && trace.Lost && len(v.out.Faults) == 0 {
+		v.out.fault(trace.Object, fmt.Errorf("%w: the changes up to revision %d are missing", store.ErrGap, trace.Revision))
+	}
 	for _, step := range []func(context.Context) error{v.bases, v.segments, v.dropFaulty, v.deep} {
 		if err := step(ctx); err != nil {
 			return v.out, err

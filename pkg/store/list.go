@@ -34,8 +34,9 @@ type Contents struct {
 	Unrecognized []string
 	Bytes        int64 // size of all objects
 
-	broken []Mark // of the bases among Damaged
-	runs   []run  // of Segments; computed by joined
+	broken []Mark    // of the bases among Damaged
+	cut    []Segment // the segments among Damaged
+	runs   []run     // of Segments; computed by joined
 }
 
 // Hole is a range of revisions that retention has deleted, so they are not reported as lost.
@@ -61,6 +62,9 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 		return nil, err
 	}
 	c := &Contents{Timeline: t}
+	if t.Damage != nil {
+		c.Damaged = append(c.Damaged, t.Damage)
+	}
 	data, infos := map[string]stored{}, []Mark{}
 	for _, o := range objects {
 		c.Bytes += o.size
@@ -89,6 +93,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 	if s, ok := parseSegment(o); ok && o.size < minSegment {
 		c.Damaged = append(c.Damaged, fmt.Errorf("read %s: %w", o.name, damaged("it has %d bytes, and is cut", o.size)))
+		c.cut = append(c.cut, s)
 		return Mark{}, false
 	} else if ok {
 		c.Segments = append(c.Segments, s)
@@ -99,7 +104,7 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		return Mark{}, false
 	}
 	if name, ok := strings.CutSuffix(o.name, infoSuffix); ok {
-		if m, ok := parseMark(basePattern, name); ok && o.size <= maxInfo {
+		if m, ok := parseMark(basePattern, name); ok {
 			return m, true
 		}
 	}
@@ -181,7 +186,9 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 			delete(data, o.name)
 			continue
 		}
-		c.broken = append(c.broken, m)
+		if !errors.Is(err, ErrNotFound) {
+			c.broken = append(c.broken, m)
+		}
 		delete(data, a.baseObject(m, false)) // it is unknown which one belongs to the base
 		delete(data, a.baseObject(m, true))
 	}
@@ -195,6 +202,9 @@ func (a *Archive) readPruned(ctx context.Context, c *Contents, objects []stored)
 	_, err := a.getDocument(ctx, c.Timeline.ID, prunedObject, &c.Pruned)
 	if errors.Is(err, ErrDamaged) {
 		c.Damaged, err = append(c.Damaged, err), nil
+	}
+	if errors.Is(err, ErrNotFound) { // deleted since the listing
+		return nil
 	}
 	return err
 }

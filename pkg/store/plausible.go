@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -144,8 +143,7 @@ func (a *Archive) RealSegments(ctx context.Context, c *Contents, read map[Segmen
 		}
 		group.Go(func() error {
 			e, err := a.Envelope(ctx, c.Timeline.ID, s)
-			unusable := errors.Is(err, ErrOrigin) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotFound) || errors.Is(err, segment.ErrVersion)
-			if err != nil && !unusable {
+			if err != nil && !unusable(err) {
 				return err
 			}
 			mu.Lock()

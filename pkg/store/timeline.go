@@ -23,6 +23,8 @@ const (
 	First Reason = "first" // the archive had none
 	Fork  Reason = "fork"  // the cluster's history differs from the parent's
 	Gap   Reason = "gap"   // changes after the parent's end were compacted before they were captured
+
+	Unknown Reason = "unknown" // the timeline's first document was lost
 )
 
 // Timeline describes an unbroken history. It is stored as timeline.json.
@@ -38,6 +40,9 @@ type Timeline struct {
 	After  segment.Revision `json:"after,omitempty"`
 	// Detail describes the reason in words.
 	Detail string `json:"detail,omitempty"`
+	// Damage is ErrDamaged if the document is missing or can't be read. The other fields are then taken from the
+	// timeline's name and objects, and Parent is not known.
+	Damage error `json:"-"`
 }
 
 // Identity is segment.Identity in JSON.
@@ -84,8 +89,8 @@ func (a *Archive) getDocument(ctx context.Context, timeline TimelineID, object s
 }
 
 // Timelines returns the archive's timelines in the order in which they were opened; none if the
-// archive doesn't exist. A folder without a document is ignored: its writer stopped early and
-// stored nothing else. For a damaged document there is an error, together with the other timelines.
+// archive doesn't exist. For a document that is missing or damaged there is an error, together with
+// the list. That timeline is in the list too, with Damage, unless its folder has nothing of a backup.
 func (a *Archive) Timelines(ctx context.Context) (list []Timeline, err error) {
 	folders, err := a.bucket.folders(ctx, a.id.String()+"/")
 	if errors.Is(err, ErrNotFound) {
@@ -100,15 +105,22 @@ func (a *Archive) Timelines(ctx context.Context) (list []Timeline, err error) {
 		if !ok {
 			continue
 		}
-		var t Timeline
-		switch _, err := a.getDocument(ctx, id, timelineObject, &t); {
-		case errors.Is(err, ErrNotFound):
+		t, cause := a.readTimeline(ctx, id)
+		if cause == nil {
+			list = append(list, t)
+			continue
+		}
+		if !errors.Is(cause, ErrNotFound) && !errors.Is(cause, ErrDamaged) {
+			failed = append(failed, cause)
+			continue
+		}
+		switch rebuilt, err := a.rebuild(ctx, id, cause); {
 		case err != nil:
 			failed = append(failed, err)
-		case t.ID != id:
-			failed = append(failed, fmt.Errorf("read timeline %s: %w", id, damaged("it belongs to %s", t.ID)))
-		default:
-			list = append(list, t)
+		case rebuilt != nil:
+			list, failed = append(list, *rebuilt), append(failed, rebuilt.Damage)
+		case errors.Is(cause, ErrDamaged):
+			failed = append(failed, cause)
 		}
 	}
 	slices.SortFunc(list, func(a, b Timeline) int {
