@@ -126,6 +126,9 @@ func (l *followLog) pruned(p *store.Pruning) {
 	for _, line := range leftAlone(p) {
 		l.line(time.Now(), "warning", "not pruned and not counted: "+line, nil)
 	}
+	for _, warning := range p.Warnings {
+		l.line(time.Now(), "warning", warning, nil)
+	}
 	if p.Empty() {
 		return
 	}

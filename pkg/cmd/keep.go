@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -22,9 +21,8 @@ type keepFlags struct {
 	maxSize string
 	all     bool
 	rules   store.Keep
-	checked map[checkedBase]bool
-	real    map[store.TimelineID]map[store.Segment]bool // segments that this run has checked
-	seen    map[string]bool                             // objects already reported as left alone
+	pruner  store.Pruner
+	seen    map[string]bool // what has been reported already
 }
 
 // keepNames are the flags that say what to keep, except --keep-all.
@@ -101,78 +99,25 @@ var errSigned = errors.New("this archive is signed: use --trusted-writer with pr
 
 // plan returns what would be deleted from each timeline, and what is left alone. If the only errors are damaged
 // timelines (store.OnlyDamaged), it also returns the plans of the others.
-func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) (plans []*store.Pruning, err error) {
-	timelines, damage := a.Timelines(ctx)
-	if damage != nil && !store.OnlyDamaged(damage) {
-		return nil, damage
+func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) ([]*store.Pruning, error) {
+	plans, err := f.pruner.Plan(ctx, a, f.rules, now)
+	if signed, ok := errors.AsType[*store.SignedError](err); ok {
+		return nil, withHints(&usageError{fmt.Errorf("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned)}, signPublicHint)
 	}
-	for _, t := range timelines {
-		c, err := a.Contents(ctx, t)
-		if err != nil {
-			return nil, err
-		}
-		c, ignored, err := f.realSegments(ctx, a, c, now)
-		if err != nil {
-			return nil, err
-		}
-		p := c.PlanPruning(f.rules, now)
-		for _, b := range slices.Concat(p.Kept, p.Bases) {
-			if b.Signed && !a.Origin().Proven {
-				return nil, withHints(&usageError{fmt.Errorf("full backup %d in timeline %s: %w", b.Revision, t.ID, errSigned)}, signPublicHint)
-			}
-		}
-		if ignored > 0 {
-			p.Ignored = append(p.Ignored, store.Ignored{
-				Name: etcd.Count(ignored, "segment"), Reason: "not signed by a trusted writer, or damaged, or of another cluster: the size does not count for --max-size",
-			})
-		}
-		if !p.Empty() || len(p.Ignored) > 0 {
-			plans = append(plans, p)
-		}
-	}
-	return plans, damage
+	return plans, err
 }
 
-// realSegments leaves out segments that somebody else may have added. Their sizes would influence what is deleted, and
-// their names could make lost revisions look pruned.
-func (f *keepFlags) realSegments(ctx context.Context, a *store.Archive, c *store.Contents, now time.Time) (*store.Contents, int, error) {
-	if f.rules.MaxSize == 0 || c.Bytes <= f.rules.MaxSize { // only those that begin before the window matter
-		p, read := c.PlanPruning(f.rules, now), map[store.Segment]bool{}
-		old := slices.DeleteFunc(slices.Clone(c.Segments), func(s store.Segment) bool { return p.Empty() || s.First > p.Window })
-		_, planted, err := a.RealSegments(ctx, &store.Contents{Timeline: c.Timeline, Segments: old}, read)
-		if err != nil {
-			return nil, 0, err
-		}
-		return c.Without(nil, slices.DeleteFunc(old, func(s store.Segment) bool { return read[s] })), planted, nil
-	}
-	if f.real == nil {
-		f.real = map[store.TimelineID]map[store.Segment]bool{}
-	}
-	if f.real[c.Timeline.ID] == nil {
-		f.real[c.Timeline.ID] = map[store.Segment]bool{}
-	}
-	return a.RealSegments(ctx, c, f.real[c.Timeline.ID])
-}
-
-// apply deletes old backups from every timeline, even if another timeline is damaged. It reports each object that
-// is left alone only once.
+// apply deletes old backups from every timeline, even if another timeline is damaged. It reports each warning and each
+// object that is left alone only once.
 func (f *keepFlags) apply(ctx context.Context, a *store.Archive, now time.Time, done func(*store.Pruning)) error {
-	plans, failed := f.plan(ctx, a, now)
-	for _, p := range plans {
-		err := f.checkKept(ctx, a, p)
-		if err == nil {
-			err = a.Prune(ctx, p)
-		}
-		if err != nil {
-			failed = errors.Join(failed, err)
-			continue
-		}
+	plans, damage := f.plan(ctx, a, now)
+	return errors.Join(damage, f.pruner.Apply(ctx, a, plans, func(p *store.Pruning) {
 		p.Ignored = slices.DeleteFunc(p.Ignored, func(i store.Ignored) bool { return f.once(p.Timeline, i.Name) })
-		if !p.Empty() || len(p.Ignored) > 0 {
+		p.Warnings = slices.DeleteFunc(p.Warnings, func(text string) bool { return f.once(p.Timeline, text) })
+		if !p.Empty() || len(p.Ignored)+len(p.Warnings) > 0 {
 			done(p)
 		}
-	}
-	return failed
+	}))
 }
 
 // leftAlone returns the objects that are left alone, one line for each reason.
@@ -203,30 +148,4 @@ func (f *keepFlags) once(timeline store.TimelineID, object string) (before bool)
 	key := string(timeline) + "/" + object
 	before, f.seen[key] = f.seen[key], true
 	return before
-}
-
-// checkKept reads the backups that must replace the deleted ones, once.
-func (f *keepFlags) checkKept(ctx context.Context, a *store.Archive, p *store.Pruning) error {
-	if len(p.Bases) == 0 && len(p.Segments) == 0 {
-		return nil
-	}
-	if f.checked == nil {
-		f.checked = map[checkedBase]bool{}
-	}
-	for _, b := range p.Kept {
-		if f.checked[checkedBase{p.Timeline, b.Mark}] {
-			continue
-		}
-		if err := a.CheckStored(ctx, p.Timeline, b); err != nil {
-			return err
-		}
-		f.checked[checkedBase{p.Timeline, b.Mark}] = true
-	}
-	return nil
-}
-
-// checkedBase is a full backup that this run has read.
-type checkedBase struct {
-	timeline store.TimelineID
-	mark     store.Mark
 }

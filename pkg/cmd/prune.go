@@ -23,8 +23,8 @@ const pruneExample = `  # Show what would be deleted
 const pruneLong = `Deletes old backups from an archive: everything that no --keep rule covers.
 
 --keep-within and --keep-last keep every change; the other rules keep one full backup of each period.
-The newest full backup and everything younger than a day always stay. Before anything is deleted, the
-backups that stay are read and checked.
+The rules count over all timelines. The newest full backup and everything younger than a day always
+stay. Before anything is deleted, the full backup that replaces it is read and checked.
 
 Suspicious backups are reported, and neither deleted nor counted, for example one with a time in the
 future. If your backups are signed (--sign-key), --trusted-writer is required.`
@@ -80,7 +80,7 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	if damage != nil && !store.OnlyDamaged(damage) {
 		return damage
 	}
-	defer func() { err = errors.Join(err, damage) }()
+	defer func() { err = errors.Join(err, withDamageHint(damage)) }()
 	goes := slices.ContainsFunc(plans, func(p *store.Pruning) bool { return !p.Empty() })
 	if err := o.print(plans, goes); err != nil || o.dryRun || !goes {
 		return err
@@ -88,21 +88,20 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	if err := o.agreed(ctx, fmt.Sprintf("delete these old backups from %s?", a.Location()), o.yes); err != nil {
 		return err
 	}
-	for _, p := range plans {
-		if err := o.keep.checkKept(ctx, a, p); err != nil {
-			return fmt.Errorf("nothing was deleted, because backups that must stay are damaged: %w", err)
+	err = o.keep.pruner.Apply(ctx, a, plans, func(p *store.Pruning) {
+		if !p.Empty() {
+			o.notice("deleted %d objects, %s", len(p.Names), render.Bytes(p.Bytes))
 		}
+	})
+	return withDamageHint(err)
+}
+
+// withDamageHint replaces the hint for damage, which is about restoring.
+func withDamageHint(err error) error {
+	if !errors.Is(err, store.ErrDamaged) {
+		return err
 	}
-	for _, p := range plans {
-		if p.Empty() {
-			continue
-		}
-		if err := a.Prune(ctx, p); err != nil {
-			return err
-		}
-		o.notice("deleted %d objects, %s", len(p.Names), render.Bytes(p.Bytes))
-	}
-	return nil
+	return withHint(err, "see what is damaged: %s", seeDamage)
 }
 
 func (o *pruneOptions) print(plans []*store.Pruning, goes bool) error {
@@ -121,6 +120,12 @@ func (o *pruneOptions) print(plans []*store.Pruning, goes bool) error {
 		if !p.Empty() {
 			s.Say(2, render.Cell{Text: fmt.Sprintf("timeline %s: %s, %s and %s go, %s", p.Timeline, etcd.Count(len(p.Bases), "base"),
 				etcd.Count(len(p.Segments), "segment"), etcd.Count(len(p.Idle)+len(p.Data), "other object"), render.Bytes(p.Bytes)), Tone: render.Strong})
+		}
+		if p.Whole {
+			fact(s, "goes", "the whole timeline")
+		}
+		for _, warning := range p.Warnings {
+			s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
 		}
 		for _, line := range leftAlone(p) {
 			s.Say(2, s.State("left alone", render.Warn), render.Cell{Text: ": " + line})

@@ -36,7 +36,17 @@ type Contents struct {
 
 	broken []Mark    // of the bases among Damaged
 	cut    []Segment // the segments among Damaged
-	runs   []run     // of Segments; computed by joined
+	// doubted are segments that a Pruner has taken out of Segments, because somebody else may have added them.
+	doubted   []Segment
+	temporary []stored // files of uploads to a folder that have not finished
+	inFolder  bool     // so the times of its objects may come from a writer's clock
+	lastPut   struct { // the segment that was stored last
+		Segment
+		at time.Time
+	}
+	infoBytes     map[Mark]int64 // sizes of the .info files
+	documentBytes int64          // size of the other documents
+	runs          []run          // of Segments; computed by joined
 }
 
 // Hole is a range of revisions that retention has deleted, so they are not reported as lost.
@@ -61,7 +71,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Contents{Timeline: t}
+	c := &Contents{Timeline: t, inFolder: a.bucket.dir != "", infoBytes: map[Mark]int64{}}
 	if t.Damage != nil {
 		c.Damaged = append(c.Damaged, t.Damage)
 	}
@@ -69,7 +79,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 	for _, o := range objects {
 		c.Bytes += o.size
 		if mark, ok := c.sort(o, data); ok {
-			infos = append(infos, mark)
+			infos, c.infoBytes[mark] = append(infos, mark), o.size
 		}
 	}
 	if err := a.readInfos(ctx, c, data, infos); err != nil {
@@ -97,6 +107,9 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		return Mark{}, false
 	} else if ok {
 		c.Segments = append(c.Segments, s)
+		if o.at.After(c.lastPut.at) {
+			c.lastPut.Segment, c.lastPut.at = s, o.at
+		}
 		return Mark{}, false
 	}
 	if m, ok := parseMark(idlePattern, o.name); ok {
@@ -112,8 +125,13 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		data[o.name] = o
 		return Mark{}, false
 	}
-	if o.name != timelineObject && o.name != prunedObject && o.name != verifiedObject {
-		c.Unrecognized = append(c.Unrecognized, o.name)
+	if o.name == timelineObject || o.name == prunedObject || o.name == verifiedObject {
+		c.documentBytes += min(o.size, maxInfo) // a planted one must not fill the archive
+		return Mark{}, false
+	}
+	c.Unrecognized = append(c.Unrecognized, o.name)
+	if temporaryPattern.MatchString(o.name) {
+		c.temporary = append(c.temporary, o)
 	}
 	return Mark{}, false
 }

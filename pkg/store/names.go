@@ -27,6 +27,9 @@ var (
 	timelinePattern = regexp.MustCompile(`^([0-9]{8}T[0-9]{6}Z)-[0-9a-f]{8}$`)
 	basePattern     = regexp.MustCompile(`^base-([0-9a-f]{16})-([0-9]{8}T[0-9]{6}\.[0-9]{3}Z)-([0-9a-f]{8})$`)
 	idlePattern     = regexp.MustCompile(`^idle-([0-9a-f]{16})-([0-9]{8}T[0-9]{6}\.[0-9]{3}Z)-([0-9a-f]{8})$`)
+
+	// temporaryPattern matches the name of a file in a folder while it is written.
+	temporaryPattern = regexp.MustCompile(`^(base-|seg-|idle-|(timeline|pruned|verified)\.json).*\.[0-9a-f]+\.tmp$`)
 )
 
 // TimelineID identifies a timeline: the time when it was opened, and eight random digits.

@@ -6,18 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"gocloud.dev/blob"
 	"golang.org/x/sync/errgroup"
 )
 
 // Prune deletes what a Pruning lists. It first records which revisions will be missing, and deletes the .info of a base
-// before its data, so that an interruption leaves a valid archive. Objects that are already gone are not an error.
+// before its data and a timeline's document last, so that an interruption leaves a valid archive. Objects that are
+// already gone are not an error.
 func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 	if p.Empty() {
 		return nil
 	}
-	if err := a.replaceDocument(ctx, p.Timeline, prunedObject, p.Holes); err != nil {
+	if err := a.recordHoles(ctx, p); err != nil {
 		return fmt.Errorf("record the revisions to prune: %w", err)
 	}
 	for _, b := range p.Bases {
@@ -27,6 +30,36 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 			}
 		}
 	}
+	if err := a.removeRest(ctx, p); err != nil || !p.Whole {
+		return err
+	}
+	for _, object := range []string{verifiedObject, prunedObject, timelineObject} {
+		if err := a.remove(ctx, p.Timeline, object); err != nil {
+			return err
+		}
+	}
+	if a.bucket.dir != "" {
+		_ = os.Remove(filepath.Join(a.bucket.dir, filepath.FromSlash(a.key(p.Timeline, "")))) // it stays if other files are in it
+	}
+	return nil
+}
+
+// recordHoles adds a Pruning's holes to the stored ones, which another pruning may have changed since the plan.
+func (a *Archive) recordHoles(ctx context.Context, p *Pruning) error {
+	if len(p.Holes) == 0 || p.Whole { // without its oldest bases, a timeline only begins later
+		return nil
+	}
+	var holes []Hole
+	if _, err := a.getDocument(ctx, p.Timeline, prunedObject, &holes); unusable(err) {
+		holes = nil
+	} else if err != nil {
+		return err
+	}
+	return a.replaceDocument(ctx, p.Timeline, prunedObject, mergeHoles(append(holes, p.Holes...)))
+}
+
+// removeRest deletes the segments, idle notes and leftovers of a Pruning.
+func (a *Archive) removeRest(ctx context.Context, p *Pruning) error {
 	objects := append([]string{}, p.Data...)
 	for _, s := range p.Segments {
 		objects = append(objects, s.object())

@@ -1,0 +1,55 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// holes records the revisions that can be restored before this pruning and not after it. Revisions
+// that were already missing are not added.
+func (c *Contents) holes(p *Pruning, now time.Time) {
+	if p.Empty() {
+		return
+	}
+	goes, gone := map[Mark]bool{}, map[Segment]bool{}
+	for _, b := range p.Bases {
+		goes[b.Mark] = true
+	}
+	for _, s := range p.Segments {
+		gone[s] = true
+	}
+	after := &Contents{
+		Bases:    slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return goes[b.Mark] }),
+		Segments: slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return gone[s] }),
+	}
+	p.Holes = slices.Clone(c.Pruned)
+	left := after.Spans()
+	for _, was := range c.Spans() {
+		next := was.First
+		for _, span := range left {
+			if span.First > next && span.First <= was.Last {
+				p.Holes = append(p.Holes, Hole{First: next, Last: span.First - 1, At: now.UTC()})
+			}
+			if span.First <= was.Last {
+				next = max(next, span.Last+1)
+			}
+		}
+		if next <= was.Last {
+			p.Holes = append(p.Holes, Hole{First: next, Last: was.Last, At: now.UTC()})
+		}
+	}
+	p.Holes = mergeHoles(p.Holes)
+}
+
+func mergeHoles(holes []Hole) (merged []Hole) {
+	slices.SortFunc(holes, func(a, b Hole) int { return cmp.Compare(a.First, b.First) })
+	for _, h := range holes {
+		if n := len(merged); n > 0 && h.First <= merged[n-1].Last+1 {
+			merged[n-1].Last, merged[n-1].At = max(merged[n-1].Last, h.Last), later(merged[n-1].At, h.At)
+			continue
+		}
+		merged = append(merged, h)
+	}
+	return merged
+}
