@@ -83,6 +83,7 @@ func (o *backupOptions) command() *cobra.Command {
 		GroupID: groupBackup,
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			o.writes = true
 			if err := o.complete(args); err != nil {
 				return err
 			}

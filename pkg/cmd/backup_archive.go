@@ -25,6 +25,7 @@ const minEvery = 5 * time.Minute
 type archiving struct {
 	archiveFlags
 	follow      bool
+	writes      bool // this process takes the backups, and doesn't make a manifest for another one
 	dryRun      bool
 	every       time.Duration
 	flush       time.Duration
@@ -92,6 +93,9 @@ func (o *backupOptions) completeSchedule() (err error) {
 	}
 	if o.rateBytes, err = parseBytes(o.rate); err != nil {
 		return again(usagef("--rate: %w", err), "--rate", "20MB")
+	}
+	if o.writes {
+		return o.keep.completeRunning(o.session)
 	}
 	return o.keep.complete()
 }

@@ -38,20 +38,21 @@ func (f *keepFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.maxSize, "max-size", "", "delete the oldest backups once the archive exceeds this `SIZE`, such as 100GiB")
 }
 
+// complete parses the rules, and refuses values that are not clear.
 func (f *keepFlags) complete() (err error) {
 	if f.within != "" {
-		if f.rules.Within, err = parseDays(f.within); err != nil {
-			return again(usagef("--keep-within %q is not a duration such as 48h or 14d", f.within), "--keep-within", "48h")
+		if f.rules.Within, err = parseWithin(f.within); err != nil {
+			return err
 		}
 	}
 	if f.maxSize != "" {
 		if f.rules.MaxSize, err = parseBytes(f.maxSize); err != nil {
-			return again(usagef("--max-size: %w", err), "--max-size", "100GiB")
+			return withHint(usagef("--max-size: %w", err), "write SIZE with a unit such as GB, GiB or TiB: %s", command.Again("--max-size", "SIZE").Without("--yes"))
 		}
 	}
 	for _, n := range []int{f.rules.Last, f.rules.Hourly, f.rules.Daily, f.rules.Weekly, f.rules.Monthly, int(f.rules.Within)} {
 		if n < 0 {
-			return withHint(usagef("a --keep flag can't be negative: use 0 or more"), "for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without(keepNames...))
+			return withHint(usagef("a --keep flag can't be negative: use 0 or more"), "for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without(append([]string{"--yes"}, keepNames...)...))
 		}
 	}
 	if f.all && !f.rules.IsZero() {

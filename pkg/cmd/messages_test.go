@@ -134,7 +134,7 @@ var afterViews = map[string]string{
 // callers.
 var hintLater = map[string]bool{
 	"again": true, "asError": true, "refused": true, "errManagedBy": true, "againWithout": true, "withFiles": true, "intoArchive": true, "withHint": true, "markArgsErrors": true,
-	"parseWhen": true, "parseMoment": true, "bound": true, "nameOfMember": true,
+	"parseWhen": true, "unclear": true, "parseMoment": true, "bound": true, "nameOfMember": true,
 }
 
 // messagesOf finds the user-facing messages in a source file.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -52,7 +53,7 @@ func newPruneCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.keep.rules.IsZero() {
-				return again(usagef("a rule for what to keep is missing"), "--keep-within", "48h", "--keep-daily", "14")
+				return withHint(usagef("a rule for what to keep is missing"), "for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without("--yes"))
 			}
 			return o.run(c.Context())
 		},
