@@ -394,5 +394,5 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 		}
 		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, render.Time(at), keys, c.Timeline.Reason))
 	}
-	return nil, all, withHint(usagef("%s", strings.Join(lines, "\n")), "this restores the newest: %s", command.Again("--timeline", string(cmp.Or(store.Current(all), chosen[len(chosen)-1]).Timeline.ID)))
+	return nil, all, withHint(usagef("%s", strings.Join(lines, "\n")), "this restores the newest: %s", command.Again("--timeline", string(newestTimeline(all, chosen))))
 }

@@ -61,6 +61,14 @@ func offered(c *store.Contents) bool {
 	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Refused == nil || c.Timeline.Damage == nil })
 }
 
+// newestTimeline returns the timeline to suggest, of several choices.
+func newestTimeline(all, choices []*store.Contents) store.TimelineID {
+	if current := store.Current(all); slices.Contains(choices, current) {
+		return current.Timeline.ID
+	}
+	return choices[len(choices)-1].Timeline.ID
+}
+
 // noBase returns the error for an archive in which no timeline has a full backup that can be used.
 func noBase(a *store.Archive, all []*store.Contents) error {
 	for _, c := range slices.Backward(all) {

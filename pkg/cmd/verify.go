@@ -114,9 +114,9 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	if err != nil {
 		return nil, err
 	}
-	if trace, ok := c.Beyond(); ok && !trace.Lost {
-		o.notice("warning: %s in timeline %s can't be restored: a full backup is being written, was interrupted, or has lost its .info; see what can be restored: %s",
-			trace.Object, t.ID, seeBackups.With(o.hintFlags))
+	for _, name := range c.Uncommitted {
+		o.notice("warning: %s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+			name, t.ID, seeBackups.With(o.hintFlags))
 	}
 	if v.Bases == 0 && len(v.Faults) == 0 {
 		return v, nil // a record would make it look verified

@@ -9,7 +9,8 @@ import (
 // the order of Timelines.
 //
 // It is the one that no other continues, and if there are several, the one opened last. A timeline without a document
-// has only its name to show when it was opened, and may be a planted copy. So it needs a newer state than the others.
+// has only its name to show when it was opened, and may be a planted copy. So it needs a newer state of the same
+// cluster than the others.
 func Current(all []*Contents) (current *Contents) {
 	ends := unfollowed(all)
 	for _, c := range ends {
@@ -18,11 +19,15 @@ func Current(all []*Contents) (current *Contents) {
 		}
 	}
 	for _, c := range ends {
-		if c.Timeline.Damage != nil && (current == nil || c.reached().After(current.reached())) {
+		if c.Timeline.Damage != nil && (current == nil || c.sameCluster(current) && c.reached().After(current.reached())) {
 			current = c
 		}
 	}
 	return current
+}
+
+func (c *Contents) sameCluster(other *Contents) bool {
+	return SameCluster(c.Timeline.Identity.Segment(), other.Timeline.Identity.Segment()) == nil
 }
 
 // unfollowed returns the timelines that have a base, and no descendant with one.

@@ -54,7 +54,10 @@ func TestCurrent(t *testing.T) {
 		}
 		return c
 	}
+	foreign := line("b", "", ErrDamaged, 2)
+	foreign.Timeline.Identity.Cluster = "bad"
 	for name, all := range map[string][]*Contents{
+		"planted, of another cluster":      {line("want", "", nil, 1), foreign},
 		"opened last":                      {line("a", "", nil, 9), line("want", "", nil, 1)},
 		"the child has no base yet":        {line("want", "", nil, 1), line("b", "want", nil)},
 		"continued through an empty one":   {line("a", "", nil, 9), line("b", "a", nil), line("want", "b", nil, 1)},

@@ -111,9 +111,7 @@ func newLine(c *Contents, now time.Time) *line {
 	return &line{contents: c, counted: counted, plan: &Pruning{Timeline: c.Timeline.ID, Ignored: ignored}}
 }
 
-func (l *line) sameCluster(other *line) bool {
-	return SameCluster(l.contents.Timeline.Identity.Segment(), other.contents.Timeline.Identity.Segment()) == nil
-}
+func (l *line) sameCluster(other *line) bool { return l.contents.sameCluster(other.contents) }
 
 // retention applies the rules to the timelines of a cluster.
 type retention struct {
