@@ -218,6 +218,16 @@ func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *arc
 		defer file.Close() //nolint:errcheck // only read
 		return to.Send(ctx, remote.Backup{Snapshot: file, Size: o.file.Size, Revision: o.source.toRevision})
 	}
+	var review *recover.Review
+	err := archive.withBase(ctx, func() (err error) { // the node keeps nothing of a backup that broke off
+		review, err = sendArchive(ctx, to, archive)
+		return err
+	})
+	return review, err
+}
+
+// sendArchive gives a node the base and the changes of the archive's plan.
+func sendArchive(ctx context.Context, to *remote.Node, archive *archiveSource) (*recover.Review, error) {
 	p := archive.plan
 	base, err := archive.archive.OpenBase(ctx, p.Timeline.ID, p.Chain.Base)
 	if err != nil {
