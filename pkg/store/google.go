@@ -19,7 +19,7 @@ func (b *Bucket) openGoogle(ctx context.Context, l Location, access Access) erro
 		return Login{}, fmt.Errorf("%w: gs:// uses a key file or a workload identity", ErrNoStaticKeys)
 	}
 	b.Bucket, err = gcs.OpenWith(ctx, &url.URL{Scheme: l.scheme, Host: l.bucket, RawQuery: l.query}, gcs.Options{
-		Transport: newClient(roots, b.limit).Transport, Pause: b.limit / 20, Env: access.Env,
+		Client: newClient(roots, b.limit), Pause: b.limit / 20, Env: access.Env,
 	})
 	if errors.As(err, new(*gcs.CredentialsError)) {
 		return &failure{ErrNoKeys, err}

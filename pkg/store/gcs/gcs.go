@@ -3,7 +3,7 @@
 // with the same code.
 //
 // gocloud.dev has a driver of its own, gcsblob. It needs the full client, whose gRPC half makes
-// a release larger than test/release allows (80 MB, and 25 MB compressed):
+// a release 16 MB larger, which is more than test/release allows:
 //
 //	                                  binary   gzip -9  our lines
 //	our own client, until 99c677f     68.0 MB  21.4 MB      1,011
@@ -16,6 +16,7 @@
 package gcs
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -64,8 +65,8 @@ func Open(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 
 // Options change how OpenWith reaches Google.
 type Options struct {
-	Transport http.RoundTripper // nil means Google's default
-	Pause     time.Duration     // before the second attempt of a request, at most; 0 means one second
+	Client *http.Client  // sends the requests; nil means http.DefaultClient
+	Pause  time.Duration // before the second attempt of a request, at most; 0 means one second
 	// Env replaces the environment if it is not nil. The credentials of this process are then not used.
 	Env map[string]string
 }
@@ -104,7 +105,7 @@ func clientOptions(ctx context.Context, query url.Values, o Options) ([]option.C
 			return nil, fmt.Errorf("invalid query parameter %q", name)
 		}
 	}
-	client := &http.Client{Transport: o.Transport}
+	client := cmp.Or(o.Client, http.DefaultClient)
 	host := o.Env["STORAGE_EMULATOR_HOST"]
 	if o.Env == nil {
 		host = os.Getenv("STORAGE_EMULATOR_HOST")
@@ -136,8 +137,12 @@ func clientOptions(ctx context.Context, query url.Values, o Options) ([]option.C
 	if domain, err = found.UniverseDomain(ctx); err != nil {
 		return nil, fmt.Errorf("find the domain of Google's credentials: %w", err)
 	}
-	client, err = httptransport.NewClient(&httptransport.Options{Credentials: found, UniverseDomain: domain, BaseRoundTripper: o.Transport, DisableTelemetry: true})
-	return []option.ClientOption{option.WithHTTPClient(client), option.WithUniverseDomain(domain)}, err
+	signing, err := httptransport.NewClient(&httptransport.Options{Credentials: found, UniverseDomain: domain, BaseRoundTripper: client.Transport, DisableTelemetry: true})
+	if err != nil {
+		return nil, err
+	}
+	signing.CheckRedirect = client.CheckRedirect
+	return []option.ClientOption{option.WithHTTPClient(signing), option.WithUniverseDomain(domain)}, nil
 }
 
 // Attributes returns an object's size, times and other properties.
