@@ -22,7 +22,7 @@ func Serve(t testing.TB, command func(address string) *exec.Cmd, ready func(ctx 
 	t.Helper()
 	var failed error
 	for range 3 { // another process may take the port before the server does
-		address := freeAddress(t)
+		address := FreeAddress(t)
 		p := Start(t, command(address))
 		err := p.Until(t.Context(), func(ctx context.Context) error { return ready(ctx, address) })
 		if err == nil {
@@ -34,7 +34,8 @@ func Serve(t testing.TB, command func(address string) *exec.Cmd, ready func(ctx 
 	return ""
 }
 
-func freeAddress(t testing.TB) string {
+// FreeAddress returns 127.0.0.1:PORT with a port that is free at the moment.
+func FreeAddress(t testing.TB) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -39,6 +39,7 @@ func rest() []step {
 		{"the journeys of recover", 30 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
 		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
+		{"the store's contract on MinIO and SeaweedFS", 3 * time.Minute, []call{{args: []string{"-vet=all", "-tags=stores", "-run=^TestContractOf(MinIO|SeaweedFS)$", "./pkg/store"}, again: true}}},
 		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}, again: true}}},
 		{"the memory of at", 4 * time.Minute, []call{{args: []string{"-run=^TestMemory$", "./pkg/past/serve"}}}},
 		{"the image and the k9s plugins", time.Minute, []call{

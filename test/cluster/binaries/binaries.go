@@ -45,6 +45,9 @@ const (
 	FakeGCS Set = "fake-gcs-server-1.56.1"
 	// Azurite has node_modules/azurite, an emulator of Azure's storage. It needs npm.
 	Azurite Set = "azurite-3.35.0"
+	// MinIO has bin/minio and SeaweedFS has bin/weed, two more S3 servers. They need micromamba.
+	MinIO     Set = "minio-server-2025.01.20.14.49.07"
+	SeaweedFS Set = "seaweedfs-4.18"
 	// Debian has containerd, runc, CNI plugins, busybox and libseccomp, unpacked as a root file
 	// system (usr/bin/containerd, …), not installed.
 	Debian Set = "debian"

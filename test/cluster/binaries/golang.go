@@ -36,6 +36,8 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return buildServer(FakeGCS, "fake-gcs-server", "github.com/fsouza/fake-gcs-server"), nil
 	case Azurite:
 		return installAzurite, nil
+	case MinIO, SeaweedFS:
+		return installConda(set), nil
 	case Debian:
 		return unpackDebian, nil
 	case SSHD:
