@@ -1,13 +1,16 @@
 package store
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -97,16 +100,45 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	if cause := tlsCause(err); cause != nil {
 		return nil, final{&failure{cause, err}}
 	}
-	if err == nil && isWebPage(r, response) {
-		return nil, errors.Join(final{&failure{ErrNotStore, fmt.Errorf("%s sent a web page", r.URL.Host)}}, response.Body.Close())
+	if err != nil || response.StatusCode != http.StatusOK {
+		return response, err
 	}
-	return response, err
+	if r.URL.Query().Has("list-type") {
+		err = checkListing(r, response)
+	} else if isWebPage(response) {
+		err = final{&failure{ErrNotStore, fmt.Errorf("%s sent a web page", r.URL.Host)}}
+	}
+	if err != nil {
+		_ = response.Body.Close() // only read
+		return nil, err
+	}
+	return response, nil
+}
+
+// listingStart matches the root element of an S3 listing.
+var listingStart = regexp.MustCompile(`<(\w+:)?List(Bucket|Objects)`)
+
+// checkListing returns an error unless an answer starts like an S3 listing. The SDK reads anything else as an empty one.
+func checkListing(r *http.Request, response *http.Response) error {
+	body := bufio.NewReader(response.Body)
+	start, err := body.Peek(512)
+	response.Body = struct {
+		io.Reader
+		io.Closer
+	}{body, response.Body}
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return err
+	case !listingStart.Match(start):
+		return final{&failure{ErrNotStore, fmt.Errorf("%s sent something else than a list of objects", r.URL.Host)}}
+	}
+	return nil
 }
 
 // isWebPage reports whether a successful answer is HTML that no store has sent. Anyone who can add an object can give
 // it that type, but an object has an ETag or headers of its store.
-func isWebPage(r *http.Request, response *http.Response) bool {
-	if response.StatusCode != http.StatusOK || response.ContentLength == 0 || !strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") {
+func isWebPage(response *http.Response) bool {
+	if response.ContentLength == 0 || !strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") {
 		return false
 	}
 	for name := range response.Header {
@@ -116,7 +148,7 @@ func isWebPage(r *http.Request, response *http.Response) bool {
 			}
 		}
 	}
-	return response.Header.Get("ETag") == "" || r.URL.Query().Has("list-type")
+	return response.Header.Get("ETag") == ""
 }
 
 // final is an error after which the SDKs don't try again.

@@ -61,7 +61,7 @@ func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error
 // azureClient returns a client with the keys in env, or ErrNoKeys.
 func azureClient(l Location, env map[string]string, options *container.ClientOptions) (*container.Client, error) {
 	account, key, token := azureAccount(l, env), env["AZURE_STORAGE_KEY"], env["AZURE_STORAGE_SAS_TOKEN"]
-	connection := cmp.Or(env["AZURE_STORAGE_CONNECTION_STRING"], env["AZURE_STORAGEBLOB_CONNECTIONSTRING"])
+	connection := azureConnection(env)
 	if connection != "" && token == "" && (key == "" || env["AZURE_STORAGE_ACCOUNT"] == "") {
 		return container.NewClientFromConnectionString(connection, l.bucket, options)
 	}
@@ -108,7 +108,13 @@ func (t azureTokens) GetToken(ctx context.Context, o policy.TokenRequestOptions)
 }
 
 func azureAccount(l Location, env map[string]string) string {
-	return cmp.Or(l.options().Get("storage_account"), env["AZURE_STORAGE_ACCOUNT"])
+	_, named, _ := strings.Cut(azureConnection(env), "AccountName=")
+	named, _, _ = strings.Cut(named, ";")
+	return cmp.Or(l.options().Get("storage_account"), env["AZURE_STORAGE_ACCOUNT"], named)
+}
+
+func azureConnection(env map[string]string) string {
+	return cmp.Or(env["AZURE_STORAGE_CONNECTION_STRING"], env["AZURE_STORAGEBLOB_CONNECTIONSTRING"])
 }
 
 // azureURL returns the container's URL. azureblob.NewServiceURL would refuse private clouds and emulators on other

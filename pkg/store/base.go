@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-	"gocloud.dev/blob"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -66,11 +65,15 @@ func (a *Archive) baseObject(m Mark, sealed bool) string {
 // PutBase compresses, encrypts and stores what write writes, and returns the size and SHA-256 of
 // the stored object. It becomes a base only with CommitBase. If write fails, nothing is stored.
 func (a *Archive) PutBase(ctx context.Context, timeline TimelineID, m Mark, write func(io.Writer) error) (size int64, sum string, err error) {
+	return a.putStream(ctx, a.key(timeline, a.baseObject(m, a.keys.Encrypts())), func(w io.Writer) error { return a.packBase(w, write) })
+}
+
+// putStream stores what write writes, and returns its size and SHA-256.
+func (a *Archive) putStream(ctx context.Context, key string, write func(io.Writer) error) (size int64, sum string, err error) {
 	h, written := &counter{sum: sha256.New()}, false
-	key := a.key(timeline, a.baseObject(m, a.keys.Encrypts()))
 	err = a.bucket.put(ctx, key, func(w io.Writer) error {
 		h.w = w
-		err := a.packBase(h, write)
+		err := write(h)
 		written = err == nil
 		return err
 	})
@@ -168,7 +171,7 @@ func (a *Archive) OpenBase(ctx context.Context, timeline TimelineID, b Base) (io
 		reader.zstd, err = zstd.NewReader(plain, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindow))
 	}
 	if err != nil {
-		return nil, joinClose(fmt.Errorf("open %s: %w", reader.object, err), r, object)
+		return nil, joinClose(reader.stored.blame(reader.object, fmt.Errorf("open %s: %w", reader.object, err)), r, object)
 	}
 	return reader, nil
 }
@@ -257,6 +260,14 @@ func (t *tally) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// blame returns the store's error instead of err, if there was one: an object that didn't arrive is not damaged.
+func (t *tally) blame(key string, err error) error {
+	if t.err != nil {
+		return fmt.Errorf("get %s: %w", key, t.err)
+	}
+	return err
+}
+
 // CheckStored compares a base's stored object with its .info. It needs no key to decrypt.
 func (a *Archive) CheckStored(ctx context.Context, timeline TimelineID, b Base) (err error) {
 	if b.Refused != nil {
@@ -279,11 +290,25 @@ func (a *Archive) CheckStored(ctx context.Context, timeline TimelineID, b Base) 
 	return nil
 }
 
-// CopyBase copies the data of an uncommitted base to another timeline.
+// CopyBase copies the data of an uncommitted base to another timeline. It downloads and uploads it, because some S3
+// servers can't copy an object, and AWS copies at most 5 GB in a request.
 func (a *Archive) CopyBase(ctx context.Context, from, to TimelineID, m Mark) error {
 	object := a.baseObject(m, a.keys.Encrypts())
-	if err := a.bucket.Copy(ctx, a.key(to, object), a.key(from, object), &blob.CopyOptions{BeforeCopy: ownerOnly}); err != nil {
+	r, err := a.bucket.open(ctx, a.key(from, object), -1)
+	if err == nil {
+		_, _, err = a.putStream(ctx, a.key(to, object), func(w io.Writer) error {
+			_, err := io.Copy(w, r)
+			return err
+		})
+		err = joinClose(err, r, object)
+	}
+	if err != nil {
 		return fmt.Errorf("copy %s to timeline %s: %w", object, to, err)
 	}
-	return a.bucket.sync(a.key(to, object))
+	return nil
+}
+
+// DiscardBase deletes the data of an uncommitted base.
+func (a *Archive) DiscardBase(ctx context.Context, timeline TimelineID, m Mark) error {
+	return a.remove(ctx, timeline, a.baseObject(m, a.keys.Encrypts()))
 }

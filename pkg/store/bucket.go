@@ -35,6 +35,7 @@ type Bucket struct {
 	dir  string // path of a folder; empty for an object store
 
 	limit   time.Duration // on a request's time without progress; 0 for a folder
+	share   *share        // of a folder
 	resumes bool          // the driver itself continues broken downloads
 	login   func(context.Context) (Login, error)
 }
@@ -56,10 +57,12 @@ func OpenBucketWith(ctx context.Context, location string, create bool, access Ac
 	if l.scheme != "" {
 		return openObjects(ctx, l, access, stallLimit)
 	}
-	if _, err := os.Stat(location); err == nil && unquote(location) == l.folder {
-		return openFolder(location, create) // its name may really end with a blank
-	}
-	return openFolder(l.folder, create)
+	return await(ctx, &share{dir: l.folder, limit: shareLimit}, 0, func(func()) (*Bucket, error) {
+		if _, err := os.Stat(location); err == nil && unquote(location) == l.folder {
+			return openFolder(location, create) // its name may really end with a blank
+		}
+		return openFolder(l.folder, create)
+	})
 }
 
 // openFolder uses temporary files next to their targets, so that a rename is atomic, and one file
@@ -86,7 +89,7 @@ func openFolder(dir string, create bool) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, dir, err)
 	}
-	return &Bucket{Bucket: b, name: dir, dir: dir}, nil
+	return &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}}, nil
 }
 
 func openObjects(ctx context.Context, l Location, access Access, limit time.Duration) (*Bucket, error) {
@@ -112,13 +115,23 @@ func openObjects(ctx context.Context, l Location, access Access, limit time.Dura
 
 // Attributes returns an object's size and other properties. Errors are ErrNotFound and the store's.
 func (b *Bucket) Attributes(ctx context.Context, key string) (*blob.Attributes, error) {
-	attributes, err := b.Bucket.Attributes(ctx, key)
-	return attributes, b.explainObject(ctx, key, err)
+	return await(ctx, b.share, 0, func(func()) (*blob.Attributes, error) {
+		attributes, err := b.Bucket.Attributes(ctx, key)
+		return attributes, b.explainObject(ctx, key, err)
+	})
 }
 
 // Delete deletes an object. Errors are ErrNotFound and the store's.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
-	return b.explainObject(ctx, key, b.Bucket.Delete(ctx, key))
+	return b.share.do(ctx, 0, func() error { return b.explainObject(ctx, key, b.Bucket.Delete(ctx, key)) })
+}
+
+// Close releases the bucket.
+func (b *Bucket) Close() error {
+	if b.share.waits() {
+		return nil // the driver would wait for that call
+	}
+	return b.Bucket.Close()
 }
 
 // put creates a new object, completely or not at all. Errors are ErrExists, write's and the store's.
@@ -132,37 +145,50 @@ func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOpti
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
 	options.MaxConcurrency, options.BeforeWrite = 2, ownerOnly
-	w, err := b.NewWriter(writing, key, &options)
+	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) { return b.NewWriter(writing, key, &options) })
 	if err != nil {
-		return fmt.Errorf("put %s: %w", key, putError(ctx, err))
+		return putError(key, explain(ctx, err))
 	}
-	if err := write(uploadWriter{ctx, w}); err != nil {
+	out := &uploadWriter{ctx: ctx, share: b.share, w: w}
+	if err := write(out); err != nil {
 		cancel()
-		_ = w.Close() // it returns the cancellation
-		return fmt.Errorf("put %s: %w", key, err)
+		if !out.abandoned {
+			_ = b.share.do(context.WithoutCancel(ctx), 0, w.Close) // it returns the cancellation
+		}
+		return putError(key, err)
 	}
-	if err := w.Close(); err != nil {
-		return fmt.Errorf("put %s: %w", key, putError(ctx, err))
-	}
-	return b.sync(key)
+	return b.share.do(ctx, b.share.flushTime(out.written), func() error {
+		if err := w.Close(); err != nil {
+			return putError(key, explain(ctx, err))
+		}
+		return b.sync(key)
+	})
 }
 
 // uploadWriter adds the cause to the errors of a driver's writer.
 type uploadWriter struct {
-	ctx context.Context // upload's
-	w   io.Writer
+	ctx       context.Context // upload's
+	share     *share
+	w         io.Writer
+	written   int64
+	err       error
+	abandoned bool // a call may still use w
 }
 
-func (u uploadWriter) Write(p []byte) (int, error) {
-	n, err := u.w.Write(p)
-	return n, putError(u.ctx, err)
-}
-
-func putError(ctx context.Context, err error) error {
-	if gcerrors.Code(err) == gcerrors.FailedPrecondition {
-		return ErrExists
+func (u *uploadWriter) Write(p []byte) (int, error) {
+	if u.err != nil {
+		return 0, u.err
 	}
-	return explain(ctx, err)
+	n, err := await(u.ctx, u.share, 0, func(func()) (int, error) { return u.w.Write(p) })
+	u.written, u.err, u.abandoned = u.written+int64(n), explain(u.ctx, err), err != nil && u.share.waits()
+	return n, u.err
+}
+
+func putError(key string, err error) error {
+	if gcerrors.Code(err) == gcerrors.FailedPrecondition {
+		err = ErrExists
+	}
+	return fmt.Errorf("put %s: %w", key, err)
 }
 
 // ownerOnly makes a folder's file private before anything is written to it. Shares without Unix permissions refuse
@@ -207,12 +233,23 @@ func (b *Bucket) sync(key string) error {
 
 // open reads an object from its start. A length of -1 means all of it.
 func (b *Bucket) open(ctx context.Context, key string, length int64) (io.ReadCloser, error) {
+	return await(ctx, b.share, 0, func(func()) (io.ReadCloser, error) { return b.openReader(ctx, key, length) })
+}
+
+func (b *Bucket) openReader(ctx context.Context, key string, length int64) (io.ReadCloser, error) {
 	r, err := b.NewRangeReader(ctx, key, 0, length, nil)
 	if unreadable(err) {
 		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, b.explainObject(ctx, key, err))
+	}
+	if b.share != nil {
+		size := min(r.Size()+1, 128<<10)
+		if length > 0 {
+			size = min(size, length)
+		}
+		return &shareReader{ctx: ctx, share: b.share, file: r, buffer: make([]byte, size)}, nil
 	}
 	version, _ := describe(r)
 	return &download{ctx: ctx, bucket: b, key: key, length: length, body: r, version: version, size: r.Size()}, nil
@@ -270,7 +307,14 @@ func storedName(o *blob.ListObject) string {
 
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
 	if b.dir != "" {
-		return b.listFolder(folder, each)
+		all, err := await(ctx, b.share, 0, func(progress func()) (all []*blob.ListObject, _ error) {
+			err := b.listFolder(folder, func(o *blob.ListObject) { all = append(all, o); progress() })
+			return all, err
+		})
+		for _, o := range all {
+			each(o)
+		}
+		return err
 	}
 	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/"})
 	for {

@@ -101,7 +101,7 @@ func explain(ctx context.Context, err error) error {
 		return nil
 	}
 	if ctx.Err() != nil {
-		err = context.Cause(ctx)
+		err = ended(ctx)
 	}
 	if known, ok := errors.AsType[*failure](err); ok {
 		return known
@@ -113,6 +113,14 @@ func explain(ctx context.Context, err error) error {
 		return &failure{cause, err}
 	}
 	return err
+}
+
+// ended returns the error of a context that has ended, or the store's failure that ended it.
+func ended(ctx context.Context) error {
+	if cause := context.Cause(ctx); errors.As(cause, new(*failure)) || errors.As(cause, new(*stall.Error)) {
+		return cause
+	}
+	return ctx.Err()
 }
 
 func causeOf(err error) error {
@@ -130,7 +138,7 @@ func causeOf(err error) error {
 		return ErrDenied
 	case status == http.StatusNotFound && google != nil && google.Message != "": // Google's JSON, and not a proxy's page
 		return ErrNoBucket
-	case status == http.StatusTooManyRequests, status >= 500 && status != http.StatusNotImplemented:
+	case status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, status >= 500 && status != http.StatusNotImplemented:
 		return ErrUnavailable
 	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status/100 == 3, status == http.StatusOK:
 		return ErrNotStore

@@ -56,7 +56,7 @@ func (d *download) Read(p []byte) (int, error) {
 
 // end returns io.EOF if everything has arrived. An answer without a length looks complete wherever it is cut.
 func (d *download) end() error {
-	if d.bucket.dir != "" || d.bucket.resumes || d.offset == d.length {
+	if d.bucket.resumes || d.offset == d.length {
 		return io.EOF
 	}
 	if d.size == 0 {
@@ -75,7 +75,7 @@ func (d *download) end() error {
 
 // resume requests the rest after a break, or returns why it can't.
 func (d *download) resume(broken error) error {
-	broken = explain(d.ctx, broken)
+	broken = d.bucket.explainObject(d.ctx, d.key, broken)
 	if d.breaks++; d.breaks >= maxBreaks || d.bucket.resumes || !errors.Is(broken, ErrUnreachable) {
 		return broken
 	}

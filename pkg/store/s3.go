@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"os"
 	"slices"
@@ -47,6 +48,9 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 		}
 	}
 	server := newS3Server(l, endpoint, unquote(cfg.Region), b.limit)
+	if !regionName.MatchString(server.dialect.Load().region) {
+		return errors.New("the region in AWS_REGION or the AWS profile has other characters than letters, digits and dashes")
+	}
 	if !server.amazon && !options.Has("request_checksum_calculation") && access.getenv("AWS_REQUEST_CHECKSUM_CALCULATION") == "" {
 		cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired // many servers refuse checksums in a trailer
 	}
@@ -55,7 +59,10 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 	}
 	cfg.Region, cfg.HTTPClient, cfg.Logger = server.dialect.Load().region, newClient(roots, b.limit), logging.Nop{}
 	cfg.Retryer = func() aws.Retryer {
-		return retry.NewStandard(func(o *retry.StandardOptions) { o.RateLimiter, o.MaxBackoff = ratelimit.None, b.limit/10 })
+		return retry.NewStandard(func(o *retry.StandardOptions) {
+			o.RateLimiter, o.MaxBackoff = ratelimit.None, b.limit/10
+			o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusRequestTimeout: {}, http.StatusTooManyRequests: {}}})
+		})
 	}
 	if !isTrue(options, "anonymous") {
 		cfg.Credentials = s3Keys{cfg.Credentials, 3 * b.limit}

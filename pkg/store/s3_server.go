@@ -203,10 +203,11 @@ func (s *s3Server) explain(d dialect, err error) error {
 		cause = known.cause
 	}
 	dns, _ := errors.AsType[*net.DNSError](err)
+	misread := errors.Is(cause, ErrNoBucket) || errors.Is(cause, ErrNotStore) // the server took the key for a bucket
 	switch region := regionOf(err); {
 	case region != "" && (status == http.StatusMovedPermanently || errors.Is(cause, ErrRegion)):
 		return &failure{ErrRegion, fmt.Errorf("the bucket is in %s: %w", region, err)}
-	case !s.amazon && !d.pathStyle && (dns != nil && dns.IsNotFound || errors.Is(cause, ErrServerName)):
+	case !s.amazon && !d.pathStyle && (dns != nil && dns.IsNotFound || errors.Is(cause, ErrServerName) || s.styleGiven && misread):
 		return &failure{ErrPathStyle, fmt.Errorf("the bucket was put into the host's name: %w", err)}
 	case s.endpoint == "" && cause != nil && strings.Contains(s.bucket, "."):
 		return &failure{cause, fmt.Errorf("%s was taken for a bucket at AWS (if it is a server, write https://%[1]s/BUCKET): %w", s.bucket, err)}

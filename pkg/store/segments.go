@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -16,8 +17,11 @@ func (a *Archive) SealBody(w io.Writer) (io.WriteCloser, error) { return a.keys.
 
 // PutSegment stores a segment whose body was written through SealBody, and signs its envelope if
 // the writer has a key. It is no error if the same segment exists, so an upload without an answer
-// can be repeated. If another object has its name, the error is ErrExists.
+// can be repeated. If another object has its name, the error is ErrExists. It returns at the first
+// request that stalls, so that the caller can report a silent store early, and then repeat the upload.
 func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segment.Envelope, body io.Reader) error {
+	ctx, stop := stall.WithAbort(ctx)
+	defer stop()
 	s := Segment{Name: e.Name(), Sealed: a.keys.Encrypts()}
 	key := a.key(timeline, s.object())
 	a.signEnvelope(key, e)
@@ -38,8 +42,10 @@ func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segmen
 	return a.unlessSame(ctx, key, int64(len(head))+e.Body.Size, int64(len(head)), sha256.Sum256(head), err)
 }
 
-// PutIdle records that a revision was still the latest at a time.
+// PutIdle records that a revision was still the latest at a time. It returns at the first request that stalls.
 func (a *Archive) PutIdle(ctx context.Context, timeline TimelineID, m Mark) error {
+	ctx, stop := stall.WithAbort(ctx)
+	defer stop()
 	key := a.key(timeline, m.name("idle"))
 	err := a.bucket.put(ctx, key, func(io.Writer) error { return nil })
 	return a.unlessSame(ctx, key, 0, 0, sha256.Sum256(nil), err)
@@ -51,6 +57,11 @@ func (a *Archive) PutIdle(ctx context.Context, timeline TimelineID, m Mark) erro
 func (a *Archive) unlessSame(ctx context.Context, key string, size, n int64, sum [sha256.Size]byte, err error) error {
 	if err == nil || ctx.Err() != nil || !isExists(err) && a.bucket.dir != "" {
 		return err
+	}
+	if errors.Is(err, ErrUnreachable) { // don't wait for all attempts a second time
+		var stop context.CancelFunc
+		ctx, stop = stall.WithAbort(ctx)
+		defer stop()
 	}
 	attributes, attrErr := a.bucket.Attributes(ctx, key)
 	if attrErr != nil || attributes.Size != size {
@@ -80,17 +91,17 @@ func (a *Archive) Envelope(ctx context.Context, timeline TimelineID, s Segment) 
 		return nil, err
 	}
 	defer func() { err = joinClose(err, r, key) }()
-	return a.envelope(timeline, s, r)
+	return a.envelope(timeline, s, &tally{r: r, sum: sha256.New()})
 }
 
-func (a *Archive) envelope(timeline TimelineID, s Segment, r io.Reader) (*segment.Envelope, error) {
+func (a *Archive) envelope(timeline TimelineID, s Segment, r *tally) (*segment.Envelope, error) {
 	e, err := segment.ReadEnvelope(r)
 	if err == nil {
 		err = checkPlace(e, timeline, s)
 	}
 	key := a.key(timeline, s.object())
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", key, asDamage(err))
+		return nil, r.blame(key, fmt.Errorf("read %s: %w", key, asDamage(err)))
 	}
 	if err := a.verifyOrigin(key, e.Signed(), e.Signature); err != nil {
 		return nil, err
@@ -148,7 +159,7 @@ func (a *Archive) OpenSegment(ctx context.Context, timeline TimelineID, s Segmen
 	}
 	plain, err := a.keys.unseal(r.checked, s.Sealed)
 	if err != nil {
-		return nil, joinClose(fmt.Errorf("open %s: %w", key, err), raw, key)
+		return nil, joinClose(r.stored.blame(key, fmt.Errorf("open %s: %w", key, err)), raw, key)
 	}
 	r.decoder = segment.NewDecoder(plain)
 	return r, nil

@@ -63,8 +63,7 @@ func TestContract(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		keys := map[string]string{"AWS_ACCESS_KEY_ID": server.AccessKey, "AWS_SECRET_ACCESS_KEY": server.SecretKey}
-		bucket, err := OpenBucketWith(t.Context(), server.Endpoint+"/"+server.Bucket+"/some/prefix", true, Access{CA: ca, Env: keys})
+		bucket, err := OpenBucketWith(t.Context(), server.Endpoint+"/"+server.Bucket+"/some/prefix", true, Access{CA: ca, Env: keysOf(server)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -18,14 +19,12 @@ type TryError struct {
 func (e *TryError) Error() string { return e.Step + " a test object: " + e.Err.Error() }
 func (e *TryError) Unwrap() error { return e.Err }
 
-// Try writes, reads, lists and deletes one small object beside the archives. It takes at most 20 seconds in an object
-// store. Its error is a *TryError, with a cause such as ErrDenied or ErrUnreachable.
+// Try writes, reads, lists and deletes one small object beside the archives. It gives up after 20 seconds.
+// Its error is a *TryError, with a cause such as ErrDenied or ErrUnreachable.
 func (b *Bucket) Try(ctx context.Context) error {
-	if b.limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, b.limit, &failure{ErrUnreachable, fmt.Errorf("no answer in %s", b.limit)})
-		defer cancel()
-	}
+	limit := cmp.Or(b.limit, stallLimit)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, &failure{ErrUnreachable, fmt.Errorf("no answer in %s", limit)})
+	defer cancel()
 	key := ".kubectl-etcd-test-" + rand.Text() // archives are folders, and their names don't start with a dot
 	err := b.put(ctx, key, func(w io.Writer) error {
 		_, err := io.WriteString(w, key)
@@ -71,8 +70,7 @@ func (b *Bucket) tryRead(ctx context.Context, key string) error {
 
 func (b *Bucket) tryList(ctx context.Context, key string) error {
 	if b.dir != "" {
-		_, err := os.ReadDir(b.dir)
-		return err
+		return b.share.do(ctx, 0, func() error { _, err := os.ReadDir(b.dir); return err })
 	}
 	listed, err := b.isListed(ctx, key)
 	if err == nil && !listed {

@@ -58,14 +58,22 @@ func Start(t testing.TB) *Server {
 // StartTLS is Start with HTTPS. Its certificate is for 127.0.0.1, from a new private CA.
 func StartTLS(t testing.TB) *Server {
 	t.Helper()
-	s, ca := Start(t), NewCA(t)
-	front := httptest.NewUnstartedServer(s.Handler())
+	s := Start(t)
+	endpoint, ca := ListenTLS(t, s.Handler().ServeHTTP)
+	s.Endpoint, s.CAFile = endpoint, ca.File
+	return s
+}
+
+// ListenTLS serves HTTPS on a free port until the test ends, with a certificate from a new private CA.
+func ListenTLS(t testing.TB, serve http.HandlerFunc) (endpoint string, ca *CA) {
+	t.Helper()
+	ca = NewCA(t)
+	front := httptest.NewUnstartedServer(serve)
 	front.TLS = ca.Config(t, "127.0.0.1")
 	front.Config.ErrorLog = log.New(io.Discard, "", 0) // tests fail handshakes on purpose
 	front.StartTLS()
 	closeAtEnd(t, front)
-	s.Endpoint, s.CAFile = front.URL, ca.File
-	return s
+	return front.URL, ca
 }
 
 // Handler returns the server as a handler, for another listener.

@@ -1,0 +1,115 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// shareLimit is how long a folder may make no progress. The kernel repeats requests to a share by itself, and with
+	// a hard mount it does so forever.
+	shareLimit = 3 * stallLimit
+	// maxStuck limits the calls that wait for a silent share, because each of them keeps a thread.
+	maxStuck = 64
+)
+
+// share limits the time that the file system may take. A system call can't be cancelled, so one that takes too long is
+// left behind. A nil share, which is an object store's, has no limit.
+type share struct {
+	dir   string
+	limit time.Duration
+	stuck atomic.Int32 // calls that were left behind, and still wait
+}
+
+// await returns the result of call, or ErrUnreachable if call neither returns nor reports progress within the limit
+// plus extra. After ctx has ended, it waits only for a moment.
+func await[T any](ctx context.Context, s *share, extra time.Duration, call func(progress func()) (T, error)) (none T, _ error) {
+	if s == nil {
+		return call(func() {})
+	}
+	if s.stuck.Load() >= maxStuck {
+		return none, s.silent()
+	}
+	var (
+		value T
+		err   error
+		done  = make(chan struct{})
+		timer = time.NewTimer(s.limit + extra)
+	)
+	defer timer.Stop()
+	go func() {
+		defer close(done)
+		value, err = call(func() { timer.Reset(s.limit + extra) })
+	}()
+	select {
+	case <-done:
+		return value, err
+	case <-timer.C:
+	case <-ctx.Done():
+		select {
+		case <-done:
+			return value, err
+		case <-time.After(s.limit / 20):
+		}
+	}
+	s.stuck.Add(1)
+	go func() {
+		<-done
+		s.stuck.Add(-1)
+	}()
+	if ctx.Err() != nil {
+		return none, ended(ctx)
+	}
+	return none, s.silent()
+}
+
+// do is await for a call without a result.
+func (s *share) do(ctx context.Context, extra time.Duration, call func() error) error {
+	_, err := await(ctx, s, extra, func(func()) (struct{}, error) { return struct{}{}, call() })
+	return err
+}
+
+// waits reports whether a call that was left behind still waits.
+func (s *share) waits() bool { return s != nil && s.stuck.Load() > 0 }
+
+// flushTime is the extra time for writing bytes from the kernel's cache to the disk: a second for each megabyte.
+func (s *share) flushTime(bytes int64) time.Duration {
+	if s == nil {
+		return 0
+	}
+	return time.Duration(bytes>>20) * s.limit / 60
+}
+
+func (s *share) silent() error {
+	return &failure{ErrUnreachable, fmt.Errorf("folder %s: no answer for %s", s.dir, s.limit)}
+}
+
+// shareReader reads a file in a folder.
+type shareReader struct {
+	ctx       context.Context // open's
+	share     *share
+	file      io.ReadCloser
+	buffer    []byte // a call that is left behind must not write to the caller's
+	err       error
+	abandoned bool
+}
+
+func (r *shareReader) Read(p []byte) (n int, _ error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	buffer := r.buffer[:min(len(p), len(r.buffer))]
+	n, r.err = await(r.ctx, r.share, 0, func(func()) (int, error) { return r.file.Read(buffer) })
+	r.abandoned = r.err != nil && r.share.waits()
+	return copy(p, buffer[:n]), r.err
+}
+
+func (r *shareReader) Close() error {
+	if r.abandoned {
+		return nil // the call still uses the file
+	}
+	return r.share.do(r.ctx, 0, r.file.Close)
+}
