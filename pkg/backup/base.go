@@ -17,11 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
-const (
-	callTimeout = 5 * time.Second
-	// storeStall is how long a store may accept no bytes of a base before the attempt ends.
-	storeStall = 2 * time.Minute
-)
+const callTimeout = 5 * time.Second
 
 // base is one base on its way into the archive.
 type base struct {
@@ -82,19 +78,12 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	defer file.Close() //nolint:errcheck // a scratch file
 	var report *Report
 	var streamed error
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watchdog := time.AfterFunc(storeStall, func() { cancel(fmt.Errorf("%w: it accepted no data for %s", errStore, storeStall)) })
-	defer watchdog.Stop()
 	size, sum, err := b.options.Archive.PutBase(ctx, b.timeline, mark, func(w io.Writer) error {
-		out := io.MultiWriter(&throttled{ctx, w, limiter(b.options.Rate), watchdog}, marked{file})
+		out := io.MultiWriter(&throttled{ctx, w, limiter(b.options.Rate)}, marked{file})
 		report, streamed = a.stream(ctx, func(context.Context) io.Writer { return out })
 		return streamed
 	})
-	watchdog.Stop()
 	switch {
-	case errors.Is(context.Cause(ctx), errStore):
-		return nil, context.Cause(ctx)
 	case streamed != nil:
 		return nil, streamed
 	case err != nil:
@@ -142,15 +131,19 @@ func (b *base) commit(ctx context.Context, m store.Mark, info store.Info, c *sna
 	if err := b.options.Archive.CommitBase(ctx, timeline, m, info); err != nil {
 		return nil, err
 	}
+	if timeline != b.timeline {
+		if err := b.options.Archive.DiscardBase(ctx, b.timeline, m); err != nil {
+			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: fmt.Sprintf("a second copy of the base stays in timeline %s: %v", b.timeline, err)})
+		}
+	}
 	return &BaseNotice{Mark: m, Info: info, Timeline: timeline}, nil
 }
 
-// throttled writes to w at a limited rate.
+// throttled writes to the store at a limited rate.
 type throttled struct {
-	ctx      context.Context
-	w        io.Writer
-	limiter  *rate.Limiter // nil means no limit
-	watchdog *time.Timer   // fires when w accepts nothing for too long
+	ctx     context.Context
+	w       io.Writer
+	limiter *rate.Limiter // nil means no limit
 }
 
 func limiter(perSecond int64) *rate.Limiter {
@@ -172,9 +165,8 @@ func (l *throttled) Write(p []byte) (written int, err error) {
 		n, err := l.w.Write(part)
 		written += n
 		if err != nil {
-			return written, err
+			return written, fmt.Errorf("%w: %w", errStore, err)
 		}
-		l.watchdog.Reset(storeStall)
 		p = p[n:]
 	}
 	return written, nil

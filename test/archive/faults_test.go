@@ -396,6 +396,9 @@ func TestCompactedMeanwhile(t *testing.T) {
 	if len(list) != 2 || list[1].Timeline.Reason != store.Gap || list[1].Timeline.After != segment.Revision(end) {
 		t.Fatalf("timelines %+v, want a gap after revision %d", list, end)
 	}
+	if left := list[0].Uncommitted; len(left) != 0 {
+		t.Errorf("the old timeline keeps %v", left)
+	}
 	if err := restoreOne(t, archive, list[1], last, w[last]); err != nil {
 		t.Error(err)
 	}
