@@ -57,7 +57,7 @@ type archiveFlags struct {
 func (f *archiveFlags) addPlace(flags *pflag.FlagSet) {
 	flags.StringVar(&f.location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+archiveEnv+")")
 	flags.StringVar(&f.archiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
-	flags.StringVar(&f.caFile, "ca-file", "", "`FILE` with the private CA of the archive's object store, in PEM format (or "+caFileEnv+")")
+	flags.StringVar(&f.caFile, "ca-file", "", "CA `FILE` of the archive's object store (or "+caFileEnv+")")
 }
 
 func (f *archiveFlags) addWriter(flags *pflag.FlagSet) {
@@ -240,7 +240,7 @@ func (f *archiveFlags) readCA() ([]byte, error) {
 	}
 	ca = bytes.TrimPrefix(ca, []byte("\ufeff"))
 	if !x509.NewCertPool().AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("read %s: %w", f.caFile, store.ErrCA)
+		return nil, fmt.Errorf("read --ca-file: %w", store.ErrCA)
 	}
 	return ca, nil
 }
