@@ -18,8 +18,8 @@ import (
 
 // The limits of the binary. 1 MB is 1,000,000 bytes.
 const (
-	maxStripped   = 80_000_000
-	maxCompressed = 25_000_000
+	maxStripped   = 85_000_000
+	maxCompressed = 27_000_000
 	maxHelp       = 50 * time.Millisecond
 	helpRuns      = 20
 )

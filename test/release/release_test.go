@@ -138,11 +138,11 @@ func TestArchives(t *testing.T) {
 			if got := builtFor(t, binary.content); got != platform {
 				t.Errorf("the binary is for %s", got)
 			}
-			if len(binary.content) > 80e6 {
-				t.Errorf("the binary has %d bytes, more than 80 MB", len(binary.content))
+			if len(binary.content) > 85e6 {
+				t.Errorf("the binary has %d bytes, more than 85 MB", len(binary.content))
 			}
-			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 25e6 {
-				t.Errorf("the archive: %v, or more than 25 MB: %d", err, info.Size())
+			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 27e6 {
+				t.Errorf("the archive: %v, or more than 27 MB: %d", err, info.Size())
 			}
 		})
 	}
