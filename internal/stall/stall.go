@@ -155,7 +155,7 @@ func (d *download) Read(p []byte) (int, error) {
 	d.watch.timer.Reset(d.watch.limit)
 	n, err := d.body.Read(p)
 	d.watch.timer.Stop()
-	if err != nil && err != io.EOF { //nolint:errorlint // only the bare io.EOF is a regular end
+	if err != nil && !errors.Is(err, io.EOF) {
 		err = d.watch.explain(err)
 	}
 	return n, err

@@ -161,7 +161,7 @@ func (s *s3Server) learn(d dialect, conditional bool, err error) dialect {
 	switch region := regionOf(err); {
 	case region != "" && region != d.region:
 		d.region = region
-	case codeCauses[code] == ErrPathStyle && !s.styleGiven: //nolint:errorlint // a table's value
+	case errors.Is(codeCauses[code], ErrPathStyle) && !s.styleGiven:
 		d.pathStyle = false
 	case conditional && (status == http.StatusNotImplemented || status == http.StatusBadRequest && refusesCondition.MatchString(err.Error())):
 		d.unconditional = true
