@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -48,7 +47,7 @@ func (f *archiveFlags) takeFromAgent(ctx context.Context, t *target, c *connect.
 			continue
 		}
 		// A folder of the same name on this machine may belong to anyone.
-		if !strings.Contains(location, "://") || strings.HasPrefix(location, "file:") {
+		if l, err := store.ParseLocation(location); err == nil && l.Scheme() == "" {
 			return withHint(fmt.Errorf("this is not in etcd's recent history, and the agent's archive is in the folder %s on node %s", location, pod.Spec.NodeName),
 				"copy or mount that folder here, then run this: %s", command.Again("--archive", "DIR"))
 		}
