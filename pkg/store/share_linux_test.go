@@ -58,8 +58,10 @@ func TestFolderOfAnotherUser(t *testing.T) {
 	for closed, want := range map[string]error{"cluster": fs.ErrPermission, "cluster/main": fs.ErrPermission, "cluster/main/one": fs.ErrPermission, "other": nil, "lost+found": nil} {
 		bucket := openTemp(t)
 		bucket.share = nil // so that all calls run on this thread
-		if err := errors.Join(putText(t, bucket, "cluster/main/one/key", "x"), putText(t, bucket, closed+"/x/key", "x")); err != nil {
-			t.Fatal(err)
+		for _, key := range []string{"cluster/main/one/key", "cluster/main/two/key", "cluster/second/key", closed + "/x/key"} {
+			if err := putText(t, bucket, key, "x"); err != nil {
+				t.Fatal(err)
+			}
 		}
 		path := filepath.Join(bucket.dir, closed)
 		if err := os.Chmod(path, 0); err != nil {
