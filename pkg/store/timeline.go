@@ -112,7 +112,7 @@ func (a *Archive) Timelines(ctx context.Context) (list []Timeline, err error) {
 		}
 		if !errors.Is(cause, ErrNotFound) && !errors.Is(cause, ErrDamaged) {
 			failed = append(failed, cause)
-			continue
+			break // a store that has stopped answering would take a minute for each timeline
 		}
 		switch rebuilt, err := a.rebuild(ctx, id, cause); {
 		case err != nil:
