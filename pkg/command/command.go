@@ -29,6 +29,8 @@ const (
 	Nothing Needs = 0
 	Cluster Needs = 1 << (iota - 1)
 	Archive
+	// Kubernetes is Cluster for a command that can't connect to etcd directly, or from a node.
+	Kubernetes
 )
 
 // New returns a command, for example New(Cluster, "member", "remove", name).
@@ -71,10 +73,25 @@ func (c Command) With(flags Flags) string {
 	if c.Needs&Cluster != 0 {
 		argv = append(argv, flags.Cluster...)
 	}
+	if c.Needs&Kubernetes != 0 {
+		argv = append(argv, throughKubernetes(flags.Cluster)...)
+	}
 	if c.Needs&Archive != 0 {
 		argv = append(argv, flags.Archive...)
 	}
 	return Join(argv)
+}
+
+// throughKubernetes returns those of a cluster's flags that lead to it through the API server.
+func throughKubernetes(flags []string) (kept []string) {
+	names := []string{"--kubeconfig", "--context", "--cluster", "--server", "--namespace", "--etcd", "--program", "--helper-image"}
+	for i := 0; i+1 < len(flags); i++ {
+		if slices.Contains(names, flags[i]) {
+			kept = append(kept, flags[i], flags[i+1])
+			i++
+		}
+	}
+	return kept
 }
 
 // change returns the words of a line with the changes of c. Without a line, these are only the flags to add.

@@ -75,3 +75,10 @@ func TestText(t *testing.T) {
 		t.Errorf("nothing became %q", none)
 	}
 }
+
+func TestThroughKubernetes(t *testing.T) {
+	flags := command.Flags{Cluster: []string{"--context", "prod", "--on-node", "--endpoints", "h:1", "--etcd", "events", "--cacert", "ca.crt"}}
+	if got := command.New(command.Kubernetes, "agent", "status").With(flags); got != "kubectl etcd agent status --context prod --etcd events" {
+		t.Error(got)
+	}
+}

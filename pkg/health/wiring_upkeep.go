@@ -28,7 +28,7 @@ func judgeBackups(f *Facts, limits Limits, o *outcome) {
 // The commands that fix missing backups.
 var (
 	backupNow     = command.New(command.Cluster, "backup", "-f", "snapshot.db")
-	installAgent  = command.New(command.Cluster, "agent", "install", "s3://BUCKET/PREFIX")
+	installAgent  = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
 	followChanges = command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h", "--keep-daily", "14")
 )
 
