@@ -46,11 +46,11 @@ func (in *Installer) onNodes(ctx context.Context, only, what string, do func(con
 // placeFolder ties the agent to one node, unless all nodes see a file that this node puts into the archive's folder.
 func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) error {
 	folder := p.request.Options.Folder
-	file := command.Quote(path.Join(folder, ".kubectl-etcd-test-"+rand.Text()))
+	file := path.Join(folder, ".kubectl-etcd-test-"+rand.Text())
 	onFirst := func(ctx context.Context, script string) error {
 		return in.onNodes(ctx, p.FolderNode, "write to "+folder+" on", func(ctx context.Context, n Node) error { return n.Shell(ctx, script, nil, io.Discard) })
 	}
-	if err := onFirst(ctx, "umask 077; mkdir -p "+command.Quote(folder)+" && : >"+file); err != nil {
+	if err := onFirst(ctx, "umask 077; mkdir -p "+command.Quote(folder)+" && : >"+command.Quote(file)); err != nil {
 		return err
 	}
 	var (
@@ -59,7 +59,7 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 	)
 	err := in.onNodes(ctx, "", "look at "+folder+" on", func(ctx context.Context, n Node) error {
 		var out strings.Builder
-		err := n.Shell(ctx, "[ -e "+file+" ] || sleep 2; if [ -e "+file+" ]; then echo shared; fi", nil, &out)
+		err := n.Shell(ctx, "file="+command.Quote(file)+`; [ -e "$file" ] || sleep 2; if [ -e "$file" ]; then echo shared; fi`, nil, &out)
 		mu.Lock()
 		defer mu.Unlock()
 		if strings.Contains(out.String(), "shared") {
@@ -67,7 +67,7 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 		}
 		return err
 	})
-	if err := errors.Join(err, onFirst(ctx, "rm -f "+file)); err != nil {
+	if err := errors.Join(err, onFirst(ctx, "rm -f "+command.Quote(file))); err != nil {
 		return err
 	}
 	if len(see) > 1 && !slices.ContainsFunc(in.Nodes, func(n Node) bool { return !slices.Contains(see, n.Name) }) {

@@ -1,0 +1,219 @@
+package agent_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const space = "kube-system"
+
+// site is a cluster of two nodes whose pods appear as soon as a DaemonSet does. No node can pull the image "far".
+type site struct {
+	agent.Installer
+	t      *testing.T
+	client *fake.Clientset
+	proof  agent.Proof
+	copies atomic.Int32
+}
+
+func newSite(t *testing.T, objects ...runtime.Object) *site {
+	s := &site{t: t, client: fake.NewClientset(objects...), proof: agent.Proof{Outcome: agent.Passed}}
+	s.Installer = agent.Installer{Client: s.client, Dial: s.dial, Notice: func(string) {}}
+	for _, name := range []string{"a", "b"} {
+		s.Nodes = append(s.Nodes, agent.Node{Name: name, Ready: true, EtcdReady: true, Shell: s.shell})
+	}
+	s.client.PrependReactor("create", "*", func(a clienttesting.Action) (bool, runtime.Object, error) {
+		create := a.(clienttesting.CreateActionImpl)
+		return len(create.CreateOptions.DryRun) > 0, create.Object, nil
+	})
+	s.client.PrependReactor("list", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+		list := &corev1.PodList{}
+		set, err := s.client.Tracker().Get(appsv1.SchemeGroupVersion.WithResource("daemonsets"), space, "agent")
+		for _, n := range s.Nodes {
+			if err != nil {
+				break
+			}
+			pod := podOf(set.(*appsv1.DaemonSet).Spec.Template, space, n.Name, n.Name)
+			if pod.Spec.Containers[0].Image == "far" {
+				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull"}}
+			}
+			list.Items = append(list.Items, *pod)
+		}
+		return true, list, nil
+	})
+	return s
+}
+
+func (s *site) shell(_ context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
+	if stdin != nil {
+		s.copies.Add(1)
+	}
+	_, err := io.WriteString(stdout, "x86_64\n")
+	return err
+}
+
+func (s *site) dial(_ context.Context, _, pod string, _ int) (net.Conn, error) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == agent.ProvePath {
+			_ = json.NewEncoder(w).Encode(s.proof)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(agent.Report{Pod: pod, Node: pod, Ready: true, Writes: pod == "a", Stored: &agent.Stored{}, Base: &agent.Base{Writer: 1}})
+	}))
+	s.t.Cleanup(server.Close)
+	return net.Dial("tcp", server.Listener.Addr().String())
+}
+
+func (s *site) install(r agent.Request) (*agent.Result, error) {
+	r.Options.Namespace, r.Options.Name = space, "agent"
+	installed, err := s.Find(s.t.Context(), space, "agent")
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.Plan(s.t.Context(), r, installed)
+	if err != nil {
+		return nil, err
+	}
+	return s.Install(s.t.Context(), plan)
+}
+
+func (s *site) objects() []string {
+	installed, err := s.Find(s.t.Context(), space, "agent")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return s.PlanRemoval(installed).Objects
+}
+
+// staticProgram returns a file with the header of a static program for x86_64.
+func staticProgram(t *testing.T) string {
+	header := make([]byte, 64)
+	copy(header, "\x7fELF\x02\x01\x01")
+	header[16], header[18], header[20], header[52] = 2, 62, 1, 64
+	file := t.TempDir() + "/program"
+	if err := os.WriteFile(file, header, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func TestImageThatCannotBePulled(t *testing.T) {
+	s := newSite(t)
+	request := agent.Request{Options: agent.Options{Image: "far"}, Program: staticProgram(t), EtcdImage: "etcd"}
+	if _, err := s.install(request); !errors.Is(err, agent.ErrNotStarted) || s.copies.Load() > 0 {
+		t.Fatalf("the user's own image: %d copies, %v", s.copies.Load(), err)
+	}
+	request.CopyIfNotPulled = true
+	result, err := s.install(request)
+	if err != nil || result.Plan.Image != "etcd" || s.copies.Load() != 2 {
+		t.Fatalf("the release's image: %d copies, %v", s.copies.Load(), err)
+	}
+}
+
+// The old agent stays until the new ones have a backup that was read back.
+func TestSingleAgentIsReplacedLast(t *testing.T) {
+	s := newSite(t, agent.Objects(agent.Options{Namespace: space, Name: "agent"})...)
+	request := agent.Request{Options: agent.Options{Image: "near"}}
+	s.proof = agent.Proof{Outcome: agent.Failed, Reason: "a wrong byte"}
+	if _, err := s.install(request); !errors.Is(err, agent.ErrNotReadBack) || !slices.Contains(s.objects(), "deployment/agent") {
+		t.Fatalf("after a failed proof there are %v: %v", s.objects(), err)
+	}
+	s.proof = agent.Proof{Outcome: agent.Skipped, Reason: "no room"}
+	if result, err := s.install(request); err != nil || len(result.Missing) != 1 || !slices.Contains(s.objects(), "deployment/agent") {
+		t.Fatalf("after a skipped proof there are %v: %v", s.objects(), err)
+	}
+	s.proof = agent.Proof{Outcome: agent.Passed}
+	if result, err := s.install(request); err != nil || len(result.Missing) > 0 || !slices.Equal(s.objects(), []string{"daemonset/agent"}) {
+		t.Fatalf("after a proof there are %v: %v", s.objects(), err)
+	}
+}
+
+func TestNodeThatIsNotReady(t *testing.T) {
+	s := newSite(t)
+	s.Nodes[1].Ready = false
+	result, err := s.install(agent.Request{Program: staticProgram(t)})
+	if err != nil || s.copies.Load() != 1 || len(result.Missing) != 1 || !strings.Contains(result.Missing[0], "node b ") {
+		t.Fatalf("%d copies, %+v, %v", s.copies.Load(), result, err)
+	}
+	s.Nodes[0].EtcdReady = false
+	if _, err := s.install(agent.Request{}); !errors.Is(err, agent.ErrNoNode) {
+		t.Error(err)
+	}
+}
+
+func TestUninstallRemovesOnlyItsOwn(t *testing.T) {
+	s := newSite(t)
+	request := agent.Request{Options: agent.Options{Image: "near"}, Store: agent.Store{Credentials: map[string]string{"A": "b"}}, DefragSchedule: "@daily"}
+	if _, err := s.install(request); err != nil || len(s.objects()) != 3 {
+		t.Fatalf("there are %v: %v", s.objects(), err)
+	}
+	installed, err := s.Find(t.Context(), space, "agent")
+	if err = errors.Join(err, s.Uninstall(t.Context(), installed)); err != nil || len(s.objects()) > 0 {
+		t.Fatalf("%v are left: %v", s.objects(), err)
+	}
+
+	s = newSite(t, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: "agent-store"}})
+	if _, err := s.install(request); err == nil || !strings.Contains(err.Error(), "was not made by this program") || len(s.objects()) > 0 {
+		t.Errorf("beside the user's Secret: %v, %v", s.objects(), err)
+	}
+}
+
+func TestHelmOwnsItsAgent(t *testing.T) {
+	set := agent.DaemonSet(agent.Options{Namespace: space, Name: "agent"})
+	set.Labels["app.kubernetes.io/managed-by"] = "Helm"
+	if _, err := newSite(t, set).install(agent.Request{}); !errors.Is(err, agent.ErrHelm) {
+		t.Error(err)
+	}
+}
+
+func TestKeysThatExpire(t *testing.T) {
+	env := map[string]string{"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_SESSION_TOKEN": "c"}
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: "keys"}, Data: map[string][]byte{}}
+	for name, value := range env {
+		t.Setenv(name, value)
+		secret.Data[name] = []byte(value)
+	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	location, err := store.ParseLocation("http://127.0.0.1:1/bucket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, from := range []string{"", "keys"} {
+		_, err := newSite(t, secret).TryStore(t.Context(), agent.StoreRequest{Location: location, Options: agent.Options{Namespace: space, EnvFrom: from}})
+		if !errors.Is(err, agent.ErrExpiringKeys) {
+			t.Errorf("from %q: %v", from, err)
+		}
+	}
+}
+
+func TestInCluster(t *testing.T) {
+	client := fake.NewClientset(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "storage", Name: "minio"}}).CoreV1()
+	for endpoint, want := range map[string]bool{
+		"http://minio.storage:9000": true, "any.where.svc": true, "https://s3.rook.svc.cluster.local": true,
+		"http://minio:9000": false, "nas.lan": false, "https://s3.example.com": false, "http://10.0.0.5": false, "": false,
+	} {
+		if got := agent.InCluster(t.Context(), client, store.Location{}, space, map[string]string{"AWS_ENDPOINT_URL": endpoint}); got != want {
+			t.Errorf("%s: %t", endpoint, got)
+		}
+	}
+}
