@@ -37,7 +37,7 @@ LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server
 or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
 
 // installAgent is the command that starts a continuous backup.
-var installAgent = command.New(command.Cluster, "agent", "install", "s3://BUCKET/PREFIX")
+var installAgent = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
 
 // installOptions are the options of "kubectl etcd agent install".
 type installOptions struct {
@@ -49,7 +49,10 @@ type installOptions struct {
 }
 
 func newAgentInstallCommand(s *session) *cobra.Command {
-	o := &installOptions{agentOptions: newAgentOptions(s)}
+	return (&installOptions{agentOptions: newAgentOptions(s)}).command()
+}
+
+func (o *installOptions) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "install [LOCATION]", Short: "Start or change the continuous backup", Long: installLong, Example: installExample,
 		Args: cobra.MaximumNArgs(1),
@@ -68,7 +71,7 @@ func newAgentInstallCommand(s *session) *cobra.Command {
 	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
 	o.addAgentFlags(o.flags)
-	o.addDefrag(o.flags, "also defragment on a schedule, if a member needs it")
+	o.addDefrag(o.flags, "add a CronJob that defragments the members that need it")
 	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
 	o.addArchiveFlags(settings)
 	settings.VisitAll(func(f *pflag.Flag) {

@@ -182,14 +182,10 @@ func (s *agentSite) explain(err error) error {
 	case errors.Is(err, relay.ErrNotStarted):
 		return withHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", command.Again("--helper-image", "IMAGE"))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
-		return withHints(err, agentLogs(s.installed.Namespace, s.installed.Name),
+		return withHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
+			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
 			command.Textf("the agents keep trying; fix the cause, then run this again: %s", sameAgain),
-			command.Textf("or remove them: %s", command.New(command.Cluster, "agent", "uninstall")))
+			command.Textf("or remove them: %s", command.New(command.Kubernetes, "agent", "uninstall")))
 	}
 	return err
-}
-
-// agentLogs is the hint to read the logs of an agent's pods.
-func agentLogs(namespace, name string) command.Text {
-	return command.Textf("read their logs: kubectl logs -n %s -l %s --prefix", command.Quote(namespace), command.Quote("app.kubernetes.io/instance="+name))
 }

@@ -32,7 +32,7 @@ its hash with that of etcd's members. --prove does that now. It needs no key.
 
 The exit code is 0 if the backup is ok, 5 if its proof has failed, and 3 otherwise.`
 
-var seeAgents = command.New(command.Cluster, "agent", "status")
+var seeAgents = command.New(command.Kubernetes, "agent", "status")
 
 // agentStatusOptions are the options of "kubectl etcd agent status".
 type agentStatusOptions struct {
@@ -112,7 +112,7 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 		case !writes:
 			return withHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s", seeAgents)
 		case b.Proofs.Off:
-			return withHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Cluster, "agent", "install", "--prove-every", "24h"))
+			return withHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
 		}
 		o.noticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
 		if _, err := writer.Prove(ctx, k.DialPod); err != nil {

@@ -144,11 +144,17 @@ func backupFix(b agent.Backup) command.Text {
 	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < agent.FailureShown && b.State != agent.Late:
 		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", command.New(command.Nothing, "verify", "--archive", "LOCATION"))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
-		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Cluster, "agent", "install"))
+		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Kubernetes, "agent", "install"))
 	case b.Name == "":
 		return command.Text{}
 	}
-	return agentLogs(b.Namespace, b.Name)
+	a, writes := b.Writer()
+	if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Problem() != "" }); i >= 0 && (!writes || a.Problem() == "") {
+		a = b.Agents[i]
+	} else if !writes {
+		a = b.Agents[0]
+	}
+	return command.Textf("read its log: kubectl logs -n %s %s", command.Quote(a.Namespace), command.Quote(a.Pod))
 }
 
 // viewBackupLine shows the state of a backup in status.

@@ -200,7 +200,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 }
 
 func needsOf(e ast.Expr) (needs command.Needs) {
-	for name, need := range map[string]command.Needs{"Cluster": command.Cluster, "Archive": command.Archive} {
+	for name, need := range map[string]command.Needs{"Cluster": command.Cluster, "Archive": command.Archive, "Kubernetes": command.Kubernetes} {
 		if strings.Contains(types.ExprString(e), "command."+name) {
 			needs |= need
 		}

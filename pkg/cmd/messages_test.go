@@ -119,7 +119,7 @@ func TestDrawMessages(t *testing.T) {
 
 // beforeViews are the commands that print the views.
 var beforeViews = map[string]string{
-	"alarms": "alarm list", "compact-plan": "compact --revision 5000", "defrag-done": "defrag", "defrag-plan": "defrag", "health": "health", "member-plan": "member replace node2",
+	"agent-status": "agent status", "alarms": "alarm list", "compact-plan": "compact --revision 5000", "defrag-done": "defrag", "defrag-plan": "defrag", "health": "health", "member-plan": "member replace node2",
 	"member-stopped": "member replace node2", "members": "member list", "status": "status", "status-broken": "status", "status-exec": "status",
 }
 
