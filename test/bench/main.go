@@ -25,12 +25,13 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, look, relay, snapshot, archive, past or recover")
+	only := flag.String("only", "", "one part: fitness, look, relay, snapshot, archive, past, recover or agent")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
 	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
 	objects := flag.Int("objects", 200_000, "past: objects that are not deleted")
 	segments := flag.Int("segments", daySegments, "past: segments of 10 seconds that history reads")
+	earlier := flag.String("earlier", "", "agent: a build of the commit to compare status with; by default it is built")
 	flag.Parse()
 	if *only == "" || *only == "fitness" {
 		if err := benchFitness(ctx, *plugin); err != nil {
@@ -62,7 +63,13 @@ func main() {
 			os.Exit(1)
 		}
 	}
-	if *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" {
+	if *only == "" || *only == "agent" {
+		if err := benchAgent(ctx, *plugin, *earlier, *rounds); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: agent:", err)
+			os.Exit(1)
+		}
+	}
+	if *only == "agent" || *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" {
 		return
 	}
 	if err := run(ctx, *only, *plugin, *size, *rounds); err != nil {

@@ -33,12 +33,15 @@ func watchMemory(pid int) func() float64 {
 	return func() float64 { close(done); return <-peak }
 }
 
-func anonymous(pid int) float64 {
+func anonymous(pid int) float64 { return memoryOf(pid, "RssAnon:") }
+
+// memoryOf returns a line of a process's status, in MB.
+func memoryOf(pid int, line string) float64 {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0
 	}
-	_, after, ok := strings.Cut(string(b), "RssAnon:")
+	_, after, ok := strings.Cut(string(b), line)
 	var kb float64
 	if _, err := fmt.Sscan(after, &kb); !ok || err != nil {
 		return 0
