@@ -42,6 +42,9 @@ type exampleRun struct {
 
 const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL_KEY=client.key"
 
+// noStore keeps an example away from any real store.
+const noStore = "AWS_ENDPOINT_URL=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=none AWS_SECRET_ACCESS_KEY=none AWS_EC2_METADATA_DISABLED=true"
+
 // exampleRuns is keyed by the exact command line. It has every command in the
 // documentation (pkg/cmd, TestDocumentedCommands), and those help examples that need
 // something special.
@@ -124,6 +127,13 @@ var exampleRuns = map[string]exampleRun{
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f defrag.yaml"},
 	"kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f agent.yaml"},
+	// There is no store and no agent here: TestAgentJourney has both.
+	"kubectl etcd agent install s3://bucket/etcd":                     {env: noStore, exit: 1},
+	"kubectl etcd agent install --keep-within 7d --keep-daily 30":     {exit: 2},
+	"kubectl etcd agent status":                                       {exit: 3, says: "no agent backs up this etcd"},
+	"kubectl etcd agent status --prove":                               {exit: 3, says: "no agent backs up this etcd"},
+	"kubectl etcd agent uninstall --dry-run":                          {says: "nothing to remove"},
+	"kubectl etcd undelete namespace/shop --identity archive-key.txt": {exit: 1},
 	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --from 1d": {
 		says: "no change of deployment shop/web"},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {

@@ -6,17 +6,18 @@ import (
 )
 
 // journeys are the tests of test/e2e that make test runs. They cover the main tasks of a user:
-// status, backup, archive, restore in place, a lost node, replacing a member, and working without
-// an API server. Each further one costs up to a minute per change.
+// status, backup, archive, restore in place, a lost node, replacing a member, working without
+// an API server, and the agent. Each further one costs up to a minute per change.
 const journeys = "^(TestStatusNeedsNothing|TestStatusThroughTheTunnel|TestBackupOfARunningCluster|TestArchiveJourney" +
-	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode)$"
+	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode|TestAgentJourney)$"
 
 // past are the journeys of undelete, history, revert, diff and at; recovery and matrix are those of recover;
-// long are the longest of the others.
+// agents are those of the agent, and long the longest of the others.
 const (
 	past     = "^(TestUndelete.*|TestHistoryAndRevert|TestAtShowsWhatTheServerShows|TestEncryptedAtRest)$"
 	recovery = "^TestRecover[ABS].*$"
 	matrix   = "^TestRecoverInterrupted$"
+	agents   = "^TestAgent(Changes|TakesOver|InAFolder|Failover|Alerts)$"
 	long     = "^(TestExamples|TestEventsCluster)$"
 )
 
@@ -35,7 +36,8 @@ func quick() []step {
 func rest() []step {
 	return []step{
 		{"the journeys into the past", 17 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
-		{"the other journeys", 29 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
+		{"the journeys of the agent", 30 * time.Minute, []call{{args: []string{"-short", "-vet=all", "-tags=e2e", "-run=" + agents, "./test/e2e"}, again: true}}},
+		{"the other journeys", 29 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, agents, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
 		{"the journeys of recover", 30 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
 		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
 		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
