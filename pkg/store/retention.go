@@ -77,7 +77,7 @@ func planPruning(all []*Contents, keep Keep, now time.Time) (plans []*Pruning) {
 	for _, c := range all {
 		l := newLine(c, now)
 		plans = append(plans, l.plan)
-		i := slices.IndexFunc(clusters, func(lines []*line) bool { return slices.ContainsFunc(lines, l.sameCluster) })
+		i := slices.IndexFunc(clusters, l.belongsTo)
 		if i < 0 {
 			i, clusters = len(clusters), append(clusters, nil)
 		}
@@ -111,7 +111,19 @@ func newLine(c *Contents, now time.Time) *line {
 	return &line{contents: c, counted: counted, plan: &Pruning{Timeline: c.Timeline.ID, Ignored: ignored}}
 }
 
-func (l *line) sameCluster(other *line) bool { return l.contents.sameCluster(other.contents) }
+// belongsTo reports whether a timeline is of the same cluster as some others. One without a UID doesn't join two that
+// have different ones: a cluster that is rebuilt at the same addresses gets the same cluster ID.
+func (l *line) belongsTo(cluster []*line) (same bool) {
+	for _, other := range cluster {
+		switch {
+		case l.contents.sameCluster(other.contents):
+			same = true
+		case l.contents.Timeline.Identity.KubeSystemUID != "" && other.contents.Timeline.Identity.KubeSystemUID != "":
+			return false
+		}
+	}
+	return same
+}
 
 // retention applies the rules to the timelines of a cluster.
 type retention struct {

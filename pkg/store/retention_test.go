@@ -96,6 +96,9 @@ func TestRetentionOverTimelines(t *testing.T) {
 				all[2].Bases[i].Info.Identity.Cluster = "bad"
 			}
 		}, Keep{Last: 3}, 9, "gone 3+3 3+3"},
+		{"nor if a timeline without a UID matches both", three, func(all []*Contents) {
+			all[0].Timeline.Identity.KubeSystemUID, all[2].Timeline.Identity.KubeSystemUID = "old", "rebuilt"
+		}, Keep{Last: 4}, 9, "1+1 3+3 3+3"},
 		{"an unsigned one doesn't count", three, func(all []*Contents) {
 			for i := range all[2].Bases {
 				all[2].Bases[i].Refused = ErrOrigin
