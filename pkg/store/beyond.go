@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -17,11 +18,12 @@ type Trace struct {
 func (t Trace) String() string { return fmt.Sprintf("%s is of revision %d", t.Object, t.Revision) }
 
 // Beyond returns the best evidence of a newer state than Latest, which can't be restored because an object is missing
-// or can't be read. It returns false if there is none.
+// or can't be read. It returns false if there is none. What an unfinished pruning has left is no evidence.
 func (c *Contents) Beyond() (best Trace, found bool) {
 	latest, _ := c.Latest()
 	add := func(t Trace) {
-		if t.Revision > latest && (!found || t.Lost && !best.Lost || t.Lost == best.Lost && t.Revision > best.Revision) {
+		pruned := func(h Hole) bool { return h.First <= t.Revision && t.Revision <= h.Last }
+		if t.Revision > latest && !slices.ContainsFunc(c.Pruned, pruned) && (!found || t.Lost && !best.Lost || t.Lost == best.Lost && t.Revision > best.Revision) {
 			best, found = t, true
 		}
 	}

@@ -77,13 +77,19 @@ func TestBeyond(t *testing.T) {
 		change func(*Contents)
 		want   string
 	}{
-		"nothing":                    {func(*Contents) {}, ""},
-		"an older base is damaged":   {func(c *Contents) { c.broken = []Mark{{Revision: 15}} }, ""},
-		"a newer base is damaged":    {func(c *Contents) { c.broken = []Mark{{Revision: 25}} }, "25 true"},
-		"a segment is missing":       {func(c *Contents) { c.Segments = append(c.Segments, segmentAt(3, 31, 40)) }, "40 true"},
-		"the last segment is empty":  {func(c *Contents) { c.cut = []Segment{segmentAt(3, 21, 30)} }, "30 true"},
-		"the last segment is gone":   {func(c *Contents) { c.Idle = []Mark{{Revision: 30}} }, "30 true"},
-		"a base has no .info":        {func(c *Contents) { c.Uncommitted, c.UncommittedMarks = []string{"base"}, []Mark{{Revision: 25}} }, "25 false"},
+		"nothing":                   {func(*Contents) {}, ""},
+		"an older base is damaged":  {func(c *Contents) { c.broken = []Mark{{Revision: 15}} }, ""},
+		"a newer base is damaged":   {func(c *Contents) { c.broken = []Mark{{Revision: 25}} }, "25 true"},
+		"a segment is missing":      {func(c *Contents) { c.Segments = append(c.Segments, segmentAt(3, 31, 40)) }, "40 true"},
+		"the last segment is empty": {func(c *Contents) { c.cut = []Segment{segmentAt(3, 21, 30)} }, "30 true"},
+		"the last segment is gone":  {func(c *Contents) { c.Idle = []Mark{{Revision: 30}} }, "30 true"},
+		"a base has no .info":       {func(c *Contents) { c.Uncommitted, c.UncommittedMarks = []string{"base"}, []Mark{{Revision: 25}} }, "25 false"},
+		"a pruning was interrupted": {func(c *Contents) {
+			c.Segments, c.Idle, c.Pruned = []Segment{segmentAt(3, 31, 40)}, []Mark{{Revision: 40}}, []Hole{{First: 11, Last: 40}}
+		}, ""},
+		"lost after what was pruned": {func(c *Contents) {
+			c.Segments, c.Pruned = []Segment{segmentAt(3, 31, 40)}, []Hole{{First: 11, Last: 20}}
+		}, "40 true"},
 		"the first base is not done": {func(c *Contents) { c.Bases = nil }, "20 false"},
 	} {
 		c, got := history([]Base{baseAt(0, 0, 10)}, segmentAt(1, 11, 20)), ""
