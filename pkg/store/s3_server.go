@@ -96,7 +96,7 @@ func (s *s3Server) handle(ctx context.Context, in middleware.InitializeInput, ne
 			out, metadata, err = next.HandleInitialize(ctx, in)
 		}
 		if err == nil {
-			return out, metadata, nil
+			return out, metadata, checkPage(out.Result)
 		}
 		wanted := s.learn(used, conditional, err)
 		if wanted == used || changes == 3 {
@@ -104,6 +104,16 @@ func (s *s3Server) handle(ctx context.Context, in middleware.InitializeInput, ne
 		}
 		s.dialect.Store(&wanted)
 	}
+}
+
+// checkPage returns an error for a part of a listing that can't be continued. The driver would take it for the last one,
+// and the newest segments would be missing.
+func checkPage(result any) error {
+	page, ok := result.(*s3.ListObjectsV2Output)
+	if ok && aws.ToBool(page.IsTruncated) && aws.ToString(page.NextContinuationToken) == "" {
+		return errors.New("the store lists only a part of the objects: it must support ListObjectsV2")
+	}
+	return nil
 }
 
 // prepare makes an operation's input ready to be sent, or sent again. It reports whether it is a conditional write.

@@ -276,3 +276,12 @@ func TestCopyBaseNeedsNoCopyInTheStore(t *testing.T) {
 		t.Errorf("the copy is %q, %v", got, err)
 	}
 }
+
+// A server that knows only the first version of listings ignores list-type=2, and sends no token for the next page.
+func TestListingWithoutItsNextPage(t *testing.T) {
+	t.Parallel()
+	endpoint := serve(t, page(200, "<ListBucketResult><IsTruncated>true</IsTruncated><NextMarker>a</NextMarker><Contents><Key>a</Key><Size>1</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"))
+	if list, err := openAt(t, "s3", endpoint, nil, longLimit).objects(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "ListObjectsV2") {
+		t.Errorf("%v, %v; want an error, not a part of the objects", list, err)
+	}
+}
