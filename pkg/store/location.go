@@ -100,6 +100,8 @@ func parseLocation(text string) (Location, error) {
 		return Location{}, errors.New("it contains a line break or another control character")
 	case err == nil && u.Scheme == "file" && u.Host == "" && u.Path != "":
 		return Location{folder: u.Path}, nil
+	case err == nil && len(u.Scheme) == 1: // C://archive
+		return Location{folder: text}, nil
 	case strings.Contains(text, "://") && (err != nil || u.Scheme == ""):
 		return Location{}, errors.New("it is not a valid URL")
 	case strings.Contains(text, "://") && u.Opaque == "":
@@ -136,8 +138,13 @@ func parseURL(u *url.URL) (Location, error) {
 			return l, err
 		}
 	}
-	l.prefix, l.query = strings.Trim(l.prefix, "/"), options.Encode()
+	before := options.Get("prefix") // gocloud.dev/blob puts it before every key, with no slash in between
+	options.Del("prefix")
+	path := strings.Trim(l.prefix, "/")
+	l.prefix, l.query = strings.Trim(before+path, "/"), options.Encode()
 	switch {
+	case before != "" && path == "" && before != l.prefix+"/", strings.HasPrefix(before, "/"):
+		return l, errors.New("the option prefix must end with /, and can't start with /")
 	case l.bucket == "":
 		return l, errors.New("it has no bucket")
 	case !bucketName.MatchString(l.bucket):

@@ -17,9 +17,10 @@ var optionNames = map[string][]string{
 	s3Scheme: {
 		"endpoint", "region", "use_path_style", "profile", "role", "anonymous", "ssetype", "kmskeyid", "accelerate", "dualstack", "fips",
 		"disable_https", "hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk",
+		"prefix",
 	},
 	gcs.Scheme:  {"anonymous", "access_id", "universe_domain", "private_key_path"},
-	azureScheme: {"storage_account", "domain", "protocol", "cdn", "localemu"},
+	azureScheme: {"storage_account", "domain", "protocol", "cdn", "localemu", "prefix"},
 }
 
 // otherNames are other tools' names for options, as bare returns them.
