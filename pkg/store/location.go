@@ -71,6 +71,8 @@ var (
 		`\d+\.\d+\.\d+\.\d+[:/]`,               // 10.0.0.5/bucket
 		`\[[0-9a-f:]+\][:/]`,                   // [::1]:9000/bucket
 		`(s3|minio)[\w-]*(\.[\w-]+)+\.[a-z]+/`, // s3.example.com/bucket
+		`(storage\.googleapis\.com|\w+\.blob\.core\.windows\.net)(/|$)`,
+		`[^?]+\?[\w-]+=`, // bucket/etcd?region=eu
 	}, "|") + `)`)
 	bucketName = regexp.MustCompile(`^\w[\w.-]*$`)
 )

@@ -40,12 +40,13 @@ var spellings = map[string]string{
 	"s3://10.0.0.5/bucket":                   "s3://bucket?endpoint=https://10.0.0.5",
 	"s3://[::1]:9000/bucket":                 "s3://bucket?endpoint=http://%5B::1%5D:9000",
 
-	"s3:s3.amazonaws.com/bucket/etcd":                 "s3://bucket/etcd",
-	"s3://s3.us-west-004.backblazeb2.com/bucket":      "s3://bucket?endpoint=https://s3.us-west-004.backblazeb2.com&region=us-west-004",
-	"https://bucket.fsn1.your-objectstorage.com/etcd": "s3://bucket/etcd?endpoint=https://fsn1.your-objectstorage.com&region=fsn1",
-	"https://a1.eu.r2.cloudflarestorage.com/bucket":   "s3://bucket?endpoint=https://a1.eu.r2.cloudflarestorage.com",
-	"https://storage.googleapis.com/bucket/etcd":      "gs://bucket/etcd",
-	"https://acme.blob.core.windows.net/backups/etcd": "azblob://backups/etcd?storage_account=acme",
+	"s3:s3.amazonaws.com/bucket/etcd":                   "s3://bucket/etcd",
+	"https://my.bucket.s3.eu-west-1.amazonaws.com/etcd": "s3://my.bucket/etcd?region=eu-west-1",
+	"s3://s3.us-west-004.backblazeb2.com/bucket":        "s3://bucket?endpoint=https://s3.us-west-004.backblazeb2.com&region=us-west-004",
+	"https://bucket.fsn1.your-objectstorage.com/etcd":   "s3://bucket/etcd?endpoint=https://fsn1.your-objectstorage.com&region=fsn1",
+	"https://a1.eu.r2.cloudflarestorage.com/bucket":     "s3://bucket?endpoint=https://a1.eu.r2.cloudflarestorage.com",
+	"https://storage.googleapis.com/bucket/etcd":        "gs://bucket/etcd",
+	"https://acme.blob.core.windows.net/backups/etcd":   "azblob://backups/etcd?storage_account=acme",
 
 	"archive": "archive", "/mnt/backups\r\n": "/mnt/backups", `"/mnt/my backups"`: "/mnt/my backups", "file:///mnt/backups": "/mnt/backups",
 	`C:\archive`: `C:\archive`, "./nas:9000/etcd": "./nas:9000/etcd", "/s3:x": "/s3:x", "s3/etcd": "s3/etcd", "backups.old/etcd": "backups.old/etcd",
@@ -58,6 +59,7 @@ func TestSpellings(t *testing.T) {
 			t.Errorf("%q is %q, %v, want %q", text, l.Text(), err, want)
 		}
 	}
+	l, err := ParseLocation("https://rgw.example.com/bucket/etcd?region=eu")
 	if err != nil || l.String() != "s3://bucket/etcd" || l.Scheme() != "s3" || l.Folder() != "" || l.Endpoint() != "https://rgw.example.com" {
 		t.Errorf("%#v, %v", l, err)
 	}
@@ -71,6 +73,7 @@ func TestMistypedAddressIsNoFolder(t *testing.T) {
 		"s3:/bucket": "address", "s3:bucket": "address", "s3//bucket": "address", "s3;//bucket": "address", `s3:\\bucket`: "address", `"s3:/bucket`: "address",
 		"10.0.0.5:9000/bucket": "address", "10.0.0.5/bucket": "address", "minio:9000/bucket": "address", "[::1]:9000/bucket": "address",
 		"backup@nas:/etcd": "address", "arn:aws:s3:::bucket": "address", "s3.example.com/bucket": "address", "fsn1.your-objectstorage.com/bucket": "address",
+		"storage.googleapis.com/bucket": "address", "acme.blob.core.windows.net/backups": "address", "bucket/etcd?region=eu": "address",
 		"s3://bucket?prefix=etcd": "end with /", "s3://bucket/a?prefix=/etcd/": "start with /",
 		"r2://bucket": "want a folder", "https://rgw.example.com": "no bucket", "s3://{bucket}": "valid", "s3://$BUCKET": "name of a bucket",
 		"s3://bucket?regoin=eu": `unknown option "regoin"`, "s3://bucket?region=eu?endpoint=x": "&", "s3://bucket?region=eu,endpoint=x": "&",
