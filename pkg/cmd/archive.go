@@ -145,8 +145,12 @@ func splitList(text string) (list []string) {
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
 
-// writerKeys are the public keys to encrypt to, and the private key to sign with.
+// writerKeys are the public keys to encrypt to, and the private key to sign with. From then on, a folder that can't keep
+// the archive private gives a warning.
 func (f *archiveFlags) writerKeys(s *session) (keys store.Keys, err error) {
+	f.access.OnShared = func(err error) {
+		s.notice("warning: %v; check that the options of its mount keep other users from reading the archive", err)
+	}
 	if keys.Recipients, err = f.writerRecipients(s); err != nil || f.signKey == "" {
 		return keys, err
 	}
@@ -218,7 +222,7 @@ func (f *archiveFlags) openBucket(ctx context.Context, create bool) (*store.Buck
 	if err != nil {
 		return nil, err
 	}
-	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: slices.Concat(ca, f.access.CA), Env: f.access.Env})
+	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: slices.Concat(ca, f.access.CA), Env: f.access.Env, OnShared: f.access.OnShared})
 }
 
 // maxCAFile is several times the size of all public roots together.

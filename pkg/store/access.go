@@ -28,6 +28,8 @@ type Access struct {
 	// Env, if it is not nil, has the credentials and settings (AWS_…, AZURE_STORAGE_…), such as the content of a
 	// Kubernetes Secret. The environment and the files of this process are then not used.
 	Env map[string]string
+	// OnShared, if it is not nil, is called once if a folder refuses to make its files private.
+	OnShared func(error)
 }
 
 func (a Access) getenv(name string) string {

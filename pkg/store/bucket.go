@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -38,6 +39,9 @@ type Bucket struct {
 	share   *share        // of a folder
 	resumes bool          // the driver itself continues broken downloads
 	login   func(context.Context) (Login, error)
+
+	onShared func(error) // may be nil
+	shared   sync.Once
 }
 
 func (b *Bucket) String() string { return b.name }
@@ -59,15 +63,15 @@ func OpenBucketWith(ctx context.Context, location string, create bool, access Ac
 	}
 	return await(ctx, &share{dir: l.folder, limit: shareLimit}, 0, func(func()) (*Bucket, error) {
 		if _, err := os.Stat(location); err == nil && unquote(location) == l.folder {
-			return openFolder(location, create) // its name may really end with a blank
+			return openFolder(location, create, access) // its name may really end with a blank
 		}
-		return openFolder(l.folder, create)
+		return openFolder(l.folder, create, access)
 	})
 }
 
 // openFolder uses temporary files next to their targets, so that a rename is atomic, and one file
 // per object.
-func openFolder(dir string, create bool) (*Bucket, error) {
+func openFolder(dir string, create bool, access Access) (*Bucket, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, dir, err)
@@ -89,7 +93,7 @@ func openFolder(dir string, create bool) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, dir, err)
 	}
-	return &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}}, nil
+	return &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}, onShared: access.OnShared}, nil
 }
 
 func openObjects(ctx context.Context, l Location, access Access, limit time.Duration) (*Bucket, error) {
@@ -144,7 +148,7 @@ func (b *Bucket) put(ctx context.Context, key string, write func(io.Writer) erro
 func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOptions, write func(io.Writer) error) error {
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
-	options.MaxConcurrency, options.BeforeWrite = 2, ownerOnly
+	options.MaxConcurrency, options.BeforeWrite = 2, b.ownerOnly
 	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) { return b.NewWriter(writing, key, &options) })
 	if err != nil {
 		return putError(key, explain(ctx, err))
@@ -193,19 +197,22 @@ func putError(key string, err error) error {
 
 // ownerOnly makes a folder's file private before anything is written to it. Shares without Unix permissions refuse
 // that: there, the options of the mount decide who may read.
-func ownerOnly(as func(any) bool) error {
+func (b *Bucket) ownerOnly(as func(any) bool) error {
 	var file *os.File
 	if !as(&file) {
 		return nil
 	}
-	return unlessRefused(file.Chmod(0o600))
+	return b.unlessRefused(file.Chmod(0o600))
 }
 
-func unlessRefused(err error) error {
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
-		return nil
+func (b *Bucket) unlessRefused(err error) error {
+	if !errors.Is(err, fs.ErrPermission) && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, syscall.EINVAL) {
+		return err
 	}
-	return err
+	if b.onShared != nil {
+		b.shared.Do(func() { b.onShared(fmt.Errorf("folder %s refuses chmod: %w", b.dir, cmp.Or(errors.Unwrap(err), err))) })
+	}
+	return nil
 }
 
 // sync writes an object in a folder to disk. Object stores have done that when they answer.

@@ -101,9 +101,17 @@ func withoutCapabilities(f func() error) error {
 }
 
 func TestShareThatRefusesChmod(t *testing.T) {
+	warnings := 0
+	bucket, err := OpenBucketWith(t.Context(), t.TempDir(), false, Access{OnShared: func(error) { warnings++ }})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for errno, works := range map[syscall.Errno]bool{syscall.EPERM: true, syscall.EOPNOTSUPP: true, syscall.ENOSYS: true, syscall.EIO: false} {
-		if err := unlessRefused(&fs.PathError{Op: "chmod", Err: errno}); (err == nil) != works {
+		if err := bucket.unlessRefused(&fs.PathError{Op: "chmod", Err: errno}); (err == nil) != works {
 			t.Errorf("%v: %v", errno, err)
 		}
+	}
+	if warnings != 1 {
+		t.Errorf("%d warnings, want 1", warnings)
 	}
 }

@@ -256,7 +256,7 @@ func pages(t *testing.T, bucket *Bucket) {
 	group.SetLimit(8)
 	for i := range many {
 		group.Go(func() error {
-			return bucket.WriteAll(t.Context(), fmt.Sprintf("pages/of/%04d", i), []byte("x"), &blob.WriterOptions{BeforeWrite: ownerOnly})
+			return bucket.WriteAll(t.Context(), fmt.Sprintf("pages/of/%04d", i), []byte("x"), &blob.WriterOptions{BeforeWrite: bucket.ownerOnly})
 		})
 	}
 	if err := group.Wait(); err != nil {
