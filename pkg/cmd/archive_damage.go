@@ -24,9 +24,11 @@ func (f *archiveFlags) reportDamage(s *session, chosen *store.Contents, all []*s
 	if f.timeline != "" {
 		return nil
 	}
+	_, reached := chosen.Latest()
 	for i, c := range all {
 		newer := i > slices.Index(all, chosen) || c.Timeline.Damage != nil && c != chosen
-		if !newer || !c.HasData() {
+		abandoned := !c.HasData() && !c.Timeline.Opened.After(reached) // the chosen timeline went on after it
+		if !newer || abandoned {
 			continue
 		}
 		sameCluster := store.SameCluster(c.Timeline.Identity.Segment(), chosen.Timeline.Identity.Segment()) == nil

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -36,6 +37,30 @@ func TestLatestBesideALostObject(t *testing.T) {
 			if !told {
 				t.Errorf("%s is %s: %v\n%s", pattern, how, err, stderr)
 			}
+		}
+	}
+}
+
+func TestLatestBesideAnEmptyTimeline(t *testing.T) {
+	for opened, warns := range map[time.Duration]bool{time.Hour: true, -time.Hour: false} {
+		a, ids := twoHistories(t)
+		if err := os.RemoveAll(filepath.Join(a.Location(), string(ids[1]))); err != nil {
+			t.Fatal(err)
+		}
+		f := archiveFlags{location: strings.TrimSuffix(a.Location(), "/c/main")}
+		older, _, err := f.history(t.Context(), a)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, at := older.Latest()
+		empty := store.Timeline{ID: ids[1], Opened: at.Add(opened), Reason: store.Fork, Parent: ids[0], Identity: older.Timeline.Identity}
+		if err := a.OpenTimeline(t.Context(), empty); err != nil {
+			t.Fatal(err)
+		}
+		s, _, stderr := testSession(nil)
+		source, err := f.openSource(t.Context(), s, "", restore.When{Latest: true})
+		if err != nil || source.close() != nil || strings.Contains(stderr.String(), "warning: timeline "+string(ids[1])) != warns {
+			t.Errorf("opened %s after the newest state: %v\n%s", opened, err, stderr)
 		}
 	}
 }
