@@ -65,6 +65,11 @@ func OpenBucketWith(ctx context.Context, location string, create bool, access Ac
 		if _, err := os.Stat(location); err == nil && unquote(location) == l.folder {
 			return openFolder(location, create, access) // its name may really end with a blank
 		}
+		if host, _, _ := strings.Cut(l.folder, "/"); create && hostPath.MatchString(l.folder) {
+			if _, err := os.Stat(host); err != nil {
+				return nil, fmt.Errorf("%w %q: it looks like an address: write https://%s, or start a folder with ./", ErrLocation, l.folder, l.folder)
+			}
+		}
 		return openFolder(l.folder, create, access)
 	})
 }
@@ -111,8 +116,8 @@ func openObjects(ctx context.Context, l Location, access Access, limit time.Dura
 	case err != nil:
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, l, err)
 	}
-	if l.prefix != "" {
-		b.Bucket = blob.PrefixedBucket(b.Bucket, l.prefix+"/")
+	if prefix := l.before + strings.TrimLeft(l.prefix+"/", "/"); prefix != "" {
+		b.Bucket = blob.PrefixedBucket(b.Bucket, prefix)
 	}
 	return b, nil
 }

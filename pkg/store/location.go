@@ -22,6 +22,7 @@ type Location struct {
 	folder string
 
 	scheme, bucket, prefix string
+	before                 string // the option prefix, unless it is a folder, and so a part of prefix
 	query                  string // encoded, with each option under its main name
 }
 
@@ -40,6 +41,9 @@ func (l Location) Text() string {
 	}
 	// A query may contain these two as they are, and people read this text in manifests.
 	query := strings.NewReplacer("%3A", ":", "%2F", "/").Replace(l.query)
+	if l.before != "" {
+		query = strings.TrimPrefix(query+"&prefix="+url.QueryEscape(l.before), "&")
+	}
 	u := url.URL{Scheme: l.scheme, Host: l.bucket, Path: strings.TrimRight("/"+l.prefix, "/"), RawQuery: query}
 	return u.String()
 }
@@ -74,6 +78,8 @@ var (
 		`(storage\.googleapis\.com|\w+\.blob\.core\.windows\.net)(/|$)`,
 		`[^?]+\?[\w-]+=`, // bucket/etcd?region=eu
 	}, "|") + `)`)
+	// hostPath matches HOST/BUCKET. It may also be a folder, so it is only refused where that doesn't exist.
+	hostPath   = regexp.MustCompile(`(?i)^(localhost|[a-z0-9][\w-]*(\.[\w-]+)*\.[a-z]{2,})/.`)
 	bucketName = regexp.MustCompile(`^\w[\w.-]*$`)
 )
 
@@ -144,9 +150,10 @@ func parseURL(u *url.URL) (Location, error) {
 	options.Del("prefix")
 	path := strings.Trim(l.prefix, "/")
 	l.prefix, l.query = strings.Trim(before+path, "/"), options.Encode()
+	if before != "" && before+strings.TrimLeft(path+"/", "/") != l.prefix+"/" {
+		l.before, l.prefix = before, path
+	}
 	switch {
-	case before != "" && path == "" && before != l.prefix+"/", strings.HasPrefix(before, "/"):
-		return l, errors.New("the option prefix must end with /, and can't start with /")
 	case l.bucket == "":
 		return l, errors.New("it has no bucket")
 	case !bucketName.MatchString(l.bucket):

@@ -30,6 +30,8 @@ var spellings = map[string]string{
 	"s3://bucket?prefix=etcd/":               "s3://bucket/etcd",
 	"s3://bucket/prod?prefix=a/b/&region=eu": "s3://bucket/a/b/prod?region=eu",
 	"azblob://backups/prod?prefix=etcd-":     "azblob://backups/etcd-prod",
+	"s3://bucket?prefix=etcd":                "s3://bucket?prefix=etcd", // no folder, so it can't be a path
+	"s3://bucket/a?prefix=/etcd/":            "s3://bucket/a?prefix=%2Fetcd%2F",
 
 	"https://rgw.example.com/bucket/etcd":    "s3://bucket/etcd?endpoint=https://rgw.example.com",
 	"s3:https://rgw.example.com/bucket/etcd": "s3://bucket/etcd?endpoint=https://rgw.example.com",
@@ -74,7 +76,7 @@ func TestMistypedAddressIsNoFolder(t *testing.T) {
 		"10.0.0.5:9000/bucket": "address", "10.0.0.5/bucket": "address", "minio:9000/bucket": "address", "[::1]:9000/bucket": "address",
 		"backup@nas:/etcd": "address", "arn:aws:s3:::bucket": "address", "s3.example.com/bucket": "address", "fsn1.your-objectstorage.com/bucket": "address",
 		"storage.googleapis.com/bucket": "address", "acme.blob.core.windows.net/backups": "address", "bucket/etcd?region=eu": "address",
-		"s3://bucket?prefix=etcd": "end with /", "s3://bucket/a?prefix=/etcd/": "start with /",
+		"localhost/bucket": "address", "rgw.example.com/bucket": "address",
 		"r2://bucket": "want a folder", "https://rgw.example.com": "no bucket", "s3://{bucket}": "valid", "s3://$BUCKET": "name of a bucket",
 		"s3://bucket?regoin=eu": `unknown option "regoin"`, "s3://bucket?region=eu?endpoint=x": "&", "s3://bucket?region=eu,endpoint=x": "&",
 		"s3://bucket?use_path_style=yes": "true or false", "s3://bucket?endpoint=ftp://x": "endpoint must be", "https://a/bucket?endpoint=b": "two servers",
