@@ -34,21 +34,26 @@ func (c *Cluster) DialInLab(ctx context.Context, network, address string) (net.C
 
 // inNamespace opens a socket in a network namespace. The socket stays there, whichever thread uses it.
 func inNamespace[T any](pin string, open func() (T, error)) (socket T, err error) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
-		var file *os.File
-		if file, err = os.Open(pin); err != nil {
-			return
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return socket, err
+	}
+	defer own.Close() //nolint:errcheck // only a handle
+	other, err := os.Open(pin)
+	if err != nil {
+		return socket, err
+	}
+	defer other.Close() //nolint:errcheck // only a handle
+	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
+		return socket, fmt.Errorf("enter %s: %w", pin, err)
+	}
+	defer func() {
+		// A process that stays in the lab is killed with the cluster.
+		if err := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); err != nil {
+			panic(err)
 		}
-		defer file.Close() //nolint:errcheck // only a handle
-		if err = unix.Setns(int(file.Fd()), unix.CLONE_NEWNET); err != nil {
-			err = fmt.Errorf("enter %s: %w", pin, err)
-			return
-		}
-		socket, err = open()
 	}()
-	<-done
-	return socket, err
+	return open()
 }

@@ -118,7 +118,7 @@ func TestAgentChanges(t *testing.T) {
 	kubectl(t, "create", "job", "-n", "kube-system", "--from=cronjob/kubectl-etcd-agent-defrag", "now")
 	defer kubectl(t, "delete", "job", "-n", "kube-system", "now")
 	kubectl(t, "wait", "-n", "kube-system", "--for=condition=complete", "--timeout=3m", "--request-timeout=0", "job/now")
-	if log := kubectl(t, "logs", "-n", "kube-system", "job/now"); !strings.Contains(log, "3 members") {
+	if log := kubectl(t, "logs", "-n", "kube-system", "job/now"); !strings.Contains(log, "node0") || !strings.Contains(log, "node1") || !strings.Contains(log, "node2") {
 		t.Errorf("the defragmentation says %s", log)
 	}
 }
