@@ -78,6 +78,8 @@ type Agent struct {
 	changed  chan struct{} // closed and replaced at each change of the fields below
 	looked   time.Time
 	blind    trouble // why etcd or the store doesn't answer
+	joined   bool    // it has found that it can write to this archive, or that another agent does
+	unpruned error   // of the last pruning
 	ended    error   // why its last turn as the writer failed
 	other    string  // the node of the writer, if that is another agent
 	turn     *turn   // nil unless it writes
@@ -93,7 +95,7 @@ func New(o Options) *Agent {
 		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, time.Second), clients: map[string]*etcd.Client{}},
 		election: election{self: rand.Text(), patience: patience * o.Tick},
 		proving:  make(chan struct{}, 1), changed: make(chan struct{}),
-		looked: time.Now(), blind: trouble{errStarting, time.Now()},
+		looked: time.Now(), blind: trouble{err: errStarting, since: time.Now()},
 	}
 }
 
@@ -149,8 +151,15 @@ func (a *Agent) step(ctx context.Context) error {
 	found := a.election.see(s)
 	a.update(func() {
 		a.looked, a.blind = time.Now(), trouble{}
-		if found == otherWrites {
+		a.joined = a.joined || found == otherWrites
+		switch {
+		case a.turn != nil:
+			a.progress.sample(sample{s.at, s.head})
+		case s.note == nil || a.options.ProveEvery == 0:
+		case found == otherWrites && !a.proofs.at.IsZero():
 			a.proofs.inherit(s.note.Proofs, s.at)
+		case a.proofs.at.IsZero(): // the note may be old, and its own predecessor's
+			a.proofs.inherit(s.note.Proofs, asOf(s.note.Time, s.at))
 		}
 	})
 	switch {
@@ -263,7 +272,8 @@ func (a *Agent) put(ctx context.Context, name string, n note) error {
 func (a *Agent) putNote(ctx context.Context, s sight, released bool) error {
 	a.notes, a.noted = a.notes+1, s.at
 	return a.put(ctx, noteName(s.cluster), note{
-		Agent: a.election.self, Node: a.options.Node, Count: a.notes, Revision: s.head, Released: released, Proofs: a.Report().Proofs,
+		Agent: a.election.self, Node: a.options.Node, Count: a.notes, Revision: s.head, Released: released,
+		Proofs: a.Report().Proofs, Time: time.Now().UTC(),
 	})
 }
 

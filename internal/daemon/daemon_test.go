@@ -54,7 +54,8 @@ func newSite(t *testing.T, members int) *site {
 		t.Fatal(err)
 	}
 	cluster := etcdtest.Start(t, members, etcdtest.Options{})
-	s := &site{t: t, cluster: cluster, raw: cluster.Open(0).Raw(), dir: t.TempDir(), keys: store.Keys{Recipients: []age.Recipient{identity.Recipient()}}}
+	s := &site{t: t, cluster: cluster, raw: cluster.Open(0).Raw(), dir: filepath.Join(t.TempDir(), "store"), keys: store.Keys{Recipients: []age.Recipient{identity.Recipient()}}}
+	s.link(t.TempDir())
 	s.put()
 	return s
 }
@@ -238,6 +239,25 @@ func TestIdleEtcd(t *testing.T) {
 	s.prove(r, agent.Passed)
 }
 
+// takeStoreAway puts a file in the place of the archive's folder. It is a link, so that this happens in one step.
+func (s *site) takeStoreAway() (back func()) {
+	s.t.Helper()
+	file := filepath.Join(s.t.TempDir(), "file")
+	folder, err := os.Readlink(s.dir)
+	if err = errors.Join(err, os.WriteFile(file, nil, 0o600)); err != nil {
+		s.t.Fatal(err)
+	}
+	s.link(file)
+	return func() { s.link(folder) }
+}
+
+func (s *site) link(target string) {
+	s.t.Helper()
+	if err := errors.Join(os.Symlink(target, s.dir+".new"), os.Rename(s.dir+".new", s.dir)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 // The writer keeps what the store doesn't take, says so, and has the first turn afterwards.
 func TestStoreIsAway(t *testing.T) {
 	s := newSite(t, 1)
@@ -245,15 +265,7 @@ func TestStoreIsAway(t *testing.T) {
 	writer := s.writerOf(s.put())
 	standby := s.start(0, nil)
 	s.until("the second is ready", func() bool { return standby.Report().Ready })
-	folder := filepath.Join(s.dir, "test")
-	s.until("the archive's folder is a file", func() bool { // the writer may create it again in between
-		_ = os.Rename(folder, folder+".away")
-		if os.WriteFile(folder, nil, 0o600) != nil {
-			_ = os.RemoveAll(folder)
-			return false
-		}
-		return true
-	})
+	back := s.takeStoreAway()
 	lost := s.put()
 	s.until("both say so", func() bool {
 		w, other := writer.Report(), standby.Report()
@@ -265,9 +277,7 @@ func TestStoreIsAway(t *testing.T) {
 	if _, err := s.raw.Compact(t.Context(), s.put(), clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(os.Remove(folder), os.Rename(folder+".away", folder)); err != nil {
-		t.Fatal(err)
-	}
+	back()
 	last := s.put()
 	s.writerOf(last)
 	s.wantWhole(last)
@@ -389,8 +399,76 @@ func TestProbes(t *testing.T) {
 	s.until("it is ready", func() bool { return code(first, agent.ReadyPath) == 200 })
 	first.stop()
 	r := s.start(0, func(o *daemon.Options) { o.Backup.KubeSystemUID = "another" })
-	s.until("it says why", func() bool { return strings.Contains(r.Report().Problem, "belongs to another cluster") })
+	s.until("it says why", func() bool {
+		if r.Report().Ready {
+			t.Fatal("it is ready for a moment, so an update would go on to the next node")
+		}
+		return strings.Contains(r.Report().Problem, "belongs to another cluster")
+	})
 	if ready, live := code(r, agent.ReadyPath), code(r, agent.LivePath); ready != 503 || live != 200 {
 		t.Errorf("the probes get %d and %d", ready, live)
+	}
+}
+
+func TestFullSpoolIsUploaded(t *testing.T) {
+	s := newSite(t, 1)
+	s.start(0, func(o *daemon.Options) { o.Backup.SpoolMax = 4 << 10 })
+	r := s.writerOf(s.put())
+	back := s.takeStoreAway()
+	kept := s.put()
+	s.until("a change waits", func() bool { return r.Report().Waiting > 0 })
+	s.cluster.Fill(50, 1<<10)
+	time.Sleep(time.Second) // until the spool is full
+	if _, err := s.raw.Compact(t.Context(), s.put(), clientv3.WithCompactPhysical()); err != nil {
+		t.Fatal(err)
+	}
+	back()
+	s.writerOf(s.put())
+	archive := s.archive(store.Keys{})
+	timelines, err := archive.Timelines(t.Context())
+	if err != nil || len(timelines) != 2 || int64(timelines[1].After) < kept {
+		t.Fatalf("revision %d is not in the first of two timelines: %+v, %v", kept, timelines, err)
+	}
+	if r.Report().GapAge == nil {
+		t.Error("the gap is not reported")
+	}
+	r.stop()
+	s.start(0, nil)
+	if s.writerOf(s.put()).Report().GapAge == nil {
+		t.Error("the next writer doesn't report the gap")
+	}
+}
+
+// The only agent has failed its proof, and is restarted before the next one.
+func TestFailureOutlivesTheAgent(t *testing.T) {
+	s := newSite(t, 1)
+	s.start(0, nil)
+	r := s.writerOf(s.put())
+	files, _ := filepath.Glob(filepath.Join(s.dir, "test/main/*/*.db.zst.age"))
+	if err := os.Remove(files[0]); err != nil {
+		t.Fatal(err)
+	}
+	s.prove(r, agent.Failed)
+	r.stop()
+	s.start(0, nil)
+	if r = s.writerOf(s.put()); r.Report().Proofs.Failed == nil {
+		t.Error("it is forgotten")
+	}
+	r.stop()
+	s.start(0, func(o *daemon.Options) { o.ProveEvery = 0 })
+	if p := s.writerOf(s.put()).Report().Proofs; p.Failed != nil {
+		t.Errorf("with the proof turned off, nothing could ever clear %+v", p)
+	}
+}
+
+func TestPruningThatFails(t *testing.T) {
+	s := newSite(t, 1)
+	s.start(0, func(o *daemon.Options) {
+		o.Backup.AfterBase = func(context.Context) error { return errors.New("refused") }
+	})
+	r := s.writerOf(s.put())
+	s.until("it is reported", func() bool { return r.Report().NotPruned == "refused" })
+	if s.writerOf(s.put()).Report().NotPruned == "" {
+		t.Error("the next segment has cleared it")
 	}
 }

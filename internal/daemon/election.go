@@ -8,8 +8,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// note is what the writer puts into the store every few seconds. It has no time: the other agents only look whether
-// it changes, by their own clocks.
+// note is what the writer puts into the store every few seconds. The other agents only look whether it changes, by
+// their own clocks.
 type note struct {
 	Agent string `json:"agent"` // random, for each process
 	Node  string `json:"node"`
@@ -17,8 +17,10 @@ type note struct {
 	// Revision is the latest that the writer has seen in etcd.
 	Revision segment.Revision `json:"revision"`
 	// Released means that the agent has stopped writing.
-	Released bool         `json:"released,omitempty"`
-	Proofs   agent.Proofs `json:"proofs"`
+	Released bool `json:"released,omitempty"`
+	// Proofs have their ages at Time.
+	Proofs agent.Proofs `json:"proofs"`
+	Time   time.Time    `json:"time"`
 }
 
 // sight is what an agent has just read from etcd and the store.

@@ -32,6 +32,10 @@ func gauges(r agent.Report, gauge func(name, help string, value float64)) {
 	if r.Base != nil {
 		seconds("base_age_seconds", "Age of the newest full backup that this agent knows.", r.Base.Age)
 	}
+	if r.GapAge != nil {
+		seconds("gap_age_seconds", "Time since the writer found that changes are missing in the archive.", *r.GapAge)
+	}
+	flag("pruning_failing", "1 if this agent writes, and could not delete old backups.", r.NotPruned != "")
 	flag("proof_enabled", "1 unless the proof is turned off.", !r.Proofs.Off)
 	flag("proof_failing", "1 if a proof has failed, and none has passed since.", r.Proofs.Failing())
 	if r.Proofs.Passed != nil {

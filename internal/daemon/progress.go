@@ -19,6 +19,8 @@ type progress struct {
 	// at until.
 	stored   segment.Revision
 	until    time.Time
+	ahead    []sample  // of revisions above stored, the oldest first
+	gap      time.Time // when the timeline was opened, if changes are missing before it
 	lastBase time.Time
 	waiting  int
 	disagree bool
@@ -31,17 +33,24 @@ type progress struct {
 	lost, failed, noBase trouble
 }
 
+// sample is a revision that etcd had at a time.
+type sample struct {
+	at   time.Time
+	head segment.Revision
+}
+
 // trouble is the last of a series of errors.
 type trouble struct {
 	err   error
 	since time.Time
+	count int
 }
 
 func (t *trouble) add(err error, now time.Time) {
 	if t.err == nil {
 		t.since = now
 	}
-	t.err = err
+	t.err, t.count = err, t.count+1
 }
 
 func (t trouble) lasts(limit time.Duration, now time.Time) bool {
@@ -58,9 +67,13 @@ func asOf(t, now time.Time) time.Time {
 
 func (p *progress) see(n backup.Notice, now time.Time) {
 	switch {
+	case n.Timeline != nil:
+		if p.gap = (time.Time{}); n.Timeline.Timeline.Reason == store.Gap {
+			p.gap = asOf(n.Timeline.Timeline.Opened, now)
+		}
 	case n.Start != nil:
 		*p = progress{
-			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree,
+			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap,
 			stored: n.Start.Revision, until: asOf(n.Start.Until, now), lastBase: asOf(n.Start.LastBase, now),
 		}
 	case n.Base != nil:
@@ -68,7 +81,7 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		p.stored = max(p.stored, p.uploaded, n.Base.Info.Last)
 		p.confirm(n.Base.Info.Last, asOf(n.Base.Mark.Time, now))
 	case n.Segment != nil:
-		p.uploaded, p.waiting = n.Segment.Summary.Last, n.Segment.Waiting
+		p.uploaded, p.waiting, p.failed = n.Segment.Summary.Last, n.Segment.Waiting, trouble{}
 		if !slices.Contains(p.writers, n.Segment.Writer) {
 			p.writers = append(p.writers, n.Segment.Writer)
 		}
@@ -99,11 +112,36 @@ func (p *progress) confirm(revision segment.Revision, at time.Time) {
 	if at.After(p.until) {
 		p.until = at
 	}
+	p.ahead = slices.DeleteFunc(slices.Clone(p.ahead), func(s sample) bool { return s.head <= p.stored })
+}
+
+// sample notes etcd's latest revision at a time.
+func (p *progress) sample(s sample) {
+	const most = 1000
+	if s.head <= p.stored {
+		return
+	}
+	if len(p.ahead) == most { // every second one will do
+		for i := range most / 2 {
+			p.ahead[i] = p.ahead[2*i]
+		}
+		p.ahead = p.ahead[:most/2]
+	}
+	p.ahead = append(p.ahead, s)
+}
+
+// age returns how long ago the stored revision was etcd's latest. The time in a segment says when a change was
+// received, so it is too new while the watch lags behind etcd. The samples show that.
+func (p *progress) age(now time.Time) time.Duration {
+	if len(p.ahead) > 0 && p.ahead[0].at.Before(p.until) {
+		return now.Sub(p.ahead[0].at)
+	}
+	return now.Sub(p.until)
 }
 
 // stuck reports whether the writer has failed for so long that another agent should try.
 func (p *progress) stuck(limit time.Duration, now time.Time) bool {
-	return p.lost.lasts(limit, now) || p.failed.lasts(limit, now)
+	return p.lost.lasts(limit, now) || p.failed.lasts(limit, now) || p.stored == 0 && p.noBase.count > 1
 }
 
 // excuse starts the time for stuck again, because etcd or the store is down, and no other agent would do better.

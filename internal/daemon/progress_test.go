@@ -58,3 +58,34 @@ func TestStuck(t *testing.T) {
 		}
 	}
 }
+
+// A change that arrives late doesn't make the backup look fresh.
+func TestWatchThatLags(t *testing.T) {
+	start := time.Now()
+	var p progress
+	p.see(backup.Notice{Start: &backup.StartNotice{Revision: 1, Until: start}}, start)
+	now := start
+	for second := 1; second <= 3000; second++ { // etcd makes two revisions a second, and the watch delivers one
+		now = start.Add(time.Duration(second) * time.Second)
+		p.sample(sample{now, segment.Revision(2 * second)})
+		p.see(backup.Notice{Segment: &backup.SegmentNotice{Summary: segment.Summary{Last: segment.Revision(second), LastTime: now}}}, now)
+	}
+	if age := p.age(now); age < 1490*time.Second || age > 1500*time.Second || len(p.ahead) > 1000 {
+		t.Errorf("the age is %s, want 25m, from %d samples", age, len(p.ahead))
+	}
+}
+
+// One failed upload must not end a first base that takes long. Two failed bases leave it to another agent.
+func TestStuckBeforeTheFirstBase(t *testing.T) {
+	now := time.Now()
+	var p progress
+	p.see(backup.Notice{Err: io.EOF, Waiting: 1}, now)
+	p.see(backup.Notice{Segment: &backup.SegmentNotice{}}, now)
+	for failures, want := range []bool{false, false, true} {
+		if p.stuck(time.Minute, now.Add(time.Hour)) != want {
+			t.Errorf("after %d failed bases, stuck is not %t", failures, want)
+		}
+		p.see(backup.Notice{Err: io.EOF, NoBase: true}, now)
+		p.see(backup.Notice{Segment: &backup.SegmentNotice{}}, now)
+	}
+}

@@ -22,17 +22,26 @@ func (a *Agent) Report() agent.Report {
 	}
 	r.Proofs.Off = o.ProveEvery == 0
 	problem := cmp.Or(a.blind.err, a.ended)
-	r.Ready = problem == nil
+	if r.TakingOver = problem == nil && r.Writes && !a.turn.started; problem == nil && !a.joined {
+		r.Problem = errStarting.Error()
+	}
+	r.Ready = problem == nil && a.joined
 	if r.Writes {
 		r.Since, r.Waiting, r.Disagree = now.Sub(a.turn.began), p.waiting, p.disagree
 		r.Ready = r.Ready && !p.stuck(a.ticks(stuckAfter), now)
 		problem = cmp.Or(problem, p.problem())
+		if a.unpruned != nil {
+			r.NotPruned = a.unpruned.Error()
+		}
+		if !p.gap.IsZero() {
+			r.GapAge = new(now.Sub(p.gap))
+		}
 	}
 	if problem != nil {
 		r.Problem = problem.Error()
 	}
 	if p.stored > 0 {
-		r.Stored = &agent.Stored{Revision: int64(p.stored), Age: now.Sub(p.until)}
+		r.Stored = &agent.Stored{Revision: int64(p.stored), Age: p.age(now)}
 	}
 	if !p.lastBase.IsZero() {
 		r.Base = &agent.Base{Timeline: string(p.timeline), Age: now.Sub(p.lastBase)}

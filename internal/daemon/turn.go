@@ -14,6 +14,7 @@ import (
 // turn is a time in which an agent writes.
 type turn struct {
 	began   time.Time
+	started bool // the backup has found its place in the archive
 	sources []etcd.Source
 	baseNow chan struct{}
 	ctx     context.Context // ends with the turn
@@ -30,7 +31,16 @@ func (a *Agent) startWriting(ctx context.Context, s sight) {
 	t := &turn{began: time.Now(), sources: a.members.sources(), baseNow: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	options := a.options.Backup
-	options.Sources, options.BaseNow = t.sources, t.baseNow
+	options.Sources, options.BaseNow, options.WaitWhenFull = t.sources, t.baseNow, true
+	if prune := options.AfterBase; prune != nil {
+		options.AfterBase = func(ctx context.Context) error {
+			err := prune(ctx)
+			if ctx.Err() == nil {
+				a.update(func() { a.unpruned = err })
+			}
+			return err
+		}
+	}
 	options.OnNotice = func(n backup.Notice) {
 		a.options.Backup.OnNotice(n)
 		if n.Progress == nil {
@@ -43,8 +53,11 @@ func (a *Agent) startWriting(ctx context.Context, s sight) {
 	a.options.Log(Writer, "this agent writes")
 	a.update(func() {
 		a.turn, a.other = t, ""
-		a.progress.base, a.progress.waiting = nil, 0
-		a.progress.excuse(s.at)
+		p := a.progress // what it has stored in an earlier turn is still there
+		a.progress = progress{starts: p.starts + 1, timeline: p.timeline, stored: p.stored, until: p.until, lastBase: p.lastBase, disagree: p.disagree}
+		if a.proofs.Failing() { // the last writer may not have got to it
+			t.askForBase()
+		}
 	})
 	t.running.Go(func() {
 		defer t.cancel(errHandedOver)
@@ -60,6 +73,9 @@ func (a *Agent) startWriting(ctx context.Context, s sight) {
 // see takes in a notice of the backup. The caller has the lock.
 func (a *Agent) see(t *turn, n backup.Notice) {
 	a.progress.see(n, time.Now())
+	if n.Start != nil {
+		a.joined, t.started = true, true
+	}
 	if n.Base != nil || n.Segment != nil {
 		a.ended = nil
 	}

@@ -28,7 +28,7 @@ func (s State) Fails() bool { return s == Late || s == Stopped || s == Damaged }
 const (
 	// grace is how much longer than Flush a change may wait, as it does while etcd elects a leader.
 	grace = 20 * time.Second
-	// FailureShown is how long a failed proof is reported after the next one has passed.
+	// FailureShown is how long a gap is reported, and a failed proof after the next one has passed.
 	FailureShown = 24 * time.Hour
 )
 
@@ -88,6 +88,8 @@ func (b *Backup) judge() {
 	switch {
 	case r.Proofs.Failing():
 		b.State, b.Reasons = Damaged, []string{r.Proofs.Failed.Reason}
+	case r.Stored == nil && r.TakingOver:
+		b.State, b.Reasons = Unknown, []string{"the agent on " + r.Node + " is taking over"}
 	case r.Stored == nil:
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the first full backup is being taken")}
 	case r.Stored.Age > r.Flush+grace:
@@ -140,6 +142,12 @@ func (a Agent) Problem() string {
 func doubts(r *Report) (reasons []string) {
 	if r.Base != nil && r.Base.Age > 2*r.Every+10*time.Minute {
 		reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("the last full backup is %s old: %s", r.Base.Age.Round(time.Minute), r.Problem), ": "))
+	}
+	if r.GapAge != nil && *r.GapAge < FailureShown {
+		reasons = append(reasons, "the archive has a gap: etcd had compacted some changes before they were stored")
+	}
+	if r.NotPruned != "" {
+		reasons = append(reasons, "old backups are not deleted: "+r.NotPruned)
 	}
 	p := r.Proofs
 	if r.Disagree {

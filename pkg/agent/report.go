@@ -28,6 +28,8 @@ type Report struct {
 	// Writes means that this agent is the writer, and has been for Since.
 	Writes bool          `json:"writes"`
 	Since  time.Duration `json:"since,omitempty"`
+	// TakingOver means that it is still reading the archive, and has met no error.
+	TakingOver bool `json:"takingOver,omitempty"`
 	// Writer is the node of another agent that, according to the store, is writing now.
 	Writer string `json:"writer,omitempty"`
 	// Ready means that the agent reaches etcd and the store, so it writes or could take over.
@@ -36,6 +38,10 @@ type Report struct {
 	Problem string `json:"problem,omitempty"`
 	// Disagree means that etcd's members were found to have different data.
 	Disagree bool `json:"membersDisagree,omitempty"`
+	// NotPruned is why the writer could not delete old backups.
+	NotPruned string `json:"notPruned,omitempty"`
+	// GapAge is set if changes are missing before the writer's timeline. It is how long ago that was found.
+	GapAge *time.Duration `json:"gapAge,omitempty"`
 
 	// Stored is the newest state that can be restored, as far as the store has confirmed it to this agent.
 	Stored *Stored `json:"stored,omitempty"`

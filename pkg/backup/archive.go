@@ -30,6 +30,9 @@ type ArchiveOptions struct {
 	// archive. SpoolMax limits the size of the latter; 0 means 1 GiB.
 	ScratchDir string
 	SpoolMax   int64
+	// WaitWhenFull makes Follow stop capturing at SpoolMax, upload what waits once the store is back, and go on with a
+	// base. Otherwise it ends with ErrSpoolFull.
+	WaitWhenFull bool
 	// Rate limits the upload of a base, in bytes per second; 0 means no limit.
 	Rate int64
 	// Snapshot configures how a base is streamed. Its Path and Overwrite are ignored.

@@ -129,7 +129,7 @@ func (s *session) canRestart(err error) bool {
 			return s.options.Every > 0
 		}
 	}
-	return false
+	return errors.Is(err, ErrSpoolFull) && s.options.WaitWhenFull && s.options.Every > 0
 }
 
 // base returns the next base to take.

@@ -23,6 +23,8 @@ const (
 	baseLate   = "EtcdFullBackupLate"
 	failed     = "EtcdBackupProofFailed"
 	notProven  = "EtcdBackupNotProven"
+	gap        = "EtcdBackupGap"
+	notPruned  = "EtcdBackupNotPruned"
 	notReady   = "EtcdBackupAgentNotReady"
 	disagree   = "EtcdMembersDisagree"
 	s, m, h    = time.Second, time.Minute, time.Hour
@@ -51,6 +53,7 @@ func (p page) without(names ...string) page {
 func standby(at time.Duration) page {
 	return page{
 		"agent_writing": 0, "agent_ready": 1, "flush_interval_seconds": 10, "base_interval_seconds": 1800, "proof_enabled": 1, "proof_failing": 0,
+		"pruning_failing": 0,
 	}.aged("proof_age_seconds", at%(24*h))
 }
 
@@ -150,6 +153,12 @@ func silentStories() []story {
 		{name: "the proof is turned off", args: []string{"--set=proveEvery=0"}, length: 4 * h, page: func(node int, at time.Duration) page {
 			return healthy(node, at).with("proof_enabled", 0).without("proof_age_seconds")
 		}},
+		{name: "pruning fails once", length: 4 * h, page: after(func(node int, at, since time.Duration) page {
+			if node == 0 && since < 30*m {
+				return writer(at).with("pruning_failing", 1)
+			}
+			return healthy(node, at)
+		})},
 		{name: "a weekly proof", args: []string{"--set=proveEvery=168h"}, length: 4 * h, page: func(node int, at time.Duration) page {
 			return healthy(node, at).aged("proof_age_seconds", 160*h+at)
 		}},
@@ -211,6 +220,15 @@ func loudStories() []story {
 		{name: "no proof ever passes", length: 3 * h, page: func(node int, at time.Duration) page {
 			return healthy(node, at).without("proof_age_seconds")
 		}, fires: map[string]span{notProven: {notBefore: h, from: 2*h + m, to: 3 * h}}},
+		{name: "a new timeline begins after a gap", length: 7 * h, page: after(func(node int, at, since time.Duration) page {
+			if node == 0 {
+				return writer(at).aged("gap_age_seconds", since)
+			}
+			return standby(at)
+		}), fires: map[string]span{gap: {event - m, event + m, 6 * h, 7 * h}}},
+		{name: "pruning keeps failing", length: 3 * h, page: after(func(node int, at, _ time.Duration) page {
+			return healthy(node, at).with("pruning_failing", float64(1-min(node, 1)))
+		}), fires: map[string]span{notPruned: {notBefore: 2 * h, from: event + 2*h + m, to: 3 * h}}},
 		{name: "members disagree, and another agent takes over", length: 7 * h, page: after(func(node int, at, since time.Duration) page {
 			if node == 0 && since < m {
 				return writer(at).with("members_disagree", 1)
@@ -321,7 +339,7 @@ func parseRules(t *testing.T, file []byte) []rule {
 func TestAlerts(t *testing.T) {
 	t.Parallel()
 	broken := func(_ int, at time.Duration) page {
-		return writer(at).with("agent_ready", 0).with("proof_failing", 1).with("members_disagree", 1).
+		return writer(at).with("agent_ready", 0).with("proof_failing", 1).with("members_disagree", 1).with("pruning_failing", 1).aged("gap_age_seconds", 0).
 			aged("backup_age_seconds", 99*h).aged("base_age_seconds", 99*h).aged("proof_age_seconds", 999*h).aged("proof_failure_age_seconds", 0)
 	}
 	defaults := Rules(t)
@@ -332,7 +350,7 @@ func TestAlerts(t *testing.T) {
 			t.Errorf("%s fires in no story", r.Alert)
 		}
 	}
-	if want := []string{late, absent, baseLate, failed, notProven, notReady, disagree}; !slices.Equal(alerts, want) {
+	if want := []string{late, absent, baseLate, failed, notProven, gap, notPruned, notReady, disagree}; !slices.Equal(alerts, want) {
 		t.Fatalf("the alerts are %v, want %v", alerts, want)
 	}
 	for _, st := range slices.Concat(silentStories(), loudStories()) {

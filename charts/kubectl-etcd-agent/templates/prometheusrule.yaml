@@ -77,6 +77,24 @@ spec:
             description: "No proof of {{ $archive }} has passed in time. Run one now: kubectl etcd agent status --prove"
             runbook_url: {{ $runbook }}etcdbackupnotproven
 
+        - alert: EtcdBackupGap
+          expr: min by (archive) (kubectl_etcd_gap_age_seconds{{ $this }}) < 6 * 3600
+          {{ $warning }}
+          annotations:
+            summary: Some changes of etcd are missing in the backup.
+            description: "{{ $archive }} has a gap. See which moments can be restored: kubectl etcd backups --archive LOCATION"
+            runbook_url: {{ $runbook }}etcdbackupgap
+
+        # The writer tries again after each full backup.
+        - alert: EtcdBackupNotPruned
+          expr: max by (archive) (kubectl_etcd_pruning_failing{{ $this }}) == 1
+          for: {{ include "agent.seconds" .Values.every | atoi | mul 2 | add 3600 }}s
+          {{ $warning }}
+          annotations:
+            summary: Old backups of etcd are not deleted, so the store fills up.
+            description: "The agent can't prune {{ $archive }}. See why: kubectl etcd agent status"
+            runbook_url: {{ $runbook }}etcdbackupnotpruned
+
         - alert: EtcdBackupAgentNotReady
           expr: min by (archive, instance, node) (kubectl_etcd_agent_ready{{ $this }} or up{{ $this }}) == 0
           for: 15m
