@@ -15,9 +15,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
 // Dial connects to a port of a pod.
@@ -38,45 +35,6 @@ type Agent struct {
 	LacksProgram bool `json:"lacksProgram,omitempty"`
 
 	port int
-}
-
-// Pods returns the pods of the agents of an etcd, or of every etcd if etcdName is empty, sorted by node. nodes are the
-// control plane's.
-//
-// Anyone can give a pod an agent's label. So a pod counts only in kube-system, or on the network of a control plane
-// node. Both take rights that amount to root there.
-func Pods(ctx context.Context, client coreclient.PodsGetter, etcdName string, nodes []string) ([]corev1.Pod, error) {
-	list := func(namespace, version string) ([]corev1.Pod, error) {
-		found, err := client.Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: Selector, ResourceVersion: version})
-		if err != nil {
-			return nil, fmt.Errorf("list the agents' pods: %w", err)
-		}
-		return slices.DeleteFunc(found.Items, func(pod corev1.Pod) bool {
-			_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
-			trusted := pod.Namespace == metav1.NamespaceSystem || pod.Spec.HostNetwork && slices.Contains(nodes, nodeOf(pod))
-			replaced := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
-			return mirror || !trusted || replaced || etcdName != "" && !BacksUp(pod.Spec, etcdName)
-		}), nil
-	}
-	pods, err := list(metav1.NamespaceSystem, "")
-	if err == nil && len(pods) == 0 {
-		// From the API server's cache: otherwise it reads every pod of the cluster from etcd.
-		if pods, err = list(metav1.NamespaceAll, "0"); apierrors.IsForbidden(err) {
-			return nil, nil
-		}
-		pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Namespace == metav1.NamespaceSystem })
-	}
-	slices.SortFunc(pods, func(a, b corev1.Pod) int {
-		return cmp.Or(strings.Compare(nodeOf(a), nodeOf(b)), strings.Compare(a.Name, b.Name))
-	})
-	return pods, err
-}
-
-// BacksUp reports whether the pod of an agent backs up the etcd with a name. The main one may have any name in the
-// archive.
-func BacksUp(pod corev1.PodSpec, etcdName string) bool {
-	name := Flag(pod, "--archive-etcd")
-	return name == etcdName || etcdName == "main" && name != "events"
 }
 
 // nodeOf returns the node on which a pod runs, or for which a DaemonSet has made it.

@@ -35,22 +35,33 @@ func TestPodsThatCount(t *testing.T) {
 		change                func(*corev1.Pod)
 		counts                bool
 	}{
-		"in kube-system":            {"kube-system", "node0", "main", nil, true},
-		"under another name":        {"kube-system", "node0", "primary", nil, true},
-		"of the etcd for events":    {"kube-system", "node0", "events", nil, false},
-		"in a namespace of its own": {"backup", "node0", "main", nil, true},
-		"a tenant's, on a worker":   {"shop", "worker", "main", nil, false},
-		"a tenant's, on a master":   {"shop", "node0", "main", func(p *corev1.Pod) { p.Spec.HostNetwork = false }, false},
-		"a kubelet's":               {"kube-system", "worker", "main", func(p *corev1.Pod) { p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: ""} }, false},
-		"evicted":                   {"kube-system", "node0", "main", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }, false},
+		"in kube-system":                {"kube-system", "node0", "main", nil, true},
+		"under another name":            {"kube-system", "node0", "primary --endpoints https://127.0.0.1:2379", nil, true},
+		"of events, under another name": {"kube-system", "node0", "second --endpoints https://127.0.0.1:2382", nil, false},
+		"of the etcd for events":        {"kube-system", "node0", "events", nil, false},
+		"in a namespace of its own":     {"backup", "node0", "main", nil, true},
+		"a tenant's, on a worker":       {"shop", "worker", "main", nil, false},
+		"a tenant's, on a master":       {"shop", "node0", "main", func(p *corev1.Pod) { p.Spec.HostNetwork = false }, false},
+		"a kubelet's":                   {"kube-system", "worker", "main", func(p *corev1.Pod) { p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: ""} }, false},
+		"evicted":                       {"kube-system", "node0", "main", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }, false},
 	} {
-		pod := podOf(agent.DaemonSet(agent.Options{Args: []string{"--archive-etcd", test.etcd}}).Spec.Template, test.namespace, "a", test.node)
+		pod := podOf(agent.DaemonSet(agent.Options{Args: strings.Fields("--archive-etcd " + test.etcd)}).Spec.Template, test.namespace, "a", test.node)
 		if test.change != nil {
 			test.change(pod)
 		}
-		got, err := agent.Pods(t.Context(), fake.NewClientset(pod).CoreV1(), "main", []string{"node0"})
-		if err != nil || (len(got) == 1) != test.counts {
+		main := agent.Etcd{Name: "main", Port: 2379, Nodes: []string{"node0"}}
+		got, err := main.Pods(t.Context(), fake.NewClientset(pod).CoreV1())
+		if got = main.Own(got); err != nil || (len(got) == 1) != test.counts {
 			t.Errorf("%s: %d pods count: %v", name, len(got), err)
+		}
+	}
+}
+
+func TestDaemonSetWithoutPods(t *testing.T) {
+	client := fake.NewClientset(agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "a", Args: []string{"--archive-etcd", "main"}})).AppsV1()
+	for name, want := range map[string]agent.State{"main": agent.Stopped, "events": agent.None} {
+		if got := (agent.Etcd{Name: name}).WithoutPods(t.Context(), client); len(got) != 1 || got[0].State != want {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

@@ -63,13 +63,17 @@ func (in *Installer) check(ctx context.Context, p *Plan, set *appsv1.DaemonSet, 
 
 // firstBackup makes the writer take a base of its own, and prove it. It returns the writer's report after that.
 func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) (*Report, error) {
-	var failing time.Time
-	for {
-		writer, err := in.proveOnce(ctx, p, set, result)
+	const mostTries = 3 // each may take as long as a full backup
+	for tries, since := 0, time.Now(); ; {
+		writer, err := in.writer(ctx, p, set, result)
 		if err == nil {
-			return writer, nil
+			var report *Report
+			if report, err = in.proveOnce(ctx, p, set, writer, result); err == nil {
+				return report, nil
+			}
+			tries, since = tries+1, time.Now()
 		}
-		if failing = cmp.Or(failing, time.Now()); time.Since(failing) > writerLimit {
+		if tries == mostTries || time.Since(since) > writerLimit {
 			return nil, fmt.Errorf("%w: %w", ErrNotReadBack, err)
 		}
 		if !pause(ctx) {
@@ -78,11 +82,7 @@ func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.Daemo
 	}
 }
 
-func (in *Installer) proveOnce(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) (*Report, error) {
-	writer, err := in.writer(ctx, p, set, result)
-	if err != nil {
-		return nil, err
-	}
+func (in *Installer) proveOnce(ctx context.Context, p *Plan, set *appsv1.DaemonSet, writer Agent, result *Result) (*Report, error) {
 	if _, err := call[Report](ctx, in.Dial, writer, http.MethodPost, BasePath); err != nil {
 		return nil, fmt.Errorf("the agent on %s: %w", writer.Node, err)
 	}

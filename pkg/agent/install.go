@@ -7,15 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // apiLimit is how long a few requests to the API server may take.
@@ -27,105 +23,6 @@ const spareBuilds = 2
 
 // settingsAnnotation tells the pods of this installation from those that it replaces.
 const settingsAnnotation = "kubectl-etcd.dev/settings"
-
-// Request says what to install.
-type Request struct {
-	// Options describe the agents. If Image is empty, the program is copied to the nodes.
-	Options Options
-	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
-	Program, EtcdImage string
-	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
-	CopyIfNotPulled bool
-	Store           Store
-	// LastNode is where a single agent has run so far. If its folder is not shared, the archive is there.
-	LastNode string
-	// Archive is the agents' archive in Store.Bucket, or nil if there is no Bucket. With HasKey, it can be decrypted.
-	Archive *store.Archive
-	HasKey  bool
-	// DefragArgs and DefragSchedule describe the CronJob that defragments. Without a schedule there is none.
-	DefragArgs     []string
-	DefragSchedule string
-}
-
-// Plan is what Install will change.
-type Plan struct {
-	Namespace string   `json:"namespace"`
-	Name      string   `json:"name"`
-	Updates   bool     `json:"updates"`            // the DaemonSet exists
-	Replaces  bool     `json:"replaces,omitempty"` // a Deployment is deleted once the new agents write
-	Nodes     []string `json:"nodes"`
-	// LeftOut are the nodes whose agent can't work now, because they or their members are not ready.
-	LeftOut []string `json:"leftOut,omitempty"`
-	Image   string   `json:"image"`
-	Program string   `json:"program,omitempty"` // where it is copied to, through privileged pods
-	// FolderNode gets the only agent, unless all nodes turn out to share the archive's folder.
-	FolderNode string `json:"folderNode,omitempty"`
-	// Secret gets the caller's credentials.
-	Secret        string   `json:"secret,omitempty"`
-	Defrag        string   `json:"defrag,omitempty"` // the CronJob's schedule
-	RemovesDefrag bool     `json:"removesDefrag,omitempty"`
-	Warnings      []string `json:"warnings,omitempty"`
-
-	request   Request
-	installed Installed
-	program   *nodeprogram.Program // nil while the image is used
-}
-
-// ErrNoNode means that no control plane node can run an agent now.
-var ErrNoNode = errors.New("no control plane node is ready for an agent")
-
-// Plan plans an installation, and lets the API server check it. It changes nothing.
-func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (*Plan, error) {
-	p := newPlan(r, installed, in.Nodes)
-	if len(p.Nodes) == 0 {
-		return nil, ErrNoNode
-	}
-	if r.Options.Image == "" {
-		if err := p.useCopy(); err != nil {
-			return nil, err
-		}
-	}
-	_, err := in.applyAgents(ctx, p, []string{metav1.DryRunAll})
-	return p, err
-}
-
-func newPlan(r Request, installed Installed, nodes []Node) *Plan {
-	if r.Store.Credentials != nil {
-		r.Options.EnvFrom = secretName(r.Options.Name)
-	}
-	r.Options.ClusterDNS = r.Store.InCluster
-	p := &Plan{
-		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule,
-		Updates: installed.DaemonSet != nil, Replaces: installed.Deployment != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
-		Warnings: r.Store.Warnings, request: r, installed: installed,
-	}
-	if r.Store.Credentials != nil {
-		p.Secret = r.Options.EnvFrom
-	}
-	for _, n := range nodes {
-		switch {
-		case r.Options.Node != "" && n.Name != r.Options.Node:
-		case n.Ready && n.EtcdReady:
-			p.Nodes = append(p.Nodes, n.Name)
-		default:
-			p.LeftOut = append(p.LeftOut, n.Name)
-		}
-	}
-	if r.Options.Folder != "" && r.Options.Node == "" && len(p.Nodes) > 0 {
-		p.FolderNode = p.Nodes[max(slices.Index(p.Nodes, r.LastNode), 0)]
-	}
-	return p
-}
-
-// useCopy changes the plan from an image to a copy of the program.
-func (p *Plan) useCopy() (err error) {
-	if p.program, err = nodeprogram.LoadForPod(p.request.Program); err != nil {
-		return err
-	}
-	p.Image, p.Program = p.request.EtcdImage, p.program.Path()
-	p.request.Options.Image, p.request.Options.Program = p.Image, p.Program
-	return nil
-}
 
 // Result is what an installation has achieved.
 type Result struct {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -50,7 +51,7 @@ func newSite(t *testing.T, objects ...runtime.Object) *site {
 		list := &corev1.PodList{}
 		set, err := s.client.Tracker().Get(appsv1.SchemeGroupVersion.WithResource("daemonsets"), space, "agent")
 		for _, n := range s.Nodes {
-			if err != nil {
+			if err != nil || len(set.(*appsv1.DaemonSet).Spec.Template.Spec.NodeSelector) > 0 {
 				break
 			}
 			pod := podOf(set.(*appsv1.DaemonSet).Spec.Template, space, n.Name, n.Name)
@@ -168,13 +169,62 @@ func TestUninstallRemovesOnlyItsOwn(t *testing.T) {
 		t.Fatalf("there are %v: %v", s.objects(), err)
 	}
 	installed, err := s.Find(t.Context(), space, "agent")
-	if err = errors.Join(err, s.Uninstall(t.Context(), installed)); err != nil || len(s.objects()) > 0 {
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left, err := s.Uninstall(t.Context(), installed); err != nil || len(left)+len(s.objects()) > 0 {
 		t.Fatalf("%v are left: %v", s.objects(), err)
 	}
 
 	s = newSite(t, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: "agent-store"}})
 	if _, err := s.install(request); err == nil || !strings.Contains(err.Error(), "was not made by this program") || len(s.objects()) > 0 {
 		t.Errorf("beside the user's Secret: %v, %v", s.objects(), err)
+	}
+}
+
+// A node that can't be reached keeps its copy of the program, and doesn't keep the agents installed.
+func TestUninstallSaysWhatIsLeft(t *testing.T) {
+	s := newSite(t)
+	if _, err := s.install(agent.Request{Program: staticProgram(t)}); err != nil {
+		t.Fatal(err)
+	}
+	s.Nodes[1].Shell = func(context.Context, string, io.Reader, io.Writer) error { return errors.New("no image") }
+	installed, err := s.Find(t.Context(), space, "agent")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left, err := s.Uninstall(t.Context(), installed); err != nil || len(s.objects()) > 0 || len(left) != 1 || !strings.Contains(left[0], "from b: no image") {
+		t.Errorf("%v and %v are left: %v", s.objects(), left, err)
+	}
+}
+
+func TestAgentStaysWithItsFolder(t *testing.T) {
+	s := newSite(t, agent.DaemonSet(agent.Options{Namespace: space, Name: "agent", Folder: "/mnt/etcd", Node: "b"}))
+	request := agent.Request{Options: agent.Options{Image: "near", Folder: "/mnt/etcd"}}
+	if result, err := s.install(request); err != nil || !slices.Equal(result.Plan.Nodes, []string{"b"}) {
+		t.Fatalf("%+v, %v", result, err)
+	}
+	s.Nodes[1].Ready = false
+	if _, err := s.install(request); !errors.Is(err, agent.ErrFolderNode) {
+		t.Error(err)
+	}
+}
+
+func TestArchiveOfAnotherCluster(t *testing.T) {
+	bucket, err := store.OpenBucket(t.Context(), t.TempDir(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive, err := store.NewArchive(bucket, store.ArchiveID{Name: "prod", Etcd: "main"}, store.Keys{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := archive.OpenTimeline(t.Context(), store.Timeline{ID: store.NewTimelineID(time.Now(), 1), Identity: store.Identity{KubeSystemUID: "other"}}); err != nil {
+		t.Fatal(err)
+	}
+	s := newSite(t)
+	if _, err := s.install(agent.Request{Options: agent.Options{Image: "near", Args: []string{"--cluster-uid", "own"}}, Archive: archive}); !errors.Is(err, store.ErrOtherCluster) || len(s.objects()) > 0 {
+		t.Errorf("there are %v: %v", s.objects(), err)
 	}
 }
 

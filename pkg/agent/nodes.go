@@ -43,7 +43,7 @@ func (in *Installer) onNodes(ctx context.Context, only, what string, do func(con
 	return errors.Join(errs...)
 }
 
-// placeFolder ties the agent to one node, unless all nodes see a file that this node puts into the archive's folder.
+// placeFolder ties the agent to one node, unless all nodes that are ready see a file that this node puts into the archive's folder.
 func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) error {
 	folder := p.request.Options.Folder
 	file := path.Join(folder, ".kubectl-etcd-test-"+rand.Text())
@@ -70,12 +70,12 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 	if err := errors.Join(err, onFirst(ctx, "rm -f "+command.Quote(file))); err != nil {
 		return err
 	}
-	if len(see) > 1 && !slices.ContainsFunc(in.Nodes, func(n Node) bool { return !slices.Contains(see, n.Name) }) {
+	if len(see) > 1 && !slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Ready && !slices.Contains(see, n.Name) }) {
 		p.FolderNode = ""
 		return nil
 	}
 	p.request.Options.Node, p.Nodes, p.LeftOut = p.FolderNode, []string{p.FolderNode}, nil
-	result.Warnings = append(result.Warnings, fmt.Sprintf("no proof was found that all nodes share %s, so only %s has an agent: the backup stops when that node does", folder, p.FolderNode))
+	result.Warnings = append(result.Warnings, fmt.Sprintf("%s is not shared between the control plane nodes, so only %s has an agent: the backup stops when that node does", folder, p.FolderNode))
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 )
@@ -24,6 +25,8 @@ type Removal struct {
 	Program string `json:"program,omitempty"`
 	// LeftOut are the nodes that are not ready, so their copies stay, and their agents may still run.
 	LeftOut []string `json:"leftOut,omitempty"`
+	// Left is what Uninstall has returned.
+	Left []string `json:"left,omitempty"`
 }
 
 // PlanRemoval returns what Uninstall would remove.
@@ -53,19 +56,39 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 }
 
 // Uninstall removes an agent and all that Install has made for it, and waits until its pods have ended. It doesn't
-// touch the archive. It can be interrupted, and run again.
-func (in *Installer) Uninstall(ctx context.Context, i Installed) error {
-	// First, because only the DaemonSet says that there are copies. A pod that runs keeps its own.
-	if i.copied() {
-		if err := in.pruneProgram(ctx, i.Namespace+"/"+i.Name, 0); err != nil {
-			return err
+// touch the archive. It can be interrupted, and run again. It returns what is left on the nodes, in sentences.
+func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string, err error) {
+	if i.DaemonSet != nil { // it stays until the end, because only it says that there are copies of the program
+		const nowhere = `{"spec": {"template": {"spec": {"nodeSelector": {"kubectl-etcd.dev/uninstalled": "true"}}}}}`
+		bounded, cancel := context.WithTimeout(ctx, apiLimit)
+		defer cancel()
+		if _, err := in.Client.AppsV1().DaemonSets(i.Namespace).Patch(bounded, i.Name, types.MergePatchType, []byte(nowhere), metav1.PatchOptions{}); ignoreGone(err) != nil {
+			return nil, fmt.Errorf("stop the agents: %w", err)
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are deleted, but have not ended within %s", stopLimit))
-	defer cancel()
-	if err := in.delete(ctx, i); err != nil {
-		return err
+	if err := in.delete(ctx, Installed{Namespace: i.Namespace, Name: i.Name, Deployment: i.Deployment, Defrag: i.Defrag}); err != nil {
+		return nil, err
 	}
+	if err := in.awaitEnd(ctx, i); err != nil {
+		return nil, err
+	}
+	for _, node := range in.PlanRemoval(i).LeftOut {
+		left = append(left, "node "+node+" is not ready, so its agent and the program may still be there")
+	}
+	if i.copied() {
+		if err := in.pruneProgram(ctx, i.Namespace+"/"+i.Name, 0); ctx.Err() != nil {
+			return nil, ctx.Err()
+		} else if err != nil {
+			left = append(left, err.Error())
+		}
+	}
+	return left, in.delete(ctx, i)
+}
+
+// awaitEnd waits until an agent has no pod on a node that is ready.
+func (in *Installer) awaitEnd(ctx context.Context, i Installed) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are told to stop, but have not ended within %s", stopLimit))
+	defer cancel()
 	defer in.sayWaiting(func() string { return "waiting for the agents to upload their last changes" })()
 	for {
 		pods, err := in.Client.CoreV1().Pods(i.Namespace).List(ctx, metav1.ListOptions{LabelSelector: Selector + "," + instanceLabel + "=" + i.Name})
@@ -84,6 +107,8 @@ func (in *Installer) onReadyNode(pod corev1.Pod) bool {
 
 // delete deletes the objects that are set.
 func (in *Installer) delete(ctx context.Context, i Installed) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
 	options := metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}
 	remove := func(there bool, kind, name string, do func(context.Context, string, metav1.DeleteOptions) error) {
 		if !there || err != nil {

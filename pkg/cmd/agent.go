@@ -146,7 +146,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
-	if nodes := nodesOf(cluster); o.node != "" && !slices.Contains(nodes, o.node) {
+	if nodes := agentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
 		return agent.Options{}, id, withHint(usagef("--node %s has no member of etcd %s", o.node, cluster.Name),
 			"choose one of %s: %s", strings.Join(nodes, ", "), command.Again("--node", "NODE").Without("--yes"))
 	}
@@ -194,11 +194,24 @@ func nodeFilesOf(c discover.Cluster) *discover.NodeFiles {
 	return nil
 }
 
-func nodesOf(c discover.Cluster) (nodes []string) {
+// agentsEtcd describes a cluster for the search for its agents.
+func agentsEtcd(c discover.Cluster) agent.Etcd {
+	e := agent.Etcd{Name: c.Name}
 	for _, pod := range c.Pods {
-		nodes = append(nodes, pod.Node)
+		e.Nodes = append(e.Nodes, pod.Node)
+		if c.ControlPlane {
+			e.Port = pod.ClientPort
+		}
 	}
-	return nodes
+	return e
+}
+
+// usualPort returns the port of an etcd's agents. status --on-node relies on the main one's.
+func usualPort(c discover.Cluster) int {
+	if c.Name == "main" {
+		return agent.DefaultPort
+	}
+	return agent.DefaultPort - 1
 }
 
 // args returns the arguments of the backup, which runs without Kubernetes.

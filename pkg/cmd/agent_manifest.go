@@ -87,8 +87,8 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if err != nil {
 		return err
 	}
-	if !portGiven && cluster.Name != "main" {
-		o.port = agent.DefaultPort - 1
+	if !portGiven {
+		o.port = usualPort(cluster)
 	}
 	options, _, err := o.options(ctx, cluster, k)
 	if err != nil {
@@ -96,7 +96,8 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	}
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = cluster.Pods[0].Node
-		if pods, _ := agent.Pods(ctx, k.Client.CoreV1(), cluster.Name, nodesOf(cluster)); len(pods) == 1 && pods[0].Spec.NodeName != "" {
+		pods, _ := agentsEtcd(cluster).Pods(ctx, k.Client.CoreV1())
+		if pods = agentsEtcd(cluster).Own(pods); len(pods) == 1 && pods[0].Spec.NodeName != "" {
 			options.Node = pods[0].Spec.NodeName // it has the archive
 		}
 		o.notice("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)

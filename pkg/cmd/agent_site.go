@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -55,23 +55,20 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	if err != nil {
 		return nil, err
 	}
-	site, err := o.newSite(cluster, k)
-	if err != nil {
-		return nil, err
-	}
+	site, e := o.newSite(cluster, k), agentsEtcd(cluster)
 	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
-	pods, err := agent.Pods(bounded, k.Client.CoreV1(), "", nodesOf(cluster))
-	if err != nil {
+	pods, err := e.Pods(bounded, k.Client.CoreV1())
+	if err != nil && !apierrors.IsForbidden(err) { // the rights for one namespace are enough
 		return nil, err
 	}
-	if err := o.nameAgent(flags, cluster.Name, pods); err != nil {
+	if err := o.nameAgent(flags, cluster.Name, e.Own(pods)); err != nil {
 		return nil, err
 	}
 	if site.installed, err = site.Find(ctx, o.space, o.name); err != nil {
 		return nil, err
 	}
-	if t := site.installed.Template(); t != nil && !agent.BacksUp(t.Spec, cluster.Name) {
+	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
 		return nil, withHint(usagef("the agent %s/%s backs up another etcd", o.space, o.name), "choose another name: %s", command.Again("--agent-name", "NAME").Without("--yes"))
 	}
 	taken := map[int]bool{}
@@ -82,7 +79,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 			taken[other.Port] = true
 		}
 	}
-	for site.freePort = agent.DefaultPort; taken[site.freePort]; {
+	for site.freePort = usualPort(cluster); taken[site.freePort]; {
 		site.freePort--
 	}
 	return site, nil
@@ -99,7 +96,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 	var found [][2]string
 	for _, pod := range pods {
 		one := agent.OptionsOf(pod.ObjectMeta, pod.Spec)
-		wanted := agent.BacksUp(pod.Spec, etcdName) && (!flags.Changed("agent-namespace") || one.Namespace == o.space)
+		wanted := !flags.Changed("agent-namespace") || one.Namespace == o.space
 		if name := [2]string{one.Namespace, one.Name}; wanted && !slices.Contains(found, name) {
 			found = append(found, name)
 		}
@@ -115,18 +112,10 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 	return nil
 }
 
-func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) (*agentSite, error) {
-	config, err := o.restConfig()
-	if err != nil {
-		return nil, err
-	}
-	apps, err := appsclient.NewForConfig(config)
-	if err != nil {
-		return nil, fmt.Errorf("make Kubernetes client: %w", err)
-	}
+func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) *agentSite {
 	var saying sync.Mutex
 	site := &agentSite{k: k, cluster: cluster, shells: map[string]*relay.Shell{}}
-	site.Installer = agent.Installer{Client: withApps{k.Client, apps}, Dial: k.DialPod, Notice: func(text string) {
+	site.Installer = agent.Installer{Client: withApps{k.Client, k.Apps}, Dial: k.DialPod, Notice: func(text string) {
 		saying.Lock()
 		defer saying.Unlock()
 		o.noticeWrapped("%s", text)
@@ -146,7 +135,7 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 			},
 		})
 	}
-	return site, nil
+	return site
 }
 
 // shell returns the one shell on a pod's node.

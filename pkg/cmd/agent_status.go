@@ -65,15 +65,19 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	var backups []agent.Backup
 	for _, cluster := range k.Clusters {
 		found := askAgents(ctx, k, cluster, o.timeout)
+		if found[0].Name == "" && cluster.Name != "main" && len(k.Clusters) > 1 {
+			continue // only the main etcd must have a backup
+		}
 		if o.prove && found[0].State != agent.None {
 			if err := o.proveAll(ctx, k, found); err != nil {
 				return err
 			}
 			found = askAgents(ctx, k, cluster, o.timeout)
 		}
-		if found[0].State != agent.None || cluster.Name != "events" || len(k.Clusters) == 1 {
-			backups = append(backups, found...)
-		}
+		backups = append(backups, found...)
+	}
+	if len(backups) == 0 {
+		backups = agent.Judge(nil)
 	}
 	if err := errors.Join(ctx.Err(), o.print(backups)); err != nil {
 		return err
@@ -91,9 +95,13 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 func askAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
 	listing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	pods, err := agent.Pods(listing, k.Client.CoreV1(), cluster.Name, nodesOf(cluster))
-	if err != nil {
-		return []agent.Backup{{State: agent.Unknown, Reasons: []string{whyNot("the agents' pods", errors.Unwrap(err))}}}
+	e := agentsEtcd(cluster)
+	pods, err := e.Pods(listing, k.Client.CoreV1())
+	switch pods = e.Own(pods); {
+	case err != nil:
+		return []agent.Backup{{State: agent.Unknown, Reasons: []string{whyNot("the pods of all namespaces", errors.Unwrap(err))}}}
+	case len(pods) == 0:
+		return e.WithoutPods(listing, k.Apps)
 	}
 	return agent.Judge(agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
 		conn, err := k.DialPod(ctx, namespace, pod, port)

@@ -113,7 +113,7 @@ func backupSummary(b agent.Backup) string {
 	case agent.None:
 		return "no agent backs up this etcd"
 	case agent.Unknown:
-		return "no writer could be asked"
+		return "no writer has reported how far it is"
 	case agent.Stopped:
 		if b.Stored == nil {
 			return "no agent writes"
@@ -143,12 +143,17 @@ func backupFix(b agent.Backup) command.Text {
 		return command.Textf("start the continuous backup: %s", installAgent)
 	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < agent.FailureShown && b.State != agent.Late:
 		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", command.New(command.Nothing, "verify", "--archive", "LOCATION"))
+	case len(b.Agents) == 0 && b.Name != "":
+		return command.Textf("see why: kubectl describe daemonset -n %s %s", command.Quote(b.Namespace), command.Quote(b.Name))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
 		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Kubernetes, "agent", "install"))
 	case b.Name == "":
 		return command.Text{}
 	}
 	a, writes := b.Writer()
+	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < agent.FailureShown {
+		return command.Textf("see which moments are missing: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
+	}
 	if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Problem() != "" }); i >= 0 && (!writes || a.Problem() == "") {
 		a = b.Agents[i]
 	} else if !writes {

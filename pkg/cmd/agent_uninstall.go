@@ -65,7 +65,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	if err := o.agreed(ctx, fmt.Sprintf("Stop backing up etcd %q of context %q?", site.cluster.Name, o.contextName()), o.yes); err != nil {
 		return err
 	}
-	if err := site.Uninstall(ctx, site.installed); err != nil {
+	if plan.Left, err = site.Uninstall(ctx, site.installed); err != nil {
 		return site.explain(err)
 	}
 	return o.print(plan, "the agent is removed; the archive stays")
@@ -82,7 +82,7 @@ func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
 
 // print shows the result. It has no verdict after a dry run.
 func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error) {
-	if len(plan.LeftOut) > 0 && verdict != "" {
+	if len(plan.Left) > 0 {
 		err = exitWith(exitFindings)
 	}
 	if o.format.Structured() {
@@ -91,8 +91,10 @@ func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error)
 	s := o.screen()
 	switch {
 	case err != nil:
-		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Tone: render.Strong,
-			Text: ": " + verdict + ". Not ready, so its pod and the program may still be there: " + strings.Join(plan.LeftOut, ", ")})
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+		for _, text := range plan.Left {
+			s.Item(text, render.Plain)
+		}
 	case verdict != "":
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
 	}

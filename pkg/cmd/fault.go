@@ -301,6 +301,7 @@ func plainHints(err error) []command.Text {
 		{remote.ErrProgram, command.Textf("unpack the node's archive (linux_amd64 or linux_arm64) from the release that you use here (%s), and pass its kubectl-etcd: %s", command.New(command.Nothing, "version"), command.Again("--program", "FILE"))},
 		{nodeprogram.ErrDynamic, command.Textf("build it again with CGO_ENABLED=0 in the environment, and pass that file: %s", command.Again("--program", "FILE"))},
 		{agent.ErrHelm, command.Textf("change it with helm upgrade, or remove it with helm uninstall")},
+		{agent.ErrFolderNode, command.Textf("start that node; or start a new archive on another one: %s", command.Again("--node", "NODE").Without("--yes"))},
 		{agent.ErrNoNode, command.Textf("see which members are down: %s", seeStatus)},
 		{agent.ErrExpiringKeys, command.Textf("use keys that don't expire, or a workload identity: %s", command.Again("--service-account", "NAME").Without("--env-from", "--yes"))},
 		{agent.ErrNotStarted, command.Textf("see each agent: %s", seeAgents)},

@@ -68,7 +68,7 @@ var sentinels = map[string]error{
 	"store.ErrServerName": store.ErrServerName, "store.ErrExpired": store.ErrExpired, "store.ErrCA": store.ErrCA, "store.ErrClock": store.ErrClock,
 	"store.ErrDenied": store.ErrDenied, "store.ErrWrongKeys": store.ErrWrongKeys, "store.ErrNoKeys": store.ErrNoKeys, "store.ErrNoStaticKeys": store.ErrNoStaticKeys,
 	"agent.ErrHelm": agent.ErrHelm, "agent.ErrNoNode": agent.ErrNoNode, "agent.ErrExpiringKeys": agent.ErrExpiringKeys,
-	"agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
+	"agent.ErrFolderNode": agent.ErrFolderNode, "agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,

@@ -191,7 +191,7 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 func (t *target) backupsOf(ctx context.Context, c *connect.Cluster) []agent.Backup {
 	switch {
 	case c.Kubernetes != nil && c.ControlPlane:
-		if backups := askAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || len(backups[0].Agents) > 0 {
+		if backups := askAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || backups[0].Name != "" {
 			return backups
 		}
 	case c.Node != nil && c.Name == "main" && t.nodeRoot == "/":

@@ -13,6 +13,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 	batchclient "k8s.io/client-go/kubernetes/typed/batch/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -31,6 +32,7 @@ type Kubernetes struct {
 	discover.Found
 	Host   string // the API server's URL
 	Client Client
+	Apps   appsclient.AppsV1Interface // for the agents' DaemonSets
 
 	dialer dialer
 }
@@ -47,10 +49,11 @@ type client struct {
 	core          *coreclient.CoreV1Client
 	batch         *batchclient.BatchV1Client
 	authorization *authorizationclient.AuthorizationV1Client
+	apps          *appsclient.AppsV1Client
 }
 
 // newClient returns a client whose groups share their connections.
-func newClient(config *rest.Config) (Client, error) {
+func newClient(config *rest.Config) (*client, error) {
 	shared, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, err
@@ -63,6 +66,9 @@ func newClient(config *rest.Config) (Client, error) {
 		return nil, err
 	}
 	if c.authorization, err = authorizationclient.NewForConfigAndClient(config, shared); err != nil {
+		return nil, err
+	}
+	if c.apps, err = appsclient.NewForConfigAndClient(config, shared); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -141,7 +147,7 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 	if err != nil {
 		return nil, apiError(ctx, config.Host, err)
 	}
-	k := &Kubernetes{Found: *found, Host: config.Host, Client: client}
+	k := &Kubernetes{Found: *found, Host: config.Host, Client: client, Apps: client.apps}
 	if k.Clusters, err = choose(found.Clusters, o.Name); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,154 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Request says what to install.
+type Request struct {
+	// Options describe the agents. If Image is empty, the program is copied to the nodes.
+	Options Options
+	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
+	Program, EtcdImage string
+	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
+	CopyIfNotPulled bool
+	Store           Store
+	// LastNode is where a single agent has run so far. If its folder is not shared, the archive is there.
+	LastNode string
+	// Archive is the agents' archive in Store.Bucket, or nil if there is no Bucket. With HasKey, it can be decrypted.
+	Archive *store.Archive
+	HasKey  bool
+	// DefragArgs and DefragSchedule describe the CronJob that defragments. Without a schedule there is none.
+	DefragArgs     []string
+	DefragSchedule string
+}
+
+// Plan is what Install will change.
+type Plan struct {
+	Namespace string   `json:"namespace"`
+	Name      string   `json:"name"`
+	Updates   bool     `json:"updates"`            // the DaemonSet exists
+	Replaces  bool     `json:"replaces,omitempty"` // a Deployment is deleted once the new agents write
+	Nodes     []string `json:"nodes"`
+	// LeftOut are the nodes whose agent can't work now, because they or their members are not ready.
+	LeftOut []string `json:"leftOut,omitempty"`
+	Image   string   `json:"image"`
+	Program string   `json:"program,omitempty"` // where it is copied to, through privileged pods
+	// FolderNode gets the only agent, unless all nodes turn out to share the archive's folder.
+	FolderNode string `json:"folderNode,omitempty"`
+	// Secret gets the caller's credentials.
+	Secret        string   `json:"secret,omitempty"`
+	Defrag        string   `json:"defrag,omitempty"` // the CronJob's schedule
+	RemovesDefrag bool     `json:"removesDefrag,omitempty"`
+	Warnings      []string `json:"warnings,omitempty"`
+
+	request   Request
+	installed Installed
+	program   *nodeprogram.Program // nil while the image is used
+}
+
+var (
+	// ErrNoNode means that no control plane node can run an agent now.
+	ErrNoNode = errors.New("no control plane node is ready for an agent")
+	// ErrFolderNode means that the agent would move away from the only node that has its folder.
+	ErrFolderNode = errors.New("the agent would leave its archive behind")
+)
+
+// Plan plans an installation, and lets the API server check it. It changes nothing.
+func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (*Plan, error) {
+	p := newPlan(r, installed, in.Nodes)
+	if len(p.Nodes) == 0 {
+		return nil, ErrNoNode
+	}
+	if was := installed.Options(); p.FolderNode != "" && was.Folder == r.Options.Folder && was.Node != "" && was.Node != p.FolderNode {
+		return nil, fmt.Errorf("%w: %s is on %s, which is not ready", ErrFolderNode, was.Folder, was.Node)
+	}
+	if err := sameCluster(ctx, r); err != nil {
+		return nil, err
+	}
+	if p.Updates {
+		p.Warnings = slices.Concat(p.Warnings, in.waitingChanges(ctx, installed.DaemonSet))
+	}
+	if r.Options.Image == "" {
+		if err := p.useCopy(); err != nil {
+			return nil, err
+		}
+	}
+	_, err := in.applyAgents(ctx, p, []string{metav1.DryRunAll})
+	return p, err
+}
+
+// sameCluster returns store.ErrOtherCluster if the archive has backups, and all are of another cluster.
+func sameCluster(ctx context.Context, r Request) (other error) {
+	uid := Flag(DaemonSet(r.Options).Spec.Template.Spec, "--cluster-uid")
+	if r.Archive == nil || uid == "" {
+		return nil
+	}
+	timelines, _ := r.Archive.Timelines(ctx) // the agents report what is damaged
+	for _, t := range timelines {
+		if t.Identity.KubeSystemUID == "" || t.Identity.KubeSystemUID == uid {
+			return nil
+		}
+		other = fmt.Errorf("%s: %w", r.Archive.Location(), store.ErrOtherCluster)
+	}
+	return other
+}
+
+// waitingChanges warns of installed agents that have changes which the store has not taken yet.
+func (in *Installer) waitingChanges(ctx context.Context, set *appsv1.DaemonSet) (warnings []string) {
+	pods, _ := in.podsOf(ctx, set) // then the next request fails too
+	for _, a := range Ask(ctx, in.Dial, pods, askLimit) {
+		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
+			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it is replaced, and may leave a gap: if you can, let it upload them first")
+		}
+	}
+	return warnings
+}
+
+func newPlan(r Request, installed Installed, nodes []Node) *Plan {
+	if r.Store.Credentials != nil {
+		r.Options.EnvFrom = secretName(r.Options.Name)
+	}
+	r.Options.ClusterDNS = r.Store.InCluster
+	p := &Plan{
+		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule,
+		Updates: installed.DaemonSet != nil, Replaces: installed.Deployment != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
+		Warnings: r.Store.Warnings, request: r, installed: installed,
+	}
+	if r.Store.Credentials != nil {
+		p.Secret = r.Options.EnvFrom
+	}
+	for _, n := range nodes {
+		switch {
+		case r.Options.Node != "" && n.Name != r.Options.Node:
+		case n.Ready && n.EtcdReady:
+			p.Nodes = append(p.Nodes, n.Name)
+		default:
+			p.LeftOut = append(p.LeftOut, n.Name)
+		}
+	}
+	if r.Options.Folder != "" && r.Options.Node == "" && len(p.Nodes) > 0 {
+		p.FolderNode = p.Nodes[max(slices.Index(p.Nodes, cmp.Or(installed.Options().Node, r.LastNode)), 0)]
+	}
+	return p
+}
+
+// useCopy changes the plan from an image to a copy of the program.
+func (p *Plan) useCopy() (err error) {
+	if p.program, err = nodeprogram.LoadForPod(p.request.Program); err != nil {
+		return err
+	}
+	p.Image, p.Program = p.request.EtcdImage, p.program.Path()
+	p.request.Options.Image, p.request.Options.Program = p.Image, p.Program
+	return nil
+}
