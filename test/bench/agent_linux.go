@@ -14,6 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/cert"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -24,7 +27,7 @@ import (
 // beforeAgents is the last commit whose status asks no agent.
 const beforeAgents = "3f9c6bb"
 
-// agentBench has three nodes, and an S3 server with TLS on the first.
+// agentBench has three nodes, and an S3 server with TLS.
 type agentBench struct {
 	*cluster.Cluster
 	plugin, dir string
@@ -53,9 +56,11 @@ func benchAgent(ctx context.Context, plugin, earlier string, rounds int) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, b.Down(context.WithoutCancel(ctx))) }()
-	if err := b.startStore(ctx); err != nil {
+	stop, err := b.startStore(ctx)
+	if err != nil {
 		return err
 	}
+	defer stop()
 	took, err := b.run(ctx, b.plugin, "agent", "install", "s3://bucket/etcd", "--yes")
 	if err != nil {
 		return err
@@ -66,24 +71,40 @@ func benchAgent(ctx context.Context, plugin, earlier string, rounds int) (err er
 
 func say(format string, args ...any) { _, _ = fmt.Fprintf(os.Stdout, format+"\n", args...) }
 
-// startStore starts versitygw with the certificate of the node's member, which has its address. It ends with the node.
-func (b *agentBench) startStore(ctx context.Context) error {
+// startStore starts versitygw in the lab. It runs until stop is called.
+func (b *agentBench) startStore(ctx context.Context) (stop func(), err error) {
 	bin, err := binaries.Ensure(ctx, os.Stderr, binaries.VersityGW)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Join(b.dir, "s3", "bucket"), 0o755); err != nil {
-		return err
+	chain, key, err := cert.GenerateSelfSignedCertKey(cluster.LabIP, nil, nil)
+	if err != nil {
+		return nil, err
 	}
-	n, secret := b.Nodes()[0], rand.Text()
-	address := n.IP + ":9000"
+	chainFile, keyFile := filepath.Join(b.dir, "s3.crt"), filepath.Join(b.dir, "s3.key")
+	if err := errors.Join(os.WriteFile(chainFile, chain, 0o600), os.WriteFile(keyFile, key, 0o600), os.MkdirAll(filepath.Join(b.dir, "s3", "bucket"), 0o755)); err != nil {
+		return nil, err
+	}
+	address, secret := cluster.LabIP+":9000", rand.Text()
 	b.env = []string{
-		"KUBECONFIG=" + b.LabKubeconfig(), "AWS_ENDPOINT_URL=https://" + address, "KUBECTL_ETCD_CA_FILE=" + filepath.Join(b.Certs(), "ca.crt"),
+		"KUBECONFIG=" + b.LabKubeconfig(), "AWS_ENDPOINT_URL=https://" + address, "KUBECTL_ETCD_CA_FILE=" + chainFile,
 		"AWS_ACCESS_KEY_ID=bench", "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_EC2_METADATA_DISABLED=true", "PATH=" + os.Getenv("PATH"), "HOME=" + b.dir,
 	}
-	_, err = n.Run(ctx, fmt.Sprintf("cd /etc/kubernetes/pki/etcd; ROOT_ACCESS_KEY=bench ROOT_SECRET_KEY=%s setsid -f %q --port %s --cert server.crt --key server.key --quiet posix %q >/dev/null 2>&1; sleep 2",
-		secret, filepath.Join(bin, "versitygw"), address, filepath.Join(b.dir, "s3")))
-	return err
+	server := b.LabCommand(ctx, filepath.Join(bin, "versitygw"), "--port", address, "--cert", chainFile, "--key", keyFile, "--quiet", "posix", filepath.Join(b.dir, "s3"))
+	server.Env, server.Stderr = []string{"ROOT_ACCESS_KEY=bench", "ROOT_SECRET_KEY=" + secret}, os.Stderr
+	if err := server.Start(); err != nil {
+		return nil, err
+	}
+	stop = func() { _, _ = server.Process.Kill(), server.Wait() }
+	err = wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, 30*time.Second, true, func(ctx context.Context) (bool, error) {
+		conn, err := b.DialInLab(ctx, "tcp", address)
+		return err == nil && conn.Close() == nil, nil
+	})
+	if err != nil {
+		stop()
+		return nil, fmt.Errorf("wait for the S3 server: %w", err)
+	}
+	return stop, nil
 }
 
 // run runs a program in the lab, and returns how long it took.
