@@ -67,7 +67,7 @@ func (b *Bucket) Login(ctx context.Context) (Login, error) {
 	if b.login == nil {
 		return Login{Env: map[string]string{}}, nil
 	}
-	return b.login(ctx)
+	return (*b.login)(ctx)
 }
 
 // newClient returns the HTTP client for an object store.

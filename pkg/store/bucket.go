@@ -10,15 +10,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
-	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
-	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/fileblob"
@@ -38,11 +35,14 @@ type Bucket struct {
 	limit   time.Duration // on a request's time without progress; 0 for a folder
 	share   *share        // of a folder
 	resumes bool          // the driver itself continues broken downloads
-	login   func(context.Context) (Login, error)
 
-	onShared func(error) // may be nil
+	// These may be nil. They are pointers because functions can't be compared.
+	login    *func(context.Context) (Login, error)
+	onShared *func(error)
 	shared   sync.Once
 }
+
+var _ map[Bucket]bool // it was released as a type that can be compared
 
 func (b *Bucket) String() string { return b.name }
 
@@ -98,7 +98,11 @@ func openFolder(dir string, create bool, access Access) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, dir, err)
 	}
-	return &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}, onShared: access.OnShared}, nil
+	folder := &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}}
+	if access.OnShared != nil {
+		folder.onShared = &access.OnShared
+	}
+	return folder, nil
 }
 
 func openObjects(ctx context.Context, l Location, access Access, limit time.Duration) (*Bucket, error) {
@@ -215,7 +219,9 @@ func (b *Bucket) unlessRefused(err error) error {
 		return err
 	}
 	if b.onShared != nil {
-		b.shared.Do(func() { b.onShared(fmt.Errorf("folder %s refuses chmod: %w", b.dir, cmp.Or(errors.Unwrap(err), err))) })
+		b.shared.Do(func() {
+			(*b.onShared)(fmt.Errorf("folder %s refuses chmod: %w", b.dir, cmp.Or(errors.Unwrap(err), err)))
+		})
 	}
 	return nil
 }
@@ -277,143 +283,4 @@ func unreadable(err error) bool {
 		return google.Code == http.StatusBadRequest // for a customer-supplied key
 	}
 	return bloberror.HasCode(err, bloberror.BlobArchived, bloberror.BlobUsesCustomerSpecifiedEncryption)
-}
-
-// folders returns the folders directly in a folder, whose name ends with "/" or is empty.
-func (b *Bucket) folders(ctx context.Context, folder string) (names []string, err error) {
-	err = b.list(ctx, folder, func(o *blob.ListObject) {
-		if o.IsDir {
-			names = append(names, strings.TrimSuffix(strings.TrimPrefix(o.Key, folder), "/"))
-		}
-	})
-	slices.Sort(names)
-	return slices.Compact(names), err // a planted name can be listed as a real one: see storedName
-}
-
-// objects returns the objects directly in a folder.
-func (b *Bucket) objects(ctx context.Context, folder string) (list []stored, err error) {
-	err = b.list(ctx, folder, func(o *blob.ListObject) {
-		if !o.IsDir {
-			list = append(list, stored{storedName(o), o.Size, o.ModTime})
-		}
-	})
-	return list, err
-}
-
-// storedName returns the last part of an object's name as the store has it. The drivers unescape names, so they list a
-// planted "a__0x2d__b" as "a-b", which is another object or none.
-func storedName(o *blob.ListObject) string {
-	var (
-		s3    s3types.Object
-		azure container.BlobItem
-	)
-	key := o.Key
-	switch {
-	case o.As(&s3) && s3.Key != nil:
-		key = *s3.Key
-	case o.As(&azure) && azure.Name != nil:
-		key = *azure.Name
-	}
-	return key[strings.LastIndexByte(key, '/')+1:]
-}
-
-func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
-	if b.dir != "" {
-		all, err := await(ctx, b.share, 0, func(progress func()) (all []*blob.ListObject, _ error) {
-			err := b.listFolder(folder, func(o *blob.ListObject) { all = append(all, o); progress() })
-			return all, err
-		})
-		for _, o := range all {
-			each(o)
-		}
-		return err
-	}
-	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/"})
-	for {
-		o, err := it.Next(ctx)
-		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("list %s: %w", b.name+"/"+folder, explain(ctx, err))
-		}
-		each(o)
-	}
-}
-
-// isListed reports whether an object store's listing shows an object.
-func (b *Bucket) isListed(ctx context.Context, key string) (listed bool, err error) {
-	err = b.list(ctx, key, func(o *blob.ListObject) { listed = listed || o.Key == key })
-	return listed, err
-}
-
-// listFolder lists a folder of the file system. The driver's own pages end early if an escaped name is planted there.
-// Like an object store, it has no folders without objects.
-//
-// A folder that can't be read is listed, so that reading it fails. At the top it may belong to something else, and is
-// an error only if there is no other folder.
-func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
-	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = b.checkFolder()
-	}
-	if err != nil {
-		return fmt.Errorf("list the archive: %w", err)
-	}
-	var denied error
-	found := false
-	for _, entry := range entries {
-		info, err := entry.Info()
-		if errors.Is(err, fs.ErrNotExist) { // renamed or pruned just now
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("list the archive: %w", err)
-		}
-		if entry.IsDir() {
-			has, err := hasFile(filepath.Join(dir, entry.Name()))
-			if err != nil && folder == "" && folderPattern.MatchString(entry.Name()) { // not lost+found
-				denied = fmt.Errorf("list the archive: %w", err)
-			}
-			if !has && (err == nil || folder == "") {
-				continue
-			}
-			found = true
-		}
-		each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: info.Size(), ModTime: info.ModTime()})
-	}
-	if found {
-		return nil
-	}
-	return denied
-}
-
-// hasFile reports whether there is a file anywhere below dir. If it finds none, it returns the error of a folder that
-// it couldn't read.
-func hasFile(dir string) (bool, error) {
-	entries, failed := os.ReadDir(dir)
-	if errors.Is(failed, fs.ErrNotExist) {
-		return false, nil
-	}
-	for _, entry := range entries {
-		if !entry.IsDir() {
-			return true, nil
-		}
-		has, err := hasFile(filepath.Join(dir, entry.Name()))
-		if has {
-			return true, nil
-		}
-		failed = cmp.Or(failed, err)
-	}
-	return false, failed
-}
-
-// checkFolder returns ErrNoBucket if the whole folder is gone, for example because a share is no longer mounted.
-func (b *Bucket) checkFolder() error {
-	_, err := os.Stat(b.dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &failure{ErrNoBucket, fmt.Errorf("the folder %s has disappeared", b.dir)}
-	}
-	return err
 }
