@@ -179,6 +179,8 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 		state = s.State("damaged", render.Bad)
 	case h.Last == 0:
 		state = s.State("empty", render.Warn)
+	case h.Verified != nil && h.Verified.Faults > 0:
+		state = s.State("faults", render.Warn)
 	case store.Ahead(h.LastTime, o.now()):
 		state = s.State("wrong clock", render.Warn)
 	case len(h.Gaps) > 0:

@@ -118,8 +118,8 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 		o.notice("warning: %s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
 			name, t.ID, seeBackups.With(o.hintFlags))
 	}
-	if v.Bases == 0 && len(v.Faults) == 0 {
-		return v, nil // a record would make it look verified
+	if v.Bases == 0 && len(v.Faults) == 0 || lacksKey(v) {
+		return v, nil // a record would make it look verified, or damaged
 	}
 	last, _ := c.Latest()
 	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: v.Deep, Last: last, Faults: len(v.Faults)}
@@ -128,6 +128,9 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	}
 	return v, nil
 }
+
+// lacksKey reports whether another private key may be all that is missing.
+func lacksKey(v *restore.Verification) bool { return v.OtherKey > 0 && v.OtherKey == len(v.Faults) }
 
 // encrypted reports whether any object is encrypted.
 func encrypted(c *store.Contents) bool {
@@ -179,7 +182,12 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 	if !v.Opened {
 		how = "read as stored, not decrypted"
 	}
+	faults := v.Faults
 	switch {
+	case lacksKey(v):
+		faults = faults[:min(len(faults), 3)]
+		s.Say(2, s.State("not verified", render.Bad), render.Cell{Tone: render.Strong,
+			Text: fmt.Sprintf(": your keys don't open %s in timeline %s", etcd.Count(v.OtherKey, "object"), v.Timeline)})
 	case len(v.Faults) > 0:
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
 	case v.Bases == 0:
@@ -187,8 +195,11 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
 	}
-	for _, f := range v.Faults {
+	for _, f := range faults {
 		s.Item(f.Object+": "+f.Error, render.Bad)
+	}
+	if v.OtherKey > 0 {
+		fact(s, "key", "repeat --identity for each key that the archive has had; what none of them opens is damaged")
 	}
 	fact(s, "read", "%s, %s, %s", etcd.Count(v.Bases, "base"), etcd.Count(v.Segments, "segment"), render.Bytes(v.Bytes))
 	if v.Opened {

@@ -38,10 +38,15 @@ type Verification struct {
 	Deep   bool    `json:"deep"`
 	// Origin says whether a trusted writer signed everything; not set if there are faults.
 	Origin store.Origin `json:"origin"`
+	// OtherKey is how many of the faults are objects that none of the private keys opens.
+	OtherKey int `json:"otherKey,omitempty"`
 }
 
 func (v *Verification) fault(object string, err error) {
 	v.Faults = append(v.Faults, Fault{object, err.Error()})
+	if errors.Is(err, store.ErrSealed) {
+		v.OtherKey++
+	}
 }
 
 // VerifyOptions configures Verify.
