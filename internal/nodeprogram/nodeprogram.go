@@ -119,8 +119,9 @@ func Look(ctx context.Context, shell Shell, file string) (Found, error) {
 	return Found{path: file, machine: fields[0], sha256: fields[1]}, err
 }
 
-// copyScript stores its input as $file, provided the input's SHA-256 is $sum.
-const copyScript = `set -e; umask 077; mkdir -p "${file%/*}"; cd "${file%/*}"; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
+// copyScript stores its input as $file, provided the input's SHA-256 is $sum. It deletes what a killed copy has left.
+const copyScript = `set -e; umask 077; mkdir -p "${file%/*}"; cd "${file%/*}"; ` +
+	`find . -maxdepth 1 -type f -name 'new.[0-9]*' -mmin +10 -delete 2>/dev/null || true; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
 	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ "$file"`
 
 // Replace puts the program in the place of what Look has found, unless that is the same. The file appears whole or

@@ -43,11 +43,18 @@ func TestCopy(t *testing.T) {
 	if left, _ := os.ReadDir(filepath.Dir(file)); err == nil || len(left) > 0 {
 		t.Fatalf("a transfer that broke off leaves %v: %v", left, err)
 	}
+	killed, running := filepath.Join(filepath.Dir(file), "new.0"), filepath.Join(filepath.Dir(file), "new.1")
+	if err := errors.Join(os.WriteFile(killed, nil, 0o600), os.WriteFile(running, nil, 0o600), os.Chtimes(killed, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+		t.Fatal(err)
+	}
 	copies := 0
 	for _, before := range []func() error{func() error { return nil }, func() error { return nil }, func() error { return os.Truncate(file, 9) }} {
 		if err := errors.Join(before(), program.Copy(t.Context(), shell, func() { copies++ })); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "new.*")); len(left) != 1 || left[0] != running {
+		t.Errorf("want only the transfer that may still run: %v", left)
 	}
 	got, _ := os.ReadFile(file)
 	if want, _ := os.ReadFile("/bin/sh"); copies != 2 || !bytes.Equal(got, want) {
