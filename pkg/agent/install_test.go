@@ -35,6 +35,7 @@ type site struct {
 	client *fake.Clientset
 	proof  agent.Proof
 	copies atomic.Int32
+	outage atomic.Bool // the writer can't reach the store
 }
 
 func newSite(t *testing.T, objects ...runtime.Object) *site {
@@ -79,7 +80,11 @@ func (s *site) dial(_ context.Context, _, pod string, _ int) (net.Conn, error) {
 			_ = json.NewEncoder(w).Encode(s.proof)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(agent.Report{Pod: pod, Node: pod, Ready: true, Writes: pod == "a", Stored: &agent.Stored{}, Base: &agent.Base{Writer: 1}})
+		report := agent.Report{Pod: pod, Node: pod, Ready: true, Writes: pod == "a", Stored: &agent.Stored{}, Base: &agent.Base{Writer: 1}}
+		if report.Writes && s.outage.Load() {
+			report.Waiting, report.Problem = 9, "the store doesn't answer"
+		}
+		_ = json.NewEncoder(w).Encode(report)
 	}))
 	s.t.Cleanup(server.Close)
 	return net.Dial("tcp", server.Listener.Addr().String())
@@ -116,6 +121,21 @@ func staticProgram(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func TestWaitingChangesAreNamed(t *testing.T) {
+	s := newSite(t)
+	if _, err := s.install(agent.Request{Options: agent.Options{Image: "near"}}); err != nil {
+		t.Fatal(err)
+	}
+	installed, err := s.Find(t.Context(), space, "agent")
+	if warnings := s.WaitingChanges(t.Context(), installed); err != nil || len(warnings) > 0 {
+		t.Fatalf("while the store works: %v, %v", warnings, err)
+	}
+	s.outage.Store(true)
+	if warnings := s.WaitingChanges(t.Context(), installed); len(warnings) != 1 || !strings.Contains(warnings[0], "agent on a has changes") {
+		t.Errorf("during an outage: %v", warnings)
+	}
 }
 
 func TestImageThatCannotBePulled(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
@@ -76,9 +75,7 @@ func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (
 	if err := sameCluster(ctx, r); err != nil {
 		return nil, err
 	}
-	if p.Updates {
-		p.Warnings = slices.Concat(p.Warnings, in.waitingChanges(ctx, installed.DaemonSet))
-	}
+	p.Warnings = slices.Concat(p.Warnings, in.WaitingChanges(ctx, installed))
 	if r.Options.Image == "" {
 		if err := p.useCopy(); err != nil {
 			return nil, err
@@ -104,12 +101,15 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 	return other
 }
 
-// waitingChanges warns of installed agents that have changes which the store has not taken yet.
-func (in *Installer) waitingChanges(ctx context.Context, set *appsv1.DaemonSet) (warnings []string) {
-	pods, _ := in.podsOf(ctx, set) // then the next request fails too
+// WaitingChanges warns of installed agents that have changes which the store has not taken yet.
+func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []string) {
+	if installed.DaemonSet == nil {
+		return nil
+	}
+	pods, _ := in.podsOf(ctx, installed.DaemonSet) // then the next request fails too
 	for _, a := range Ask(ctx, in.Dial, pods, askLimit) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
-			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it is replaced, and may leave a gap: if you can, let it upload them first")
+			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it ends: if you can, let it upload them first")
 		}
 	}
 	return warnings

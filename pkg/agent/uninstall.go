@@ -27,6 +27,8 @@ type Removal struct {
 	LeftOut []string `json:"leftOut,omitempty"`
 	// Left is what Uninstall has returned.
 	Left []string `json:"left,omitempty"`
+	// Warnings are those of WaitingChanges.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // PlanRemoval returns what Uninstall would remove.

@@ -31,7 +31,8 @@ file exists or you give --recipient. It copies your keys for the store into a Se
 By default, every change is kept for 48 hours, and one full backup per day for 14 days.
 
 Run it again to change settings, to upgrade, after a node has joined, or to replace the single agent
-of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are.
+of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are;
+all --keep rules count as one setting.
 
 LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
 or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
@@ -120,7 +121,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 		return o.format.Print(o.Out, render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan})
 	}
 	screen := o.planScreen()
-	o.viewPlan(screen, site, plan)
+	o.viewPlan(screen, site, plan, replacedSettings(site.installed, request.Options))
 	upkeepFlags{dryRun: o.dryRun}.nothingDone(screen, false, nil)
 	if err := screen.Flush(); err != nil || o.dryRun {
 		return err
@@ -133,6 +134,9 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	}
 	result, err := site.Install(ctx, plan)
 	if err != nil {
+		if ctx.Err() != nil {
+			o.noticeWrapped("note: the nodes may already have the program, and agents may run. Run this again to finish")
+		}
 		return site.explain(err)
 	}
 	return o.print(result)

@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,7 @@ import (
 )
 
 // viewPlan shows what install will do.
-func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan) {
+func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan, replaced []string) {
 	verb := "install"
 	if p.Updates || p.Replaces {
 		verb = "update"
@@ -22,6 +21,12 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.flush), shortDuration(o.every))
 	fact(s, "keeps", "%s", strings.Join(o.keep.args(), " "))
 	fact(s, "key", "%s", o.key.text(o.noEncryption, len(o.recipients)))
+	if len(replaced) > 0 {
+		fact(s, "no longer", "%s", strings.Join(replaced, ", "))
+	}
+	if o.metrics != "" {
+		fact(s, "metrics", "on %s of each node, without a login", o.metrics)
+	}
 	switch {
 	case p.Secret != "":
 		fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
@@ -45,8 +50,10 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	if p.Replaces {
 		fact(s, "replaces", "Deployment %s, once the new agents write", p.Name)
 	}
-	if p.Defrag != "" || p.RemovesDefrag {
-		fact(s, "defrag", "%s", cmp.Or(p.Defrag, "its CronJob is deleted"))
+	if p.Defrag != "" {
+		fact(s, "defrag", "a CronJob with the schedule %s", p.Defrag)
+	} else if p.RemovesDefrag {
+		fact(s, "defrag", "its CronJob is deleted")
 	}
 	for _, node := range p.LeftOut {
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": node " + node + " or its member of etcd is not ready: run this again when it is"})

@@ -60,8 +60,9 @@ func (o *installOptions) chooseKey() (err error) {
 	case err != nil:
 		return &usageError{fmt.Errorf("%w: %w", store.ErrKeys, err)}
 	case !opens && needed:
+		public := append(recipientsOf(o.key.identities), "KEY")[0]
 		return withHint(usagef("%s is not the private key of any recipient", o.key.file),
-			"to encrypt with that key from now on, name its public key: %s", command.Again("--recipient", "KEY").Without("--yes"))
+			"to encrypt with that key from now on, name its public key: %s", command.Again("--recipient", public).Without("--yes"))
 	case !opens:
 		o.key.identities = nil
 	}

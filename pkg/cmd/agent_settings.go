@@ -72,6 +72,26 @@ func (o *installOptions) keepSettings(installed agent.Installed, pod corev1.PodS
 	return nil
 }
 
+// replacedSettings returns the flags of the installed agent that the new one doesn't have with the same values.
+func replacedSettings(installed agent.Installed, next agent.Options) (flags []string) {
+	was := installed.Template()
+	if was == nil {
+		return nil
+	}
+	pod := agent.DaemonSet(next).Spec.Template.Spec
+	for _, name := range slices.Concat([]string{"--archive"}, slices.Concat(keptFlags...)) {
+		if name == "--no-encryption" || name == "--keep-all" { // they have no value, and losing them shows in the plan
+			continue
+		}
+		for _, value := range agent.Flags(was.Spec, name) {
+			if !slices.Contains(agent.Flags(pod, name), value) {
+				flags = append(flags, name+" "+withoutPassword(value))
+			}
+		}
+	}
+	return flags
+}
+
 // keepFlags sets a group of flags as a pod has them, unless the user has given one of them.
 func (o *installOptions) keepFlags(pod corev1.PodSpec, group []string) error {
 	if slices.ContainsFunc(group, func(name string) bool { return o.flags.Changed(name[2:]) }) {

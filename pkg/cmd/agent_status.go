@@ -123,8 +123,12 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 			return withHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
 		}
 		o.noticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
-		if _, err := writer.Prove(ctx, k.DialPod); err != nil {
+		proof, err := writer.Prove(ctx, k.DialPod)
+		if err != nil {
 			return withHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", sameAgain)
+		}
+		if proof.Outcome == agent.Skipped {
+			o.noticeWrapped("warning: the proof was skipped: %s; run this again when that is fixed", proof.Reason)
 		}
 	}
 	return nil

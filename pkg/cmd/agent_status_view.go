@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -58,12 +59,12 @@ func agentRole(s *render.Screen, a agent.Agent) render.Cell {
 }
 
 func viewWriter(s *render.Screen, r *agent.Report) {
-	fact(s, "archive", "%s/%s", r.Archive, r.Name)
+	fact(s, "archive", "%s, under the name %s", r.Archive, r.Name)
 	if r.Stored != nil {
 		fact(s, "stored", "up to revision %d, %s", r.Stored.Revision, ago(r.Stored.Age))
 	}
 	if r.Waiting > 0 {
-		fact(s, "waiting", "%d files with changes, on the disk of %s", r.Waiting, r.Node)
+		fact(s, "waiting", "%s with changes, on the disk of %s", etcd.Count(r.Waiting, "file"), r.Node)
 	}
 	if r.Base != nil {
 		fact(s, "full", "last %s, every %s", ago(r.Base.Age), shortDuration(r.Every))
@@ -158,6 +159,9 @@ func backupFix(b agent.Backup) command.Text {
 		a = b.Agents[i]
 	} else if !writes {
 		a = b.Agents[0]
+	}
+	if b.State == agent.Degraded && b.Proofs.Skipped != nil && a.Problem() == "" {
+		return command.Textf("run the proof again: %s", command.New(command.Kubernetes, "agent", "status", "--prove"))
 	}
 	return command.Textf("read its log: kubectl logs -n %s %s", command.Quote(a.Namespace), command.Quote(a.Pod))
 }

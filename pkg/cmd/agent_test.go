@@ -39,6 +39,7 @@ func backupsInEveryState() [][]agent.Agent {
 	degraded[1].Report, degraded[1].Down, degraded[1].LacksProgram = nil, "it is starting, or its node lacks the program", true
 	return [][]agent.Agent{
 		with(func(*agent.Report) {}), degraded,
+		with(func(r *agent.Report) { r.Proofs.Skipped = &agent.Proof{Reason: "the store doesn't answer"} }),
 		with(func(r *agent.Report) {
 			r.Stored.Age, r.Waiting, r.Problem = 4*time.Minute, 30, "the store doesn't answer"
 		}),
@@ -130,6 +131,18 @@ func TestInstallKeepsSettings(t *testing.T) {
 	}
 	_, err := settled(t, "", slices.Concat(installed, []string{"--keep-within", "6m"}))
 	checkUsage(t, "an unclear rule of the old agent", err, "6m")
+}
+
+func TestPlanNamesReplacedSettings(t *testing.T) {
+	was := agent.Options{Args: strings.Fields("--archive s3://old/etcd --every 30m --no-encryption --keep-daily 14 --keep-within 48h")}
+	next := agent.Options{Args: strings.Fields("--archive s3://new/etcd --every 30m --no-encryption --keep-within 168h")}
+	got := strings.Join(replacedSettings(agent.Installed{DaemonSet: agent.DaemonSet(was)}, next), " ")
+	if want := "--archive s3://old/etcd --keep-within 48h --keep-daily 14"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := replacedSettings(agent.Installed{DaemonSet: agent.DaemonSet(was)}, was); got != nil {
+		t.Errorf("without a change: %q", got)
+	}
 }
 
 func TestInstallChoosesTheKey(t *testing.T) {

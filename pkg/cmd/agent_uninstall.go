@@ -53,6 +53,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	if len(plan.Objects) == 0 {
 		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
 	}
+	plan.Warnings = site.WaitingChanges(ctx, site.installed)
 	screen := o.planScreen()
 	viewRemoval(screen, site.cluster.Name, plan)
 	upkeepFlags{dryRun: o.dryRun}.nothingDone(screen, false, nil)
@@ -66,6 +67,9 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 		return err
 	}
 	if plan.Left, err = site.Uninstall(ctx, site.installed); err != nil {
+		if ctx.Err() != nil {
+			o.noticeWrapped("note: the backup may have stopped. Run this again to finish, or start the backup again with agent install")
+		}
 		return site.explain(err)
 	}
 	return o.print(plan, "the agent is removed; the archive stays")
@@ -78,6 +82,9 @@ func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
 		fact(s, "program", "temporary privileged pods remove it from %s on each node", plan.Program)
 	}
 	fact(s, "keeps", "the archive, and your private key")
+	for _, warning := range plan.Warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+	}
 }
 
 // print shows the result. It has no verdict after a dry run.

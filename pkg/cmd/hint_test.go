@@ -161,7 +161,7 @@ func typeLine(t *testing.T, args []string) string {
 func TestHintsAreComplete(t *testing.T) {
 	for want, err := range map[string]error{
 		"LOCATION is the folder or bucket":      store.ErrNoBase,
-		"FILE is the file that keygen wrote":    store.ErrSealed,
+		"agent install or keygen wrote":         store.ErrSealed,
 		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: texts("wait a moment")[0]}),
 		"a new key can't open an existing arch": errors.Join(store.ErrKeys, errors.New("archive key: identity key.txt: malformed")),
 	} {
