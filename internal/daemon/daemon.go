@@ -170,7 +170,7 @@ func (a *Agent) step(ctx context.Context) error {
 	case found == vacant:
 		a.standBy("")
 		if time.Now().After(a.retryAt) && a.claim(ctx, s) {
-			a.startWriting(ctx, s)
+			a.startWriting(ctx)
 		}
 	}
 	return nil

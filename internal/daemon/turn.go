@@ -27,7 +27,7 @@ var errHandedOver = errors.New("the agent has stopped writing")
 
 func (t *turn) over() bool { return t.ctx.Err() != nil }
 
-func (a *Agent) startWriting(ctx context.Context, s sight) {
+func (a *Agent) startWriting(ctx context.Context) {
 	t := &turn{began: time.Now(), sources: a.members.sources(), baseNow: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	options := a.options.Backup
@@ -128,7 +128,7 @@ func (a *Agent) write(ctx context.Context, s sight, found finding) {
 		return
 	case p.waiting == 0 && !a.members.are(a.turn.sources) && (stuck || p.stored > 0 && len(a.proving) == 0):
 		a.stopWriting(ctx, "etcd's members have changed", keepQuiet)
-		a.startWriting(ctx, s)
+		a.startWriting(ctx)
 	case stuck: // it keeps trying, but lets another agent take over
 		return
 	}

@@ -64,11 +64,24 @@ type Login struct {
 // Login returns the keys, the region and the endpoint that the bucket was opened with, also if they came from a profile
 // or a file. A folder needs none. Errors are ErrNoKeys and ErrNoStaticKeys.
 func (b *Bucket) Login(ctx context.Context) (Login, error) {
-	if b.login == nil {
+	if b.account == nil {
 		return Login{Env: map[string]string{}}, nil
 	}
-	return (*b.login)(ctx)
+	return b.account.login(ctx)
 }
+
+// account knows the login of an object store.
+type account interface {
+	login(ctx context.Context) (Login, error)
+}
+
+// fixedAccount is an account that is known when the bucket is opened.
+type fixedAccount struct {
+	keys Login
+	err  error
+}
+
+func (a *fixedAccount) login(context.Context) (Login, error) { return a.keys, a.err }
 
 // newClient returns the HTTP client for an object store.
 func newClient(roots *x509.CertPool, limit time.Duration) *http.Client {

@@ -41,14 +41,10 @@ func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error
 		Retry:     policy.RetryOptions{MaxRetries: 2, RetryDelay: b.limit / 25},
 		Telemetry: policy.TelemetryOptions{ApplicationID: "kubectl-etcd"},
 	}}
-	b.login = new(func(context.Context) (Login, error) {
-		return Login{Env: env, Expires: env["AZURE_STORAGE_KEY"] == "" && env["AZURE_STORAGE_SAS_TOKEN"] != ""}, nil
-	})
+	b.account = &fixedAccount{keys: Login{Env: env, Expires: env["AZURE_STORAGE_KEY"] == "" && env["AZURE_STORAGE_SAS_TOKEN"] != ""}}
 	client, err := azureClient(l, env, options)
 	if errors.Is(err, ErrNoKeys) && access.Env == nil {
-		b.login = new(func(context.Context) (Login, error) {
-			return Login{}, fmt.Errorf("%w: AZURE_STORAGE_KEY is not set", ErrNoStaticKeys)
-		})
+		b.account = &fixedAccount{err: fmt.Errorf("%w: AZURE_STORAGE_KEY is not set", ErrNoStaticKeys)}
 		client, err = azureIdentityClient(l, env, options)
 	}
 	if err != nil {

@@ -35,10 +35,9 @@ type Bucket struct {
 	limit   time.Duration // on a request's time without progress; 0 for a folder
 	share   *share        // of a folder
 	resumes bool          // the driver itself continues broken downloads
+	account account       // nil for a folder
 
-	// These may be nil. They are pointers because functions can't be compared.
-	login    *func(context.Context) (Login, error)
-	onShared *func(error)
+	onShared *func(error) // may be nil; a function itself can't be compared
 	shared   sync.Once
 }
 

@@ -15,9 +15,7 @@ func (b *Bucket) openGoogle(ctx context.Context, l Location, access Access) erro
 		return err
 	}
 	b.resumes = true
-	b.login = new(func(context.Context) (Login, error) {
-		return Login{}, fmt.Errorf("%w: gs:// uses a key file or a workload identity", ErrNoStaticKeys)
-	})
+	b.account = &fixedAccount{err: fmt.Errorf("%w: gs:// uses a key file or a workload identity", ErrNoStaticKeys)}
 	b.Bucket, err = gcs.OpenWith(ctx, &url.URL{Scheme: l.scheme, Host: l.bucket, RawQuery: l.query}, gcs.Options{
 		Client: newClient(roots, b.limit), Pause: b.limit / 20, Env: access.Env,
 	})

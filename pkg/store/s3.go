@@ -83,7 +83,7 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 	if err != nil {
 		return err
 	}
-	b.login = new(server.login)
+	b.account = server
 	b.Bucket, err = s3blob.OpenBucket(ctx, server.client, l.bucket, &s3blob.Options{
 		EncryptionType: encryption, KMSEncryptionID: options.Get("kmskeyid"), RequestChecksumCalculation: cfg.RequestChecksumCalculation,
 	})
