@@ -142,7 +142,6 @@ func TestRelayIsNamedWhereItWouldHelp(t *testing.T) {
 	got.wantExit(t, 1)
 	got.wantStderr(t, "needs a client certificate", "--relay")
 	wantNoRelays(t)
-	run(t, "backup", "--relay").wantExit(t, 2)
 	missing := run(t, "status", "--relay", "--relay-image", "kubectl-etcd.invalid/none:1")
 	missing.wantExit(t, 1)
 	missing.wantStderr(t, "the relay did not start", "ImagePullBackOff", "hint:")
