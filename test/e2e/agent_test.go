@@ -42,14 +42,17 @@ func TestAgentJourney(t *testing.T) {
 	}
 
 	kubectl(t, "create", "namespace", "shop")
-	t.Cleanup(func() { kubectl(t, "delete", "namespace", "shop", "--ignore-not-found", "--wait=false") })
+	deleteShop := func() {
+		kubectl(t, "delete", "namespace", "shop", "--ignore-not-found", "--wait=false")
+		kubectl(t, "wait", "--for=delete", "namespace/shop", "--timeout=1m", "--request-timeout=0")
+	}
+	t.Cleanup(deleteShop) // other journeys use that name too
 	kubectl(t, "create", "secret", "generic", "-n", "shop", "password", "--from-literal=word=sesame")
 	uids := func() string {
 		return kubectl(t, "get", "-n", "shop", "namespace/shop", "secret/password", "-o", "jsonpath={.items[*].metadata.uid}")
 	}
 	before := uids()
-	kubectl(t, "delete", "namespace", "shop", "--wait=false")
-	kubectl(t, "wait", "--for=delete", "namespace/shop", "--timeout=1m", "--request-timeout=0")
+	deleteShop()
 	forgotten := o.note(node(t, "node0"), true)
 	o.awaitStored(forgotten)
 	if _, err := member(t, "etcd-node0").Raw().Compact(t.Context(), forgotten, clientv3.WithCompactPhysical()); err != nil {
