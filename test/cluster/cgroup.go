@@ -17,14 +17,18 @@ import (
 	"time"
 )
 
-// hierarchies are the mount points of the machine's cgroup v1 hierarchies, and of the unified one
-// that may exist without controllers (runc creates groups there too). Each node has a group in
-// each, named after cluster and node. Every process of the node is in it, which makes it the most
-// reliable list of them.
+// hierarchies are the mount points of the machine's cgroup hierarchies. With cgroup v2 there is one.
+// With v1 there are many, and perhaps a unified one without controllers (runc creates groups there
+// too). Each node has a group in each, named after cluster and node. Every process of the node is in
+// it, which makes it the most reliable list of them.
 type hierarchies []string
 
-// errCgroupV2 is returned if only the unified hierarchy is mounted.
-var errCgroupV2 = fmt.Errorf("%w; this machine has cgroup v2 only, which it does not know yet", ErrUnsupported)
+// cgroupRoot is where kubelet and runc look: if the unified hierarchy is mounted there, they use v2.
+const cgroupRoot = "/sys/fs/cgroup"
+
+var errNoCgroups = fmt.Errorf("%w (no cgroups are mounted on %s)", ErrUnsupported, cgroupRoot)
+
+func (h hierarchies) v2() bool { return slices.Equal(h, hierarchies{cgroupRoot}) }
 
 func findHierarchies(mountinfo io.Reader) (hierarchies, error) {
 	var found, unified hierarchies
@@ -46,8 +50,11 @@ func findHierarchies(mountinfo io.Reader) (hierarchies, error) {
 	if err := scanner.Err(); err != nil {
 		return nil, fmt.Errorf("read mounts: %w", err)
 	}
+	if slices.Contains(unified, cgroupRoot) {
+		return hierarchies{cgroupRoot}, nil
+	}
 	if len(found) == 0 {
-		return nil, errCgroupV2
+		return nil, errNoCgroups
 	}
 	return append(found, unified...), nil
 }
@@ -72,6 +79,13 @@ func (h hierarchies) dirs(name string) []string {
 
 // create creates a group, with a child "init" for processes outside pods.
 func (h hierarchies) create(name string) error {
+	if h.v2() {
+		group := filepath.Join(cgroupRoot, name)
+		if err := os.MkdirAll(filepath.Join(group, "init"), 0o755); err != nil {
+			return fmt.Errorf("create cgroup: %w", err)
+		}
+		return errors.Join(passControllers(cgroupRoot), passControllers(group))
+	}
 	for _, root := range h {
 		for _, dir := range []string{filepath.Join(root, name), filepath.Join(root, name, "init")} {
 			if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -83,6 +97,23 @@ func (h hierarchies) create(name string) error {
 		}
 	}
 	return nil
+}
+
+// passControllers gives the children of a cgroup v2 group all of its controllers.
+func passControllers(dir string) error {
+	controllers, err := controllersOf(dir)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "cgroup.subtree_control"), []byte("+"+strings.Join(controllers, " +")), 0); err != nil {
+		return fmt.Errorf("enable the controllers below cgroup %s: %w", dir, err)
+	}
+	return nil
+}
+
+func controllersOf(dir string) ([]string, error) {
+	raw, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
+	return strings.Fields(string(raw)), err
 }
 
 // inheritCpuset copies the parent's CPUs and memory nodes, because a new cpuset group has none and
@@ -162,12 +193,15 @@ func readPids(file string, into map[int]bool) error {
 
 // freeze suspends or resumes all processes of a group at once.
 func (h hierarchies) freeze(name string, frozen bool) error {
-	value := "THAWED"
+	control, value, ifFrozen := "freezer.state", "THAWED", "FROZEN"
+	if h.v2() {
+		control, value, ifFrozen = "cgroup.freeze", "0", "1"
+	}
 	if frozen {
-		value = "FROZEN"
+		value = ifFrozen
 	}
 	for _, dir := range h.dirs(name) {
-		file := filepath.Join(dir, "freezer.state")
+		file := filepath.Join(dir, control)
 		if _, err := os.Stat(file); err != nil {
 			continue // another hierarchy
 		}

@@ -13,7 +13,7 @@
 // kind has no command for: freeze a node or one etcd, cut two nodes from each other, make the
 // link between them slower, slow down a disk. And since a cluster starts as a copy of a
 // finished one, three control planes are ready sooner than kubeadm can join them. What kind
-// has and this doesn't: cgroup v2, macOS, and other people who maintain it. To try the plugin
+// has and this doesn't: macOS, and other people who maintain it. To try the plugin
 // by hand, a kind cluster is just as good.
 package cluster
 

@@ -12,9 +12,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// throttle is the file in a blkio cgroup that limits writes per second to a disk. It applies only
-// to the group's own processes, not to child groups.
-const throttle = "blkio.throttle.write_iops_device"
+// writeLimit returns the file of a cgroup that limits writes per second to a disk, and the line for
+// it. With v1 it applies only to the group's own processes, not to child groups.
+func (h hierarchies) writeLimit(disk string, writes int) (file, line string) {
+	switch {
+	case !h.v2():
+		return "blkio.throttle.write_iops_device", fmt.Sprintf("%s %d", disk, writes)
+	case writes == 0:
+		return "io.max", disk + " wiops=max"
+	default:
+		return "io.max", fmt.Sprintf("%s wiops=%d", disk, writes)
+	}
+}
 
 // SlowDisk limits part's processes to a number of writes per second to the node's disk; 0 removes
 // the limit. A new container starts without a limit.
@@ -30,18 +39,19 @@ func (n *Node) SlowDisk(part Part, writes int) error {
 	if err != nil {
 		return fmt.Errorf("slow the disk of %s of %s: %w", part, n.Name, err)
 	}
-	if err := n.cluster.hierarchies.throttle(n.Cgroup(), pids, fmt.Sprintf("%s %d", disk, writes)); err != nil {
+	if err := n.cluster.hierarchies.throttle(n.Cgroup(), pids, disk, writes); err != nil {
 		return fmt.Errorf("slow the disk of %s of %s: %w", part, n.Name, err)
 	}
 	return nil
 }
 
-// throttle writes limit to the groups that contain the processes, within the group name.
-func (h hierarchies) throttle(name string, pids []int, limit string) error {
+// throttle limits the writes of the groups that contain the processes, within the group name.
+func (h hierarchies) throttle(name string, pids []int, disk string, writes int) error {
+	control, limit := h.writeLimit(disk, writes)
 	found := false
 	for _, dir := range h.dirs(name) {
 		err := eachGroup(dir, func(group string) error {
-			file := filepath.Join(group, throttle)
+			file := filepath.Join(group, control)
 			if _, err := os.Stat(file); err != nil {
 				return nil // another hierarchy, or the group is gone
 			}
@@ -60,7 +70,7 @@ func (h hierarchies) throttle(name string, pids []int, limit string) error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: no cgroup of blkio has its processes", ErrUnsupported)
+		return fmt.Errorf("%w: no cgroup that can limit writes has its processes", ErrUnsupported)
 	}
 	return nil
 }

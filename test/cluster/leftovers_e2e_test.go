@@ -92,6 +92,9 @@ func (l leftovers) nothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if _, err := os.Stat("/sys/fs/cgroup/" + group); err == nil { // cgroup v2
+			dirs = append(dirs, "/sys/fs/cgroup/"+group)
+		}
 		for _, dir := range dirs {
 			t.Errorf("control group %s is left", dir)
 		}

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,9 +12,6 @@ import (
 	"slices"
 	"strings"
 )
-
-// ErrUnsupported means that this machine can't run a test cluster.
-var ErrUnsupported = errors.New("a test cluster needs root on Linux with cgroup v1; without, point KUBECONFIG at any cluster whose etcd runs in pods (kind, kubeadm, RKE2 …)")
 
 // tools maps the programs that a cluster needs to their Debian packages.
 func tools() map[string]string {
@@ -29,10 +25,7 @@ func tools() map[string]string {
 
 // require checks the machine, and installs missing tools.
 func require(ctx context.Context, log io.Writer) error {
-	if err := supported(runtime.GOOS, os.Geteuid()); err != nil {
-		return err
-	}
-	if _, err := machineHierarchies(); err != nil {
+	if err := Supported(); err != nil {
 		return err
 	}
 	packages := missing(exec.LookPath)
@@ -48,6 +41,35 @@ func require(ctx context.Context, log io.Writer) error {
 		return err
 	}
 	return run(ctx, "apt-get", install...)
+}
+
+// Supported returns nil if this machine can run a cluster, and otherwise an ErrUnsupported that says why not.
+func Supported() error {
+	if err := supported(runtime.GOOS, os.Geteuid()); err != nil {
+		return err
+	}
+	if _, err := exec.LookPath("apt-get"); err != nil {
+		return fmt.Errorf("%w (there is no apt-get, which fetches containerd)", ErrUnsupported)
+	}
+	h, err := machineHierarchies()
+	if err != nil || !h.v2() {
+		return err
+	}
+	controllers, err := controllersOf(cgroupRoot)
+	if err != nil {
+		return err
+	}
+	return hasKubeletControllers(controllers)
+}
+
+// hasKubeletControllers checks the controllers of cgroup v2. Without them, kubelet would fail again and again.
+func hasKubeletControllers(controllers []string) error {
+	for _, needed := range []string{"cpu", "cpuset", "memory", "pids"} {
+		if !slices.Contains(controllers, needed) {
+			return fmt.Errorf("%w (%s lacks the controller %s)", ErrUnsupported, cgroupRoot, needed)
+		}
+	}
+	return nil
 }
 
 func supported(goos string, uid int) error {

@@ -106,8 +106,26 @@ func TestFindHierarchies(t *testing.T) {
 		t.Errorf("hierarchies (-want +got):\n%s", diff)
 	}
 	const v2 = "26 24 0:23 / /sys/fs/cgroup rw,relatime - cgroup2 cgroup2 rw\n"
-	if _, err := findHierarchies(strings.NewReader(v2)); !errors.Is(err, errCgroupV2) {
-		t.Errorf("with cgroup v2 alone: %v, want %v", err, errCgroupV2)
+	const vpn = "27 26 0:24 / /sys/fs/cgroup/net_cls rw,relatime - cgroup net_cls rw,net_cls\n"
+	for _, mounts := range []string{v2, v2 + vpn} {
+		if h, err := findHierarchies(strings.NewReader(mounts)); err != nil || !h.v2() {
+			t.Errorf("%q: %v, %v, want cgroup v2", mounts, h, err)
+		}
+	}
+	if got.v2() {
+		t.Error("the hybrid hierarchies count as cgroup v2")
+	}
+	if _, err := findHierarchies(strings.NewReader("")); !errors.Is(err, ErrUnsupported) {
+		t.Errorf("without cgroups: %v, want ErrUnsupported", err)
+	}
+}
+
+func TestKubeletControllers(t *testing.T) {
+	if err := hasKubeletControllers(strings.Fields("cpuset cpu io memory hugetlb pids")); err != nil {
+		t.Error(err)
+	}
+	if err := hasKubeletControllers(strings.Fields("cpu memory pids")); !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "cpuset") {
+		t.Errorf("error = %v, want ErrUnsupported that names cpuset", err)
 	}
 }
 
