@@ -37,6 +37,7 @@ type exampleRun struct {
 	without string        // a file to leave out of the folder, because the example creates it
 	then    string        // a command that fails unless the example did what it says
 	goesOn  bool          // runs until it is interrupted
+	fresh   bool          // continues the archive, which has to be newer than etcd's last compaction
 	age     time.Duration // minimum age of the cluster; the test waits for it
 }
 
@@ -86,7 +87,7 @@ var exampleRuns = map[string]exampleRun{
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd tail --cacert ca.crt --cert client.crt --key client.key": {goesOn: true, says: "leases kube-system/kube-scheduler"},
 	"kubectl etcd tail --into archive --recipient age1… --cacert ca.crt --cert client.crt --key client.key": {
-		goesOn: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
+		goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --to-time -15m -f snapshot.db": {
@@ -369,8 +370,15 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 			t.Fatal(err)
 		}
 	}
+	recipient := b.recipient
+	if how.fresh {
+		if err := os.RemoveAll(filepath.Join(b.node.Path(dir), "archive")); err != nil {
+			t.Fatal(err)
+		}
+		recipient, _ = exampleArchive(t, b.node.Path(dir))
+	}
 	text := strings.ReplaceAll(line, "--endpoints https://10.0.0.1:2379", "--endpoints https://"+b.node.IP+":2379")
-	text = strings.NewReplacer("age1…", b.recipient, "IMAGE", relayImageName, "/backup/etcd", "archive",
+	text = strings.NewReplacer("age1…", recipient, "IMAGE", relayImageName, "/backup/etcd", "archive",
 		"registry.example.com/kubectl-etcd:v1", relayImageName, "--to-revision 342 ", fmt.Sprintf("--to-revision %d ", b.newest)).Replace(text)
 	if strings.Contains(text, "--relay ") {
 		loadRelayImage(t)
