@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
 // plugin is the binary under test; the cluster is the one that all journeys share,
@@ -54,7 +55,11 @@ func runAll(m *testing.M) int {
 	if out, err := build.CombinedOutput(); err != nil {
 		return fail(fmt.Errorf("build the plugin: %w: %s", err, out))
 	}
-	if err := os.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH")); err != nil {
+	kubernetes, err := binaries.Ensure(ctx, os.Stderr, binaries.Kubernetes) // its kubectl, if this machine has none
+	if err != nil {
+		return fail(err)
+	}
+	if err := os.Setenv("PATH", strings.Join([]string{dir, os.Getenv("PATH"), kubernetes}, string(os.PathListSeparator))); err != nil {
 		return fail(err)
 	}
 	// The race detector sleeps a second before a program ends, in case a goroutine is left.
