@@ -21,7 +21,13 @@ var pauseSource []byte
 // unpackDebian creates the root file system of a node. It unpacks the packages instead of
 // installing them, so that the system stays unchanged and no containerd service is started.
 func unpackDebian(ctx context.Context, log io.Writer, dir string) error {
-	return unpack(ctx, log, dir, "containerd", "runc", "containernetworking-plugins", "busybox-static", "libseccomp2")
+	if err := unpack(ctx, log, dir, "containerd", "runc", "containernetworking-plugins", "busybox-static", "libseccomp2"); err != nil {
+		return err
+	}
+	if bin := filepath.Join(dir, "bin"); !isDir(bin) { // since Debian 13 and Ubuntu 24.04, busybox is in /usr/bin
+		return os.Symlink("usr/bin", bin)
+	}
+	return nil
 }
 
 // unpackEtcd34 takes etcd from Debian's package, because 3.4 can't be built as a module.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
 // options are the flags of all commands.
@@ -35,6 +36,7 @@ func newRootCommand() *cobra.Command {
 		newPrintCommand(o, "kubeconfig", "Print the path of the kubeconfig", (*cluster.Cluster).Kubeconfig),
 		newPrintCommand(o, "certs", "Print the folder with ca.crt, client.crt and client.key for etcd", (*cluster.Cluster).Certs),
 		newPrintCommand(o, "dir", "Print the folder with everything of the cluster, its logs too", (*cluster.Cluster).Dir),
+		newProgramsCommand(),
 		newShellCommand(o),
 		newWaitCommand(o),
 		newLoadCommand(o), newWalkCommand(o),
@@ -96,6 +98,20 @@ func newWaitCommand(o *options) *cobra.Command {
 				return err
 			}
 			return up.WaitReady(c.Context())
+		},
+	}
+}
+
+func newProgramsCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "programs", Short: "Print the folder with kubectl, etcdctl and the other programs of a node", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			dir, err := binaries.Ensure(c.Context(), c.ErrOrStderr(), binaries.Kubernetes)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(c.OutOrStdout(), dir)
+			return err
 		},
 	}
 }
