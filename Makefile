@@ -10,20 +10,23 @@ NODES   ?= 3
 TESTCLUSTER = bin/testcluster
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-all test-unit test-e2e test-release test-azure soak release push-image lint bench demo docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
+.PHONY: help build test test-all test-unit test-e2e test-release test-azure soak release push-image lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: build test-cluster-tool ## show the main tasks on a real cluster: status, undelete, backup, recover
-	@test/demo/demo.sh
+demo: build ## show the main tasks on three real etcd members; needs only Go
+	@CGO_ENABLED=0 go run -trimpath ./test/demo
+
+demo-cluster: build test-cluster-tool ## show them on a real control plane, with the agent and recover; needs root on Debian or Ubuntu
+	@test/demo/cluster.sh
 
 docs: build test-cluster-tool ## draw the pictures in docs/images from real runs on a cluster of three nodes; needs script(1)
 	@mkdir -p docs/images
 	@test/docs/pictures.sh
 
 # test/run/steps.go lists what runs, in order.
-test: ## run what every change must pass, with a real control plane of three nodes; needs root on Linux
+test: ## run what every change must pass, with a real control plane of three nodes if you are root on Debian or Ubuntu
 	go run ./test/run
 
 test-all: ## run all tests, before a release; WITHIN=75m runs those that fit into that time
@@ -34,6 +37,9 @@ test-unit: ## run the tests that need no cluster, with the race detector
 
 test-e2e: ## run the tests on a real cluster, and those of the test cluster itself
 	go test -tags e2e -count=1 -p 1 -timeout 60m ./test/cluster/... ./test/e2e/...
+
+test-vm: build test-cluster-tool ## run the test cluster and recover with cgroup v2 and systemd, in qemu; needs root on Debian
+	@test/vm/vm.sh
 
 test-azure: ## test archives in Azure's storage, with the emulator Azurite; needs npm and node 10 or newer
 	go test -race -tags azurite -count=1 -run Azure ./pkg/store

@@ -83,8 +83,12 @@ func (c *Cluster) startBalancer(ctx context.Context) error {
 	return nil
 }
 
-// buildHelper builds a program of test/cluster/cmd that runs in the lab.
+// buildHelper builds a program of test/cluster/cmd that runs in the lab. A machine without Go has
+// them in the folder $KUBECTL_ETCD_HELPERS.
 func (c *Cluster) buildHelper(ctx context.Context, name string) (string, error) {
+	if dir := os.Getenv("KUBECTL_ETCD_HELPERS"); dir != "" {
+		return filepath.Join(dir, name), nil
+	}
 	program := filepath.Join(c.dir, name)
 	build := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/kubectl-etcd/kubectl-etcd/test/cluster/cmd/"+name)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=")

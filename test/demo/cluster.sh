@@ -1,6 +1,6 @@
 #!/bin/bash
-# demo.sh shows the main job on a real Kubernetes control plane that it starts
-# itself, one node, and removes everything at the end. Called by `make demo`.
+# cluster.sh shows the main job on a real Kubernetes control plane that it starts
+# itself, and removes everything at the end. Called by `make demo-cluster`.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 bin=$PWD/bin
@@ -28,9 +28,9 @@ run() {
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-say "Start a real control plane: kubeadm, one node ($(date -u +%T))"
-"$bin/testcluster" up --cluster "$name" --nodes 1
-export PATH=$bin:$PATH
+say "Start a real control plane: kubeadm, three nodes ($(date -u +%T))"
+"$bin/testcluster" up --cluster "$name" --nodes 3
+PATH=$bin:$("$bin/testcluster" programs):$PATH
 KUBECONFIG=$("$bin/testcluster" kubeconfig --cluster "$name")
 certs=$("$bin/testcluster" certs --cluster "$name")
 export KUBECONFIG
@@ -51,7 +51,18 @@ run kubectl etcd undelete namespace/shop --yes --wait 0
 run kubectl get secrets -n shop
 test "$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')" = "$uid"
 
-say "Take a backup"
+say "Move node2 away by 120 ms, and ask which timeouts fit"
+"$bin/testcluster" line node0 node2 --rtt 120ms --cluster "$name"
+"$bin/testcluster" line node1 node2 --rtt 120ms --cluster "$name"
+run kubectl etcd tune --suggest --helper | tee advice
+grep -Eq 'heartbeat-interval[^0-9]+100[^0-9]+1[2-9][0-9]\b' advice
+"$bin/testcluster" line node0 node2 --cluster "$name"
+"$bin/testcluster" line node1 node2 --cluster "$name"
+
+say "Back up continuously, into a folder that all nodes share"
+run kubectl etcd agent install "$work/archive" --yes
+
+say "Take a snapshot"
 run kubectl create configmap precious --from-literal=worth=everything
 run export ETCDCTL_CACERT=certs/ca.crt ETCDCTL_CERT=certs/client.crt ETCDCTL_KEY=certs/client.key
 run kubectl etcd backup -f snapshot.db
@@ -60,7 +71,7 @@ say "Make more mistakes"
 run kubectl delete configmap precious
 run kubectl create configmap mistake
 
-say "Take the whole cluster back to the backup"
+say "Take the whole cluster back to the snapshot"
 run kubectl etcd recover snapshot.db --yes
 
 say "The mistakes are undone ($(date -u +%T))"
@@ -70,4 +81,11 @@ if kubectl get configmap mistake >/dev/null 2>&1; then
   echo "error: the mistake is still there" >&2
   exit 1
 fi
+
+say "The continuous backup has gone on by itself"
+for _ in $(seq 30); do
+  kubectl etcd agent status >/dev/null 2>&1 && break
+  sleep 2
+done
+run kubectl etcd agent status
 run kubectl etcd status
