@@ -52,9 +52,13 @@ func document() string {
 
 const documentHead = `# The checks of kubectl etcd health
 
-This file is generated from the table that the checks run by (` + "`go test ./pkg/health -run TestDocument -update`" + `).
-A limit is changed by ` + "`--set NAME=VALUE`" + `. Whose number it is stands beside it; *ours* means that
-there is none upstream. What can't be measured is shown as such and never counts as passed.
+This page is generated from the source (` + "`go test ./pkg/health -run TestDocument -update`" + `).
+
+Each limit is listed with its default, its severity and, in parentheses, its source. *ours* means that this
+project chose the number. Change a limit with ` + "`--set NAME=VALUE`" + `.
+
+Some checks read a metric twice; ` + "`--sample`" + ` sets the time between the two readings. A check that can't be
+measured is shown with the reason, and never counts as passed.
 `
 
 func documentCheck(b *strings.Builder, c Check) {

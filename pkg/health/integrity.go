@@ -47,7 +47,7 @@ func integrityChecks() []Check {
 		},
 		{
 			ID: "H45", Title: "certificates", Category: Integrity, judge: judgeExpiry, Limits: []string{"cert-expiry", "cert-expiry-critical"},
-			Measures: "the end of the certificates of client and peer ports, and of ours",
+			Measures: "the expiry dates of your client certificate, and of the certificates on the client and peer ports",
 			Source:   "ours",
 			Remedy:   command.Textf("renew it; on its node, with kubeadm: kubeadm certs renew all; then restart etcd: %s", restartEtcd),
 		},
@@ -59,7 +59,7 @@ func integrityChecks() []Check {
 		},
 		{
 			ID: "H47", Title: "clocks", Category: Integrity, judge: judgeClocks, Limits: []string{"clock-skew", "clock-skew-critical"},
-			Measures: "the time that each member's HTTP answer names, against each other: whole seconds",
+			Measures: "the difference between the members' clocks, from the times in their HTTP answers, in whole seconds",
 			Source:   "server/v3 rafthttp (high clock drift, 1s); critical is ours",
 			Remedy:   command.Textf("turn on time synchronization on these nodes: timedatectl set-ntp true"),
 		},

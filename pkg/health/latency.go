@@ -15,7 +15,7 @@ func latencyChecks() []Check {
 	return []Check{
 		{
 			ID: "H30", Title: "WAL fsync", Category: Latency, judge: judgeFsync, Limits: []string{"fsync-p99", "fsync-p99-critical"},
-			Measures: "p99 of etcd_disk_wal_fsync_duration_seconds; below 1ms nothing is told apart",
+			Measures: "p99 of etcd_disk_wal_fsync_duration_seconds; all values below 1ms look the same",
 			Source:   faq + " (10ms); etcd mixin etcdHighFsyncDurations (500ms)",
 			Remedy:   command.Textf("see what else writes to the disk, on the node of that member: pidstat -d 1; if nothing does, give etcd a faster disk"),
 		},
@@ -33,7 +33,7 @@ func latencyChecks() []Check {
 		},
 		{
 			ID: "H33", Title: "reads", Category: Latency, judge: judgeReads, Limits: []string{"linearizable-read"},
-			Measures: "p50 of at least 30 small linearizable reads through each member, less its fastest serializable read, which is the way to it and back",
+			Measures: "p50 of at least 30 small linearizable reads through each member, minus its fastest serializable read, which is the round trip to it",
 			Source:   "ours; Red Hat OCPSTRAT-1706 (round trips with disk below 100ms)",
 			Remedy:   command.Textf("find out whether the network or the leader's disk is slow: %s", checks("H17,H30")),
 		},
@@ -57,7 +57,7 @@ func latencyChecks() []Check {
 		},
 		{
 			ID: "H37", Title: "watches", Category: Latency, judge: judgeWatches, Limits: []string{"slow-watchers", "pending-events"},
-			Measures: "etcd_debugging_mvcc_slow_watcher_total at both looks, and the growth of etcd_debugging_mvcc_pending_events_total",
+			Measures: "etcd_debugging_mvcc_slow_watcher_total at both readings, and the growth of etcd_debugging_mvcc_pending_events_total",
 			Source:   "ours",
 			Remedy:   command.Textf("a client reads too slowly, usually an API server: check the CPU of the control plane nodes: kubectl top nodes"),
 		},

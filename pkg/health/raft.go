@@ -23,14 +23,14 @@ func raftChecks() []Check {
 	return []Check{
 		{
 			ID: "H10", Title: "leader", Category: Raft, judge: judgeLeader,
-			Measures: "the leader that each member's newest answer names; etcd_server_has_leader of those that do not answer",
+			Measures: "the leader that each member reported last, and etcd_server_has_leader of members that don't answer",
 			Source:   etcdMixin + "etcdNoLeader",
 			Remedy:   command.Textf("see which members are down: %s; start those, or, if all run, open port 2380 between their nodes", command.New(command.Cluster, "status")),
 		},
 		{
 			ID: "H11", Title: "leader changes", Category: Raft, judge: judgeLeaderChanges,
 			Limits:   []string{"leader-changes", "leader-changes-window"},
-			Measures: "etcd_server_leader_changes_seen_total between two looks, and on average since the process began",
+			Measures: "etcd_server_leader_changes_seen_total between two readings, and on average since the process began",
 			Source:   etcdMixin + "etcdHighNumberOfLeaderChanges",
 			Remedy:   command.Textf("find out which timeouts fit your network and disks: %s", command.New(command.Cluster, "tune", "--suggest")),
 		},
@@ -43,7 +43,7 @@ func raftChecks() []Check {
 		{
 			ID: "H13", Title: "commit and apply", Category: Raft, judge: judgeApply,
 			Limits:   []string{"commit-apply-gap", "commit-apply-gap-critical"},
-			Measures: "raft index less applied index of one answer, the smallest of all that the member gave",
+			Measures: "the raft index minus the applied index; the smallest difference in a member's answers counts",
 			Source:   etcdServer + "maxGapBetweenApplyAndCommitIndex (5000); the warning is ours",
 			Remedy:   command.Textf("find out what else writes to the disk of that member, on its node: pidstat -d 1"),
 		},
@@ -56,13 +56,13 @@ func raftChecks() []Check {
 		{
 			ID: "H15", Title: "proposals", Category: Raft, judge: judgeProposals,
 			Limits:   []string{"proposals-failed", "proposals-pending"},
-			Measures: "etcd_server_proposals_failed_total by the second, and etcd_server_proposals_pending at both looks",
+			Measures: "etcd_server_proposals_failed_total per second, and etcd_server_proposals_pending at both readings",
 			Source:   etcdMixin + "etcdHighNumberOfFailedProposals; what may wait is ours",
 			Remedy:   command.Textf("the leader or a disk is the cause; find out which: %s", checks("H10,H11,H30")),
 		},
 		{
 			ID: "H16", Title: "heartbeats", Category: Raft, judge: judgeHeartbeats, Limits: []string{"heartbeat-failures"},
-			Measures: "etcd_server_heartbeat_send_failures_total between two looks: heartbeats later than two intervals",
+			Measures: "etcd_server_heartbeat_send_failures_total between two readings: heartbeats later than two intervals",
 			Source:   etcdServer + "raftNode.processMessages",
 			Remedy:   command.Textf("find out what else writes to the disk of that member, on its node: pidstat -d 1"),
 		},
@@ -74,7 +74,7 @@ func raftChecks() []Check {
 		},
 		{
 			ID: "H18", Title: "raft snapshots", Category: Raft, judge: judgeSnapshots, Limits: []string{"snapshot-failures"},
-			Measures: "snapshots that are sent, received or applied now, and failures to send between two looks",
+			Measures: "snapshots that are sent, received or applied now, and failures to send between two readings",
 			Source:   "server/v3 rafthttp and etcdserver metrics",
 			Remedy:   command.Textf("wait until the follower has caught up; until then, start no backup and no defragmentation. Check again: %s", checks("H14")),
 		},

@@ -24,7 +24,7 @@ func shapeChecks() []Check {
 		},
 		{
 			ID: "H02", Title: "quorum margin", Category: Shape, judge: judgeMargin,
-			Measures: "healthy voters (a linearizable read through each) less the quorum",
+			Measures: "the number of healthy voters minus the quorum; a voter is healthy if a linearizable read through it succeeds",
 			Source:   "etcdctl endpoint health; etcd mixin etcdInsufficientMembers",
 			Remedy:   command.Textf("start the member that is down; if it is lost, replace it: %s", command.New(command.Cluster, "member", "replace", "NAME")),
 		},

@@ -22,7 +22,7 @@ func spaceChecks() []Check {
 	return []Check{
 		{
 			ID: "H20", Title: "alarms", Category: Space, judge: judgeAlarms,
-			Measures: "alarms that any member tells of, of every member and of the whole cluster",
+			Measures: "the active alarms of each member and of the whole cluster, as any member reports them",
 			Source:   spaceQuota + "; data corruption",
 			Remedy:   command.Textf("look for its cause in etcd's log: kubectl logs -n kube-system -l component=etcd --tail=-1; then disarm it: etcdctl alarm disarm"),
 		},
@@ -36,7 +36,7 @@ func spaceChecks() []Check {
 		{
 			ID: "H22", Title: "database growth", Category: Space, judge: judgeGrowth,
 			Limits:   []string{"db-growth-horizon", "db-growth-sample", "db-growth-least"},
-			Measures: "etcd_mvcc_db_total_size_in_bytes between two looks, carried on",
+			Measures: "the growth of etcd_mvcc_db_total_size_in_bytes between two readings, and when the quota is full at that rate",
 			Source:   etcdMixin + "etcdExcessiveDatabaseGrowth",
 			Remedy:   command.Textf("see which objects are written so often, and stop what writes them: %s", command.New(command.Cluster, "tail")),
 		},
@@ -54,7 +54,7 @@ func spaceChecks() []Check {
 		},
 		{
 			ID: "H25", Title: "quota", Category: Space, judge: judgeQuota, Limits: []string{"quota-size"},
-			Measures: "the quota, against 8 GiB and what its node has of memory",
+			Measures: "the quota, compared with 8 GiB and with the node's memory",
 			Source:   "etcd FAQ, system requirements; " + maxQuotaText,
 			Remedy:   command.Textf("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory"),
 		},

@@ -24,7 +24,7 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H52", Title: "API servers agree", Category: Wiring, judge: judgeServersAgree,
-			Measures: "what of etcd each API server uses, its overrides, prefix, encryption file and compaction interval; what is in a file can't be seen",
+			Measures: "each API server's etcd, overrides, prefix, encryption file and compaction interval; the content of a file is not compared",
 			Source:   "kube-apiserver --help: one Kubernetes has one storage",
 			Remedy:   command.Textf("give all API servers the same flags: correct /etc/kubernetes/manifests/kube-apiserver.yaml on the node that differs"),
 		},
@@ -48,7 +48,7 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H56", Title: "churn", Category: Wiring, judge: judgeChurn, Limits: []string{"revision-rate"},
-			Measures: "revisions, puts, deletes and ranges a second, of each member, between two looks at its metrics",
+			Measures: "revisions, puts, deletes and ranges per second on each member, between two readings",
 			Source:   "server/v3 mvcc metrics; the number is ours",
 			Remedy:   command.Textf("see which keys change: %s", command.New(command.Cluster, "tail")),
 		},
@@ -61,7 +61,7 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H58", Title: "members' pods", Category: Wiring, judge: judgePods, Limits: []string{"restart-window"},
-			Measures: "priority class, last end and CPU request of each member's pod",
+			Measures: "priority class, last restart and CPU request of each member's pod",
 			Source:   "kubeadm (system-node-critical); kubernetes.io, Guaranteed Scheduling For Critical Add-On Pods; the time is ours",
 			Remedy:   command.Textf("see why it ended: kubectl logs --previous -n kube-system POD"),
 		},
