@@ -1,7 +1,8 @@
 // Package cmd implements the commands: it parses flags, asks questions, shows results, and turns errors into
 // messages, hints and exit codes.
 //
-// It contains no etcd or storage logic: each command calls the other packages.
+// The other packages do most of the work on etcd and the stores. docs/architecture.md names the decisions that are
+// made here.
 package cmd
 
 import (
@@ -31,7 +32,8 @@ const (
 )
 
 const exitCodesHelp = `  0 ok   1 error   2 usage   3 findings at or above --fail-on   4 no etcd found
-  5 archive or snapshot damaged   6 API server unreachable   7 recovery given up   130 interrupted
+  5 archive or snapshot damaged   6 API server unreachable   7 recovery refused or given up
+  130 interrupted
 `
 
 // Main runs one command line and returns its exit code.

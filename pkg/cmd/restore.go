@@ -52,9 +52,10 @@ const restoreExample = `  # List the snapshots in this folder
 const restoreLong = `Creates etcd data directories from a snapshot or an archive, and says how to put them in place.
 
 The running cluster is not touched, and no existing file is overwritten. Snapshots are verified first,
-and the result is checked against the hashes that the members reported.
+and a state from an archive is compared with the newest hash that the members reported, if there is one.
 
-To bring back a single object or namespace, use kubectl etcd undelete instead.
+To restore a kubeadm cluster in place, with one command, use kubectl etcd recover instead.
+To bring back a single object or namespace, use kubectl etcd undelete.
 
 Kubernetes' clients cache objects by revision. The restored revisions are therefore raised by
 1,000,000,000, so that no client trusts an old cache; --bump-revision 0 turns that off.`

@@ -40,6 +40,7 @@ const undeleteExample = `  # Bring back a namespace that was deleted a few minut
 
 const undeleteLong = `Brings back a deleted object exactly as it was, with everything in it and everything it owned.
 etcd itself remembers the last 5 to 10 minutes, so this needs no backup.
+What was deleted outside of Kubernetes, such as a disk, does not come back.
 
 Several objects of one type come back by their names, or by --selector.
 
