@@ -41,19 +41,27 @@ krews:
   - name: etcd
     url_template: "https://github.com/kubectl-etcd/kubectl-etcd/releases/download/{{ .Env.VERSION }}/{{ .ArtifactName }}"
     homepage: https://github.com/kubectl-etcd/kubectl-etcd
-    short_description: Look after the etcd behind a control plane
+    short_description: Check, back up, restore and maintain etcd
     description: |
-      Finds the etcd members of a control plane through the kubeconfig, reaches them
-      by port-forward, and says how they are: members, quorum, space, latency. It
-      measures round trips and disks and suggests the timeouts, backs up every
-      change, encrypted, into a folder or an object store, restores any captured
-      moment and proves the result, and keeps space and members in order. With no
-      API server left it works on a control plane node by itself.
+      Checks, backs up, restores and maintains the etcd behind a Kubernetes control
+      plane. All you need is a kubeconfig.
+
+      * status and health say what is wrong, and how to fix it.
+      * undelete brings back a deleted namespace or object, with the same UIDs. For
+        the last minutes it needs no backup.
+      * backup writes a verified snapshot. agent install backs up every change,
+        encrypted, to S3, Google, Azure or a folder.
+      * recover takes a kubeadm cluster back to a snapshot or any backed-up moment,
+        also after quorum or all data is lost.
+      * at runs kubectl against the cluster as it was earlier.
+      * defrag, member and tune free space, replace members and suggest timeouts.
     caveats: |
-      Managed clouds (EKS, GKE, AKS and others) hide their etcd: there is nothing
-      to reach there. Reading etcd's data needs a client certificate of etcd, or the
-      right to run a short-lived pod on a control plane node.
-      Completion: kubectl etcd completion install
+      It can't work with EKS, GKE, AKS and other clouds that hide their etcd.
+      Backups and maintenance need a client certificate for etcd, or the right to
+      run a pod on a control plane node.
+      recover copies this program to the nodes. If it can't run there, as from macOS
+      or Windows, pass the Linux build with --program.
+      To enable completion: kubectl etcd completion install
 
 changelog: {disable: true}
 release: {disable: true}
