@@ -1,5 +1,5 @@
-# All that kubectl etcd does in the cluster: without a certificate too, by --relay. Who may do
-# this is root on the control plane nodes. See docs/rbac.md.
+# Back up, maintain and recover etcd, also without a certificate (--relay, --helper). These rights
+# amount to root on the control plane nodes. docs/rbac.md lists the commands that need more.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
