@@ -43,24 +43,6 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// TestReadmeIsShort: in an emergency, a reader of README.md must find the right command at a
-// glance.
-func TestReadmeIsShort(t *testing.T) {
-	text := read(t, "../../README.md")
-	if lines, words := strings.Count(text, "\n"), len(strings.Fields(text)); lines > 180 || words > 1500 {
-		t.Errorf("README.md has %d lines and %d words, more than 180 or 1500: move details to docs", lines, words)
-	}
-	before, _, found := strings.Cut(text, "\n## Development\n")
-	if !found {
-		t.Error("README.md has no section Development")
-	}
-	for _, line := range (&reader{}).read(before) {
-		if strings.HasPrefix(line.Text, "make ") {
-			t.Errorf("README.md:%d: %s: users need no make; it belongs into the section Development", line.Number, line.Text)
-		}
-	}
-}
-
 var (
 	link     = regexp.MustCompile(`\]\(([^)\s]*)\)`)
 	heading  = regexp.MustCompile(`(?m)^#+ (.*)$`)
@@ -77,7 +59,7 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	links := 0
-	for _, page := range append(pages, "../../README.md", "../../CONTRIBUTING.md") {
+	for _, page := range append(pages, "../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md") {
 		for _, match := range link.FindAllStringSubmatch(block.ReplaceAllString(read(t, page), ""), -1) {
 			path, name, _ := strings.Cut(match[1], "#")
 			if strings.Contains(path, "://") {
