@@ -88,7 +88,7 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 	case port < 1 || port > 65535:
 		return againWithout(usagef("--agent-port %d is not a port: use 1 to 65535, or leave it out", port), "--agent-port", "--yes")
 	case proveEvery != 0 && proveEvery < minEvery:
-		return withHint(usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, minEvery),
+		return usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, minEvery).hint(
 			"run this: %s", command.Again("--prove-every", "TIME").Without("--yes"))
 	}
 	return nil
@@ -97,13 +97,13 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 // completeAgent checks the flags for the backup. Without a retention rule, it keeps 48 hours and 14 days.
 func (o *agentOptions) completeAgent() (err error) {
 	if o.take(o.getenv); o.location == "" {
-		return withHint(usagef("--archive is missing: say where to store the backups"), "run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--yes"))
+		return usagef("--archive is missing: say where to store the backups").hint("run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--yes"))
 	}
 	if o.place, err = store.ParseLocation(o.location); err != nil {
 		return err
 	}
 	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
-		return withHint(usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder),
+		return usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).hint(
 			"run this: %s", command.Again("--archive", "LOCATION").Without(o.location, "--yes"))
 	}
 	if _, err := metricsPort(o.metrics); err != nil {
@@ -126,7 +126,7 @@ func metricsPort(address string) (int, error) {
 	_, text, _ := net.SplitHostPort(address) // then text is empty
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || port == 0 {
-		return 0, withHint(usagef("--metrics %q is not an address with a port, such as :9979", address), "run this: %s", command.Again("--metrics", "ADDRESS").Without("--yes"))
+		return 0, usagef("--metrics %q is not an address with a port, such as :9979", address).hint("run this: %s", command.Again("--metrics", "ADDRESS").Without("--yes"))
 	}
 	return int(port), nil
 }
@@ -138,7 +138,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 		return agent.Options{}, id, err
 	}
 	if err := id.Validate(); err != nil {
-		return agent.Options{}, id, &usageError{err}
+		return agent.Options{}, id, badArchiveName(err)
 	}
 	files := nodeFilesOf(cluster)
 	if files == nil {
@@ -147,7 +147,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
 	if nodes := agentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
-		return agent.Options{}, id, withHint(usagef("--node %s has no member of etcd %s", o.node, cluster.Name),
+		return agent.Options{}, id, usagef("--node %s has no member of etcd %s", o.node, cluster.Name).hint(
 			"choose one of %s: %s", strings.Join(nodes, ", "), command.Again("--node", "NODE").Without("--yes"))
 	}
 	ca, err := o.readCA()

@@ -91,7 +91,7 @@ func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error
 // checkDefrag checks the schedule and the forwarded flags.
 func (d *agentDefrag) checkDefrag(flags *pflag.FlagSet) error {
 	if _, err := cron.ParseStandard(d.schedule); err != nil {
-		return withHint(usagef("--schedule %q is not a cron schedule: %w", d.schedule, err), "for example: %s", command.Again("--schedule", "0 3 * * *").Without("--yes"))
+		return usagef("--schedule %q is not a cron schedule: %w", d.schedule, err).hint("for example: %s", command.Again("--schedule", "0 3 * * *").Without("--yes"))
 	}
 	for _, f := range forwardedFlags {
 		if !flags.Changed(f.name) {

@@ -49,19 +49,19 @@ func (o *installOptions) chooseKey() (err error) {
 	}
 	if len(o.recipients) == 0 {
 		if o.recipients = recipientsOf(o.key.identities); len(o.recipients) == 0 {
-			return withHint(usagef("%s is an SSH key: name its public key too", o.key.file), "run this: %s", command.Again("--recipient", "KEY").Without("--yes"))
+			return usagef("%s is an SSH key: name its public key too", o.key.file).hint("run this: %s", command.Again("--recipient", "KEY").Without("--yes"))
 		}
 	}
 	recipients, err := store.ParseRecipients(o.recipients)
 	if err != nil {
-		return &usageError{err}
+		return badRecipient(err)
 	}
 	switch opens, err := opensFor(o.key.identities, recipients); {
 	case err != nil:
-		return &usageError{fmt.Errorf("%w: %w", store.ErrKeys, err)}
+		return badRecipient(fmt.Errorf("%w: %w", store.ErrKeys, err))
 	case !opens && needed:
 		public := append(recipientsOf(o.key.identities), "KEY")[0]
-		return withHint(usagef("%s is not the private key of any recipient", o.key.file),
+		return usagef("%s is not the private key of any recipient", o.key.file).hint(
 			"to encrypt with that key from now on, name its public key: %s", command.Again("--recipient", public).Without("--yes"))
 	case !opens:
 		o.key.identities = nil

@@ -45,7 +45,7 @@ func newAgentManifestCommand(s *session) *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.image == "" {
-				return withHints(usagef("--image is missing: build the image with make image in this program's source, and push it to your registry"),
+				return usagef("--image is missing: build the image with make image in this program's source, and push it to your registry").hints(
 					command.Textf("run this: %s", command.Again("--image", "REGISTRY/kubectl-etcd:TAG")),
 					command.Textf("or install the agent without an image: %s", installAgent))
 			}

@@ -77,7 +77,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, bucket.Close()) }()
 	archive, err := store.NewArchive(bucket, id, o.writer)
 	if err != nil {
-		return &usageError{err}
+		return badArchiveName(err)
 	}
 	dir, err := o.scratch()
 	if err != nil {

@@ -69,7 +69,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 		return nil, err
 	}
 	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
-		return nil, withHint(usagef("the agent %s/%s backs up another etcd", o.space, o.name), "choose another name: %s", command.Again("--agent-name", "NAME").Without("--yes"))
+		return nil, usagef("the agent %s/%s backs up another etcd", o.space, o.name).hint("choose another name: %s", command.Again("--agent-name", "NAME").Without("--yes"))
 	}
 	taken := map[int]bool{}
 	for _, pod := range pods {
@@ -106,7 +106,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 	case 1:
 		o.space, o.name = found[0][0], found[0][1]
 	default:
-		return withHints(usagef("etcd %q has %d agents: choose one", etcdName, len(found)),
+		return usagef("etcd %q has %d agents: choose one", etcdName, len(found)).hints(
 			command.Textf("see their names: %s", seeAgents), command.Textf("then run this: %s", command.Again("--agent-name", "NAME").Without("--yes")))
 	}
 	return nil

@@ -169,13 +169,13 @@ func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 		return nil, nil
 	}
 	if len(f.recipients) == 0 {
-		return nil, withHints(usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)"),
+		return nil, usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)").hints(
 			command.Textf("create a key, and keep the file away from the archive: %s", createKey),
 			command.Textf("then pass the public key that it prints: %s", command.Again("--recipient", "KEY")))
 	}
 	recipients, err := store.ParseRecipients(f.recipients)
 	if err != nil {
-		return nil, &usageError{err}
+		return nil, badRecipient(err)
 	}
 	if len(recipients) == 1 {
 		s.notice("warning: if you lose this one private key, the archive can't be read; create a second key, and add it with --recipient: %s",
@@ -184,11 +184,21 @@ func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
 	return recipients, nil
 }
 
+// badRecipient returns the usage error for a value of --recipient that can't be used.
+func badRecipient(err error) error {
+	return mistake{err}.hint("pass a public key (age1…), or a file that contains one: %s", command.Again("--recipient", "KEY").Without("--yes"))
+}
+
+// badArchiveName returns the usage error for a name that no new archive can have.
+func badArchiveName(err error) error {
+	return mistake{err}.hint("choose another name: %s", command.Again("--archive-name", "NAME").Without("--yes"))
+}
+
 // trustedWriters are the public keys of the writers whose objects are accepted.
 func (f *archiveFlags) trustedWriters() ([]ed25519.PublicKey, error) {
 	trusted, err := store.ParseWriters(f.trusted)
 	if err != nil {
-		return nil, withHints(&usageError{err}, signPublicHint)
+		return nil, mistake{err}.hints(signPublicHint)
 	}
 	return trusted, nil
 }
@@ -266,7 +276,7 @@ func (f *archiveFlags) read(ctx context.Context, s *session, etcdName string, ke
 	}
 	a, err := store.NewArchive(bucket, id, keys)
 	if err != nil {
-		return nil, nil, &usageError{err}
+		return nil, nil, mistake{err}.hint("see which archives there are: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
 	}
 	s.notice("reading archive %s in %s", id, bucket)
 	if f.writesBack && !a.Origin().Proven {
@@ -310,7 +320,7 @@ func (f *archiveFlags) which(ctx context.Context, bucket *store.Bucket, etcdName
 	case 1:
 		return matching[0], nil
 	}
-	return store.ArchiveID{}, withHint(usagef("there are %d archives in %s: %s", len(matching), bucket, strings.Join(names, ", ")),
+	return store.ArchiveID{}, usagef("there are %d archives in %s: %s", len(matching), bucket, strings.Join(names, ", ")).hint(
 		"choose one: %s", archiveAgain(matching[0]))
 }
 
@@ -379,7 +389,7 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 		}
 	}
 	if f.writesBack && !a.Origin().Proven && (f.signed || slices.ContainsFunc(all, isSigned)) {
-		return nil, nil, withHints(usagef("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster"), signPublicHint)
+		return nil, nil, usagef("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster").hints(signPublicHint)
 	}
 	switch {
 	case len(chosen) == 1:
@@ -398,5 +408,5 @@ func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Co
 		}
 		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, render.Time(at), keys, c.Timeline.Reason))
 	}
-	return nil, all, withHint(usagef("%s", strings.Join(lines, "\n")), "this restores the newest: %s", command.Again("--timeline", string(newestTimeline(all, chosen))))
+	return nil, all, usagef("%s", strings.Join(lines, "\n")).hint("this restores the newest: %s", command.Again("--timeline", string(newestTimeline(all, chosen))))
 }

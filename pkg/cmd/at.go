@@ -84,17 +84,17 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	o.command = args[1:]
 	switch {
 	case dash == 0:
-		return withHint(usagef("the time is missing: put it before --"), "for example: %s", command.Again().For(append([]string{"1h", "--"}, args...)...))
+		return usagef("the time is missing: put it before --").hint("for example: %s", command.Again().For(append([]string{"1h", "--"}, args...)...))
 	case len(o.command) > 0 && dash != 1:
-		return withHint(usagef("-- is missing between the time and the command"), "run this: %s", command.Again().For(append([]string{args[0], "--"}, o.command...)...))
+		return usagef("-- is missing between the time and the command").hint("run this: %s", command.Again().For(append([]string{args[0], "--"}, o.command...)...))
 	case o.file != "" && o.location != "":
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	case len(o.command) > 0 && o.serve:
-		return withHint(usagef("--serve runs no command: leave out %s", command.Join(o.command)), "run this: %s", command.Again().For(args[0]))
+		return usagef("--serve runs no command: leave out %s", command.Join(o.command)).hint("run this: %s", command.Again().For(args[0]))
 	}
 	o.at = args[0]
 	if o.when, err = parseWhen(o.at, o.now()); err != nil {
-		return withHint(err, "for example: %s", command.Again().For("1h"))
+		return mistake{err}.hint("for example: %s", command.Again().For("1h"))
 	}
 	return o.target.complete(nil)
 }
@@ -111,7 +111,7 @@ func parseWhen(text string, now time.Time) (restore.When, error) {
 		return when, err
 	}
 	if err != nil || when.Time.After(now) {
-		return when, usagef("%q is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z", text)
+		return when, fmt.Errorf("%q is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z", text)
 	}
 	return when, nil
 }

@@ -73,7 +73,7 @@ func (o *backupOptions) completeArchive() (err error) {
 		return nil
 	}
 	if o.follow && o.keep.rules.IsZero() && !o.keep.all {
-		return withHint(usagef("--follow adds a full backup every %s, so it needs a retention rule", o.every),
+		return usagef("--follow adds a full backup every %s, so it needs a retention rule", o.every).hint(
 			"run this, or use --keep-all to delete nothing: %s", command.Again("--keep-within", "48h", "--keep-daily", "14"))
 	}
 	o.writer, err = o.writerKeys(o.session)
@@ -101,8 +101,8 @@ func (o *backupOptions) completeSchedule() (err error) {
 }
 
 // intoArchive adds to err the command line that backs up into an archive.
-func (o *backupOptions) intoArchive(err error) error {
-	return withHint(err, "run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--file", o.file))
+func (o *backupOptions) intoArchive(m mistake) error {
+	return m.hint("run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--file", o.file))
 }
 
 // parseBytes reads "1GiB", "500MB", "4096".
@@ -165,7 +165,7 @@ func (o *backupOptions) archiveOptions(ctx context.Context, c *connect.Cluster, 
 	}
 	archive, err := store.NewArchive(bucket, id, o.writer)
 	if err != nil {
-		return backup.ArchiveOptions{}, nil, errors.Join(&usageError{err}, bucket.Close())
+		return backup.ArchiveOptions{}, nil, errors.Join(badArchiveName(err), bucket.Close())
 	}
 	dir, err := o.scratch()
 	if err != nil {

@@ -92,9 +92,9 @@ func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
 	}
 	switch byRevision, byTime := flags.Changed("revision"), flags.Changed("keep"); {
 	case byRevision == byTime:
-		return withHint(usagef("use either --keep or --revision, to say what to keep"), "run this: %s", keepMinutes)
+		return usagef("use either --keep or --revision, to say what to keep").hint("run this: %s", keepMinutes)
 	case byRevision && o.revision < 1:
-		return withHint(usagef("--revision must be 1 or more"), "run this: %s", keepMinutes)
+		return usagef("--revision must be 1 or more").hint("run this: %s", keepMinutes)
 	case byTime && o.keep < time.Minute:
 		return again(usagef("--keep must be 1m or more"), "--keep", "5m")
 	}

@@ -46,7 +46,7 @@ func (s *session) agreed(ctx context.Context, question string, yes bool) error {
 		return nil
 	}
 	if !s.atTerminal() {
-		return withHint(usagef("this needs confirmation, and there is no terminal to ask"), "preview it: %s; then run it: %s", command.Again("--dry-run"), command.Again("--yes"))
+		return usagef("this needs confirmation, and there is no terminal to ask").hint("preview it: %s; then run it: %s", command.Again("--dry-run"), command.Again("--yes"))
 	}
 	ok, err := s.confirm(ctx, question)
 	if err == nil && !ok {

@@ -89,7 +89,9 @@ func (s *session) explain(err error, path string) fault {
 		return fault{code: int(exit)}
 	case readerGone(err):
 		return fault{code: exitError}
-	case errors.As(err, &usage), errors.As(err, &several), errors.As(err, &unknown):
+	case errors.As(err, &usage): // it has its own hints
+		f.code = exitUsage
+	case errors.As(err, &several), errors.As(err, &unknown):
 		f.code, hints = exitUsage, texts("for help: %s --help", path)
 	case errors.As(err, &notFound):
 		f.code, hints = exitNotFound, []command.Text{notFound.Instead}

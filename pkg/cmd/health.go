@@ -128,7 +128,7 @@ func chooseChecks(only, skip []string) ([]health.Check, error) {
 	}
 	for _, id := range slices.Concat(only, skip) {
 		if !known(id) {
-			return nil, withHint(usagef("there is no check %q", id), "choose one from this list: %s", command.New(command.Cluster, "health", "-o", "wide"))
+			return nil, usagef("there is no check %q", id).hint("choose one from this list: %s", command.New(command.Cluster, "health", "-o", "wide"))
 		}
 	}
 	named := func(list []string, id string) bool {

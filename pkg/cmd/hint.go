@@ -30,16 +30,6 @@ func withHint(err error, format string, values ...any) error {
 // withHints is withHint for several steps.
 func withHints(err error, hints ...command.Text) error { return &hintedError{err, hints} }
 
-// again adds to a usage error the command line that the user typed, with these flags added, or with a new value.
-func again(err error, flags ...string) error {
-	return withHint(err, "run this: %s", command.Again(flags...))
-}
-
-// againWithout is like again, for flags that must be left out.
-func againWithout(err error, flags ...string) error {
-	return withHint(err, "run this: %s", command.Again().Without(flags...))
-}
-
 // typed returns the command line that the user typed, without secrets.
 func typed(c *cobra.Command) command.Line {
 	line := command.Line{Command: strings.Fields(c.CommandPath())[2:], Arguments: slices.Clone(c.Flags().Args())}

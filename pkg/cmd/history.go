@@ -58,7 +58,7 @@ func newHistoryCommand(s *session) *cobra.Command {
 				}
 				var err error
 				if o.since, err = parseWhen(o.from, o.now()); err != nil {
-					return again(err, "--from", "1d")
+					return again(mistake{err}, "--from", "1d")
 				}
 			}
 			return o.run(c.Context())
@@ -154,7 +154,7 @@ func (o *historyOptions) archivedEdits(ctx context.Context, key string, found *o
 	since := bounds{from: o.since.Time, fromRevision: o.since.Revision}
 	segments := since.choose(c.Cover(), o.now())
 	if len(segments) == 0 {
-		return nil, nil, errors.Join(againWithout(errors.New("the archive has no changes after that time"), "--from"), closeArchive())
+		return nil, nil, errors.Join(withHint(errors.New("the archive has no changes after that time"), "run this: %s", command.Again().Without("--from")), closeArchive())
 	}
 	found.From, found.To = int64(segments[0].First), int64(segments[len(segments)-1].Last)
 	size := int64(0)

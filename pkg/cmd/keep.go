@@ -47,12 +47,12 @@ func (f *keepFlags) complete() (err error) {
 	}
 	if f.maxSize != "" {
 		if f.rules.MaxSize, err = parseBytes(f.maxSize); err != nil {
-			return withHint(usagef("--max-size: %w", err), "write SIZE with a unit such as GB, GiB or TiB: %s", command.Again("--max-size", "SIZE").Without("--yes"))
+			return usagef("--max-size: %w", err).hint("write SIZE with a unit such as GB, GiB or TiB: %s", command.Again("--max-size", "SIZE").Without("--yes"))
 		}
 	}
 	for _, n := range []int{f.rules.Last, f.rules.Hourly, f.rules.Daily, f.rules.Weekly, f.rules.Monthly, int(f.rules.Within)} {
 		if n < 0 {
-			return withHint(usagef("a --keep flag can't be negative: use 0 or more"), "for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without(append([]string{"--yes"}, keepNames...)...))
+			return usagef("a --keep flag can't be negative: use 0 or more").hint("for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without(append([]string{"--yes"}, keepNames...)...))
 		}
 	}
 	if f.all && !f.rules.IsZero() {
@@ -103,7 +103,7 @@ var errSigned = errors.New("this archive is signed: use --trusted-writer with pr
 func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) ([]*store.Pruning, error) {
 	plans, err := f.pruner.Plan(ctx, a, f.rules, now)
 	if signed, ok := errors.AsType[*store.SignedError](err); ok {
-		return nil, withHints(&usageError{fmt.Errorf("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned)}, signPublicHint)
+		return nil, usagef("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned).hints(signPublicHint)
 	}
 	return plans, err
 }

@@ -56,14 +56,14 @@ func plainDuration(d time.Duration) string {
 
 // unclear returns the error for a value with two readings.
 func unclear(text string) error {
-	return usagef("--keep-within %q is not clear: m means minutes here, but months in restic", text)
+	return fmt.Errorf("--keep-within %q is not clear: m means minutes here, but months in restic", text)
 }
 
 // parseWithin reads the value of --keep-within, and refuses one that restic reads differently.
 func parseWithin(text string) (time.Duration, error) {
 	with := func(value string) command.Command { return command.Again("--keep-within", value).Without("--yes") }
 	if minutes, months, differ := twoReadings(text); differ {
-		return 0, withHints(unclear(text),
+		return 0, mistake{unclear(text)}.hints(
 			command.Textf("if you mean months: %s", with(plainDuration(months))),
 			command.Textf("if you mean minutes (the last day is always kept): %s", with(plainDuration(minutes))))
 	}
@@ -71,11 +71,11 @@ func parseWithin(text string) (time.Duration, error) {
 	if err == nil {
 		return within, nil
 	}
-	err = usagef("--keep-within %q is not a duration such as 48h or 14d", text)
+	m := usagef("--keep-within %q is not a duration such as 48h or 14d", text)
 	if meant, ok := parseRestic(text, time.Minute); ok {
-		return 0, withHint(err, "write it in days or hours: %s", with(plainDuration(meant)))
+		return 0, m.hint("write it in days or hours: %s", with(plainDuration(meant)))
 	}
-	return 0, withHint(err, "write TIME in days or hours: %s", with("TIME"))
+	return 0, m.hint("write TIME in days or hours: %s", with("TIME"))
 }
 
 // completeRunning is complete for a continuous backup, which must start with any manifest that started before. It takes

@@ -99,7 +99,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{"none", nil, 0, nil},
 		{"plain", errors.New("boom"), 1, []string{"error: boom\n"}},
-		{"usage", wrap(usagef("no")), 2, []string{"error: do it: no\n", "hint: for help: kubectl etcd x --help"}},
+		{"usage", wrap(again(usagef("no"), "--yes")), 2, []string{"error: do it: no\n", "hint: run this: kubectl etcd x --yes\n"}},
 		{"findings", exitWith(exitFindings), 3, nil},
 		{"not found", &discover.NotFoundError{Reason: "it is managed", Instead: command.Textf("use a node's certificate")}, 4, []string{"no etcd found: it is managed", "hint: use a node's certificate"}},
 		{"damaged", wrap(snapshot.ErrDamaged), 5, []string{"snapshot is damaged"}},

@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -59,7 +60,7 @@ func newMemberAddCommand(s *session) *cobra.Command {
 
 func (o *memberAddOptions) complete(name string) (err error) {
 	if err := nameOfMember(name); err != nil {
-		return withHint(err, "for example: %s", command.Again().For("node3"))
+		return mistake{err}.hint("for example: %s", command.Again().For("node3"))
 	}
 	if len(o.peers) == 0 {
 		return again(usagef("--peer-urls is missing: add the URL of %s for the other members", name), "--peer-urls", "https://10.0.0.4:2380")
@@ -73,7 +74,7 @@ func (o *memberAddOptions) complete(name string) (err error) {
 func nameOfMember(name string) error {
 	odd := func(r rune) bool { return r == '=' || r == ',' || unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	if name == "" || strings.ContainsFunc(name, odd) {
-		return usagef("%q can't be a member's name: leave out spaces, commas and =", name)
+		return fmt.Errorf("%q can't be a member's name: leave out spaces, commas and =", name)
 	}
 	return nil
 }

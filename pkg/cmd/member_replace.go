@@ -67,7 +67,7 @@ func (o *memberReplaceOptions) complete() (err error) {
 	}
 	if o.name != "" {
 		if err := nameOfMember(o.name); err != nil {
-			return again(err, "--name", "node3")
+			return again(mistake{err}, "--name", "node3")
 		}
 	}
 	_, err = parsePeerURLs(o.peers)

@@ -92,7 +92,7 @@ func (o *objectOptions) complete(args []string) error {
 		return againWithout(usagef("%q and %q: name one object at a time", args[0], args[1]), args[1])
 	}
 	if !both || kind == "" || name == "" || strings.Contains(name, "/") {
-		return withHint(usagef("%q is not TYPE/NAME, such as namespace/shop", args[0]), "for example: %s", command.Again().For("namespace/shop"))
+		return usagef("%q is not TYPE/NAME, such as namespace/shop", args[0]).hint("for example: %s", command.Again().For("namespace/shop"))
 	}
 	o.named = name
 	return o.completeType(kind)
@@ -108,7 +108,7 @@ func (o *objectOptions) completeType(kind string) error {
 	if o.at != "" {
 		var err error
 		if o.when, err = parseWhen(o.at, o.now()); err != nil {
-			return again(err, "--at", "1h")
+			return again(mistake{err}, "--at", "1h")
 		}
 	}
 	o.object = schema.ParseGroupResource(kind)

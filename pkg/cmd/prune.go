@@ -53,7 +53,7 @@ func newPruneCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.keep.rules.IsZero() {
-				return withHint(usagef("a rule for what to keep is missing"), "for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without("--yes"))
+				return usagef("a rule for what to keep is missing").hint("for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without("--yes"))
 			}
 			return o.run(c.Context())
 		},

@@ -83,7 +83,7 @@ func newRecoverCommand(s *session) *cobra.Command {
 
 func (o *recoverOptions) complete(args []string) error {
 	if !o.onNode && (o.Survivor || o.source.fromDataDir != "") {
-		return withHint(usagef("--from-this-node and --from-data-dir work only as root on a control plane node"),
+		return usagef("--from-this-node and --from-data-dir work only as root on a control plane node").hint(
 			"run this there: %s", command.Again("--on-node").Without("--ssh"))
 	}
 	archive := o.source.location != "" || len(args) > 0 && isLocation(args[0])

@@ -167,7 +167,7 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 		o.notice("%s needs a temporary privileged pod (image %s)", pod.Node, shell.Image)
 	}
 	if !o.yes && !o.atTerminal() {
-		return nil, withHints(usagef("these pods need confirmation, and there is no terminal to ask"),
+		return nil, usagef("these pods need confirmation, and there is no terminal to ask").hints(
 			command.Textf("to allow them, and all that the command does: %s", command.Again("--yes")), bySSH)
 	}
 	return shells, o.agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? That stops nothing.", main.Namespace), o.yes)

@@ -56,19 +56,19 @@ func (f *momentFlags) completeMoment(now time.Time) (err error) {
 		if f.given() == 0 {
 			return again(usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), "--latest")
 		}
-		err := usagef("--latest, --to-time and --to-revision can't be combined: keep only one of them")
+		m := usagef("--latest, --to-time and --to-revision can't be combined: keep only one of them")
 		if f.toTime != "" {
-			return againWithout(err, "--latest", "--to-revision")
+			return againWithout(m, "--latest", "--to-revision")
 		}
-		return againWithout(err, "--latest")
+		return againWithout(m, "--latest")
 	}
 	if f.toRevision < 0 {
-		return withHint(usagef("--to-revision %d: use 1 or more", f.toRevision), "choose a revision from this list: %s", seeBackups)
+		return usagef("--to-revision %d: use 1 or more", f.toRevision).hint("choose a revision from this list: %s", seeBackups)
 	}
 	f.when = restore.When{Latest: f.latest, Revision: segment.Revision(f.toRevision), Now: now}
 	if f.toTime != "" {
 		if f.when.Time, err = parseMoment(f.toTime, now); err != nil {
-			return again(err, "--to-time", "1h")
+			return again(mistake{err}, "--to-time", "1h")
 		}
 	}
 	return nil
@@ -86,7 +86,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 				today = time.Date(now.Year(), now.Month(), now.Day()-1, t.Hour(), t.Minute(), t.Second(), 0, now.Location())
 			}
 			if repeated(today) || today.Hour() != t.Hour() {
-				return time.Time{}, usagef("%s is not clear, because summer time starts or ends then: write it with its offset, such as %s", text, today.Format(time.RFC3339))
+				return time.Time{}, fmt.Errorf("%s is not clear, because summer time starts or ends then: write it with its offset, such as %s", text, today.Format(time.RFC3339))
 			}
 			return today, nil
 		}
@@ -96,7 +96,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usagef("%q is not a time: write 14:03, 1h (one hour ago), or %s", text, now.UTC().Format(time.RFC3339))
+	return time.Time{}, fmt.Errorf("%q is not a time: write 14:03, 1h (one hour ago), or %s", text, now.UTC().Format(time.RFC3339))
 }
 
 // repeated reports whether the local clock shows the same time an hour earlier or later.

@@ -39,7 +39,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 		for _, c := range reached {
 			names = append(names, c.Name)
 		}
-		return running{}, withHint(usagef("there are %d etcd clusters: %s", len(reached), strings.Join(names, ", ")), "choose the one that the snapshot is from: %s", ofMain)
+		return running{}, usagef("there are %d etcd clusters: %s", len(reached), strings.Join(names, ", ")).hint("choose the one that the snapshot is from: %s", ofMain)
 	}
 	overview := etcd.Observe(ctx, reached[0].Sources(), o.timeout)
 	if err := ctx.Err(); err != nil {

@@ -63,14 +63,14 @@ func (o *restoreOptions) completeSource(args []string) error {
 	case o.fromDataDir != "" && (o.fromFile != "" || given):
 		return againWithout(usagef("--from-data-dir, --from-file and --archive can't be combined: keep only one of them"), "--from-data-dir")
 	case o.fromDataDir != "" && (o.latest || o.toTime != ""):
-		return withHint(usagef("--latest and --to-time work only with --archive; for a data directory, use --to-revision"), "run this: %s", toRevision)
+		return usagef("--latest and --to-time work only with --archive; for a data directory, use --to-revision").hint("run this: %s", toRevision)
 	case o.fromDataDir != "":
 		o.location = ""
 		return nil
 	case o.fromFile != "" && given:
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file", o.fromFile)
 	case o.fromFile != "" && (o.latest || o.toTime != ""):
-		return withHint(usagef("--latest and --to-time work only with --archive; for a snapshot file, use --to-revision"), "run this: %s", toRevision)
+		return usagef("--latest and --to-time work only with --archive; for a snapshot file, use --to-revision").hint("run this: %s", toRevision)
 	case o.fromFile == "" && o.location == "" && o.given() > 0:
 		return again(usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE with --to-revision"), "--archive", "s3://BUCKET/PREFIX")
 	case o.location != "" && o.fromFile == "":

@@ -100,9 +100,9 @@ func markArgsErrors(c *cobra.Command) {
 			case err == nil:
 				return nil
 			case !c.HasSubCommands():
-				return withHint(&usageError{err}, "write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
+				return mistake{err}.hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
 			}
-			return &usageError{err}
+			return mistake{err}.seeHelp(c)
 		}
 	}
 	for _, child := range c.Commands() {

@@ -69,10 +69,10 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 // complete parses the common flags.
 func (s *session) complete() (err error) {
 	if s.format, err = render.ParseFormat(s.output); err != nil {
-		return again(&usageError{err}, "--output", "json")
+		return again(mistake{err}, "--output", "json")
 	}
 	if s.colors, err = render.ParseColor(s.color); err != nil {
-		return again(&usageError{err}, "--color", "never")
+		return again(mistake{err}, "--color", "never")
 	}
 	s.log = slog.New(slog.DiscardHandler)
 	if s.verbosity > 0 {
@@ -143,7 +143,7 @@ func (s *session) refuseNamespace(what string, way []string) error {
 		way = []string{"--archive", "LOCATION"}
 	}
 	deleted := slices.Concat([]string{"tail"}, way, []string{"--deletes", "-n", *s.kube.Namespace})
-	return withHints(usagef("%s acts on the whole cluster, not on namespace %s: leave out -n", what, *s.kube.Namespace),
+	return usagef("%s acts on the whole cluster, not on namespace %s: leave out -n", what, *s.kube.Namespace).hints(
 		command.Textf("to see what was deleted in that namespace: %s", command.New(command.Nothing, deleted...)),
 		command.Textf("to choose an etcd in that namespace: %s", command.Again("--etcd", *s.kube.Namespace+"/NAME").Without("--namespace")))
 }

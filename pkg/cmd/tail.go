@@ -235,10 +235,10 @@ type bounds struct {
 
 func (o *tailOptions) within() (b bounds, err error) {
 	if b.from, b.fromRevision, err = o.bound(o.from); err != nil {
-		return b, again(err, "--from", "2h")
+		return b, again(mistake{err}, "--from", "2h")
 	}
 	if b.to, b.last, err = o.bound(o.to); err != nil {
-		return b, again(err, "--to", "1h")
+		return b, again(mistake{err}, "--to", "1h")
 	}
 	return b, nil
 }
@@ -254,7 +254,7 @@ func (o *tailOptions) bound(text string) (time.Time, segment.Revision, error) {
 	}
 	at, err := parseMoment(text, o.now())
 	if err != nil {
-		return at, 0, usagef("%q is neither a revision nor a time, such as 2026-07-25T14:30:00Z or 2h", text)
+		return at, 0, fmt.Errorf("%q is neither a revision nor a time, such as 2026-07-25T14:30:00Z or 2h", text)
 	}
 	return at, 0, nil
 }

@@ -93,7 +93,7 @@ func (t *target) complete(args []string) error {
 			return againWithout(usagef("both --etcd %s and the argument %s name a cluster: leave out one", t.name, args[0]), args[0])
 		}
 		if n, err := strconv.Atoi(args[0]); err == nil && t.verbosity > 0 {
-			return withHint(usagef("%d names a cluster here: write -v=%d", n, n), "run this: %s", command.Again(fmt.Sprintf("-v=%d", n)).Without(args[0]))
+			return usagef("%d names a cluster here: write -v=%d", n, n).hint("run this: %s", command.Again(fmt.Sprintf("-v=%d", n)).Without(args[0]))
 		}
 		if t.name == "" {
 			t.hintFlags.Cluster = append(t.hintFlags.Cluster, "--etcd", args[0])
@@ -116,11 +116,11 @@ func (t *target) complete(args []string) error {
 		return againWithout(usagef("--endpoints already chooses the etcd: omit --etcd, --all-etcd and the cluster's name"), "--etcd", "--all-etcd", t.name)
 	}
 	if (t.files.Cert == "") != (t.files.Key == "") {
-		err := usagef("--cert and --key are needed together: add the missing one")
+		m := usagef("--cert and --key are needed together: add the missing one")
 		if t.files.Cert == "" {
-			return again(err, "--cert", "client.crt")
+			return again(m, "--cert", "client.crt")
 		}
-		return again(err, "--key", "client.key")
+		return again(m, "--key", "client.key")
 	}
 	if err := t.checkOnNode(); err != nil {
 		return err
@@ -171,11 +171,11 @@ func (t *target) checkPods() error {
 }
 
 // withFiles adds to err the command line with certificate files instead of a flag.
-func (t *target) withFiles(err error, instead string) error {
+func (t *target) withFiles(m mistake, instead string) error {
 	if t.files != (connect.Files{}) {
-		return againWithout(err, instead)
+		return againWithout(m, instead)
 	}
-	return withHint(err, "run this: %s", command.Again("--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key").Without(instead))
+	return m.hint("run this: %s", command.Again("--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key").Without(instead))
 }
 
 // parseEndpoints accepts what etcdctl accepts: URLs, host:port, and host for port 2379. Without a scheme, the URL

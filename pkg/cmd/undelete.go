@@ -97,7 +97,7 @@ func (o *undeleteOptions) complete(args []string) error {
 	kind, name, named := strings.Cut(args[0], "/")
 	if o.labels != "" {
 		if named || len(args) > 1 {
-			return withHint(usagef("--selector chooses the objects: name only their type"), "for example: %s", command.Again().For("deployments"))
+			return usagef("--selector chooses the objects: name only their type").hint("for example: %s", command.Again().For("deployments"))
 		}
 		selector, err := labels.Parse(o.labels)
 		if err != nil {
@@ -125,7 +125,7 @@ func (o *undeleteOptions) complete(args []string) error {
 		o.selector.Names = append(o.selector.Names, arg)
 	}
 	if slices.ContainsFunc(o.selector.Names, func(name string) bool { return name == "" || strings.Contains(name, "/") }) {
-		return withHint(usagef("%q is not TYPE/NAME, such as namespace/shop", strings.Join(args, " ")), "for example: %s", command.Again().For("namespace/shop"))
+		return usagef("%q is not TYPE/NAME, such as namespace/shop", strings.Join(args, " ")).hint("for example: %s", command.Again().For("namespace/shop"))
 	}
 	return o.completeType(kind)
 }
@@ -221,7 +221,7 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 		err = api.Owns(ctx, client, target, 0)
 		switch other := errors.Is(err, undelete.ErrOtherCluster); {
 		case other && o.throughAPI:
-			return againWithout(err, "--through-api")
+			return withHint(err, "run this: %s", command.Again().Without("--through-api"))
 		case other:
 			o.notice("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
 			cluster.Kubernetes = nil
