@@ -1,0 +1,135 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	// The tests run the built program. With this import, go test doesn't reuse their results after it has changed.
+	_ "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+)
+
+// built is the program, built by TestMain.
+var built string
+
+// TestMain lets the test binary also be the demo, a member, and a program that does nothing.
+func TestMain(m *testing.M) {
+	switch {
+	case os.Args[0] == "demo", os.Args[0] == memberProgram:
+		main()
+	case len(os.Args) > 1 && os.Args[1] == "status":
+		os.Exit(0)
+	}
+	os.Exit(buildAndRun(m))
+}
+
+func buildAndRun(m *testing.M) int {
+	dir, err := os.MkdirTemp("", "demo-test-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer removeAll(dir) //nolint:errcheck // it is only a temporary folder
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
+	defer cancel()
+	built = filepath.Join(dir, "kubectl-etcd") // without .exe, as in the Makefile
+	if out, err := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", built, "../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
+		fmt.Fprintf(os.Stderr, "build the program: %v\n%s", err, out)
+		return 1
+	}
+	return m.Run()
+}
+
+// demoCommand returns the demo as a process. The test fails if that leaves a temporary file.
+func demoCommand(t *testing.T, args ...string) *exec.Cmd {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	tmp := t.TempDir()
+	t.Cleanup(func() {
+		if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+			t.Errorf("the demo has not cleaned up: %v, %v", left, err)
+		}
+	})
+	cmd := exec.CommandContext(t.Context(), self, args...)
+	cmd.Args[0] = "demo"
+	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, "TMP="+tmp, "NO_COLOR=1")
+	return cmd
+}
+
+func exitCode(t *testing.T, err error) int {
+	t.Helper()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return 0
+}
+
+func TestDemo(t *testing.T) {
+	t.Parallel()
+	cmd := demoCommand(t, "-program", built)
+	home := t.TempDir()
+	missing := filepath.Join(home, "missing")
+	// Each of the last three would make the demo fail, if it reached the program or etcd.
+	cmd.Env = append(cmd.Env, "HOME="+home, "KUBECONFIG="+missing,
+		"KUBECTL_ETCD_SIGN_KEY="+missing, "ETCDCTL_USER=name-without-password", "ETCD_NAME=other")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	rest := string(out)
+	for _, want := range []string{
+		"$ kubectl etcd status", "healthy: 3 of 3 members", "# Checked: three members",
+		"$ kubectl etcd tune --suggest", "SUGGESTED", "# Checked: it measured",
+		"$ kubectl etcd backup -f snapshot.db", "ok: snapshot in snapshot.db", "# Checked: etcd's own etcdutl",
+		"$ kubectl etcd backup --follow", "  base ", "  segment ", "# Checked: the full backup",
+		"$ kubectl etcd tail --deletes", "$ kubectl etcd undelete namespace/shop", "ok: namespace shop is back", "# Checked: all 5 objects",
+		"$ kubectl etcd restore --latest", "ok: 3 data directories", "healthy: 3 of 3 members", "# Checked: each member",
+		"# All checks passed", "make demo-cluster",
+	} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing, or too early:\n%s", want, out)
+		}
+	}
+	if left, err := os.ReadDir(home); err != nil || len(left) > 0 {
+		t.Errorf("the demo has written to the user's home: %v, %v", left, err)
+	}
+}
+
+func TestExitCodes(t *testing.T) {
+	t.Parallel()
+	idle, err := os.Executable() // see TestMain
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		args []string
+		code int
+		want string
+	}{
+		"a program that does nothing": {[]string{"-program", idle}, exitFailed, "error: THE DEMO FAILED: step 2 "},
+		"no program":                  {[]string{"-program", filepath.Join(t.TempDir(), "missing")}, exitUsage, "hint: run make demo"},
+		"a folder":                    {[]string{"-program", t.TempDir()}, exitUsage, "hint: run make demo"},
+		"an argument":                 {[]string{built}, exitUsage, "-program FILE"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := demoCommand(t, c.args...).CombinedOutput()
+			if code := exitCode(t, err); code != c.code || !bytes.Contains(out, []byte(c.want)) || bytes.Contains(out, []byte("passed")) {
+				t.Errorf("exit code %d, want %d and %q:\n%s", code, c.code, c.want, out)
+			}
+		})
+	}
+}
