@@ -23,7 +23,7 @@ var tuneColumns = []render.Column{
 	{Title: "REASON", Below: true},
 }
 
-var writeColumns = []render.Column{{Title: "MEMBERS", Right: true}, {Title: "CAN LOSE", Right: true}, {Title: "A WRITE TAKES", Right: true}, {Title: "NOTE"}}
+var writeColumns = []render.Column{{Title: "MEMBERS", Right: true}, {Title: "CAN LOSE", Right: true}, {Title: "A WRITE TAKES", Right: true}, {Title: "NOTE", Below: true}}
 
 // rttColumns are the columns of viewRTTs.
 var rttColumns = []render.Column{
