@@ -48,7 +48,8 @@ func TestStopsEarly(t *testing.T) {
 				t.Errorf("exit code %d, want %d:\n%s", code, c.code, &stderr)
 			}
 			if err := syscall.Kill(-cmd.Process.Pid, 0); !errors.Is(err, syscall.ESRCH) {
-				t.Errorf("the demo has left processes: %v", syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL))
+				t.Error("the demo has left processes")
+				_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // they may have ended meanwhile
 			}
 		})
 	}
