@@ -21,35 +21,60 @@ const (
 	long     = "^(TestExamples|TestEventsCluster)$"
 )
 
-// quick returns what make test runs. Journeys mostly wait, so the other tests run at the same time.
-func quick() []step {
-	return []step{{
-		name: "make test",
-		calls: []call{
-			{args: []string{"-short", "-tags=e2e", "-run=" + journeys, "./test/e2e"}, again: true},
-			{args: []string{"-short", "-parallel=8", "./..."}, nice: true, again: true},
-		},
-	}}
+// unsteady returns the tests on a cluster that are repeated once if they fail, each with its reason. A test belongs here
+// only if its failure is understood, and is no fault of the product or the test.
+func unsteady() map[string]string {
+	const slowRead = "on a busy machine, a read through etcdctl in a pod can take longer than the 5 s that it gets"
+	return map[string]string{
+		"TestMemberRefusals":        slowRead,
+		"TestExamples":              slowRead + ", and Kubernetes can compact between two examples",
+		"TestTuneMeasuresDistances": "a busy machine adds milliseconds to the round trips that it measures",
+		"TestDefragUnderLoad":       "on a busy machine, a member can pause for longer than the 7 s that etcd gives a write",
+	}
 }
 
-// rest returns what make test-all runs after that, the most valuable first.
-func rest() []step {
+// steps returns what make test-all runs, the most valuable first. make test runs the first step.
+func steps() []step {
 	return []step{
-		{"the journeys into the past", 17 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + past, "./test/e2e"}, again: true}}},
-		{"the journeys of the agent", 30 * time.Minute, []call{{args: []string{"-short", "-vet=all", "-tags=e2e", "-run=" + agents, "./test/e2e"}, again: true}}},
-		{"the other journeys", 29 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-skip=" + strings.Join([]string{journeys, agents, past, recovery, matrix, long}, "|"), "./test/e2e"}, again: true}}},
-		{"the journeys of recover", 30 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + recovery, "./test/e2e"}, again: true}}},
-		{"the longest journeys", 14 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-run=" + long, "./test/e2e"}, again: true}}},
-		{"every version of etcd", 4 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "./test/e2e/versions"}}}},
-		{"the store's contract on MinIO and SeaweedFS", 3 * time.Minute, []call{{args: []string{"-vet=all", "-tags=stores", "-run=^TestContractOf(MinIO|SeaweedFS)$", "./pkg/store"}, again: true}}},
-		{"everything without a cluster, with the race detector", 15 * time.Minute, []call{{args: []string{"-vet=all", "-race", "-parallel=8", "./..."}, again: true}}},
-		{"the memory of at", 4 * time.Minute, []call{{args: []string{"-run=^TestMemory$", "./pkg/past/serve"}}}},
-		{"the image and the k9s plugins", time.Minute, []call{
-			{dir: "test/image", args: []string{"-vet=all", "./..."}},
-			{dir: "test/k9s", args: []string{"-vet=all", "./..."}},
+		// Journeys mostly wait, so the other tests run at the same time.
+		{"test", "all packages without their slow tests, and the main journeys", 0, []call{
+			e2e("-short", "-run="+journeys),
+			{flags: []string{"-short", "-parallel=8"}, packages: []string{"./..."}, servers: true},
 		}},
-		{"the test cluster itself", 6 * time.Minute, []call{{args: []string{"-vet=all", "-tags=e2e", "-p=1", "./test/cluster/..."}, cached: true, again: true}}},
-		{"the release", 15 * time.Minute, []call{{args: []string{"-vet=all", "-tags=release", "./test/release/..."}}}},
-		{"interrupted recoveries", 18 * time.Minute, []call{{args: []string{"-short", "-tags=e2e", "-run=" + matrix, "./test/e2e"}, again: true}}},
+		// It has no price, so that no data race passes because the machine was slow.
+		{"race", "the product's packages without their slow tests, with the race detector", 0, []call{
+			{flags: []string{"-short", "-race", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, servers: true},
+		}},
+		{"past", "the journeys into the past", 17 * time.Minute, []call{e2e("-vet=all", "-run="+past)}},
+		{"slow", "all packages with their slow tests and the race detector", 15 * time.Minute, []call{
+			{flags: []string{"-vet=all", "-race", "-parallel=8"}, packages: []string{"./..."}, servers: true},
+		}},
+		{"agent", "the journeys of the agent", 30 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+agents)}},
+		{"others", "the other journeys", 29 * time.Minute, []call{
+			e2e("-vet=all", "-skip="+strings.Join([]string{journeys, agents, past, recovery, matrix, long}, "|")),
+		}},
+		{"recover", "the journeys of recover", 30 * time.Minute, []call{e2e("-vet=all", "-run="+recovery)}},
+		{"long", "the longest journeys", 14 * time.Minute, []call{e2e("-vet=all", "-run="+long)}},
+		{"versions", "every version of etcd", 4 * time.Minute, []call{
+			{flags: []string{"-vet=all", "-tags=e2e"}, packages: []string{"./test/e2e/versions"}, cluster: true},
+		}},
+		{"stores", "the store's contract on MinIO and SeaweedFS", 3 * time.Minute, []call{
+			{flags: []string{"-vet=all", "-tags=stores", "-run=^TestContractOf(MinIO|SeaweedFS)$"}, packages: []string{"./pkg/store"}},
+		}},
+		{"memory", "the memory of at", 4 * time.Minute, []call{{flags: []string{"-run=^TestMemory$"}, packages: []string{"./pkg/past/serve"}}}},
+		{"image", "the image and the k9s plugins", time.Minute, []call{
+			{dir: "test/image", flags: []string{"-vet=all"}, packages: []string{"./..."}},
+			{dir: "test/k9s", flags: []string{"-vet=all"}, packages: []string{"./..."}},
+		}},
+		{"cluster", "the test cluster itself", 6 * time.Minute, []call{
+			{flags: []string{"-vet=all", "-tags=e2e", "-p=1"}, packages: []string{"./test/cluster/..."}, cluster: true, cached: true},
+		}},
+		{"release", "the release", 15 * time.Minute, []call{{flags: []string{"-vet=all", "-tags=release"}, packages: []string{"./test/release/..."}}}},
+		{"interrupted", "interrupted recoveries", 18 * time.Minute, []call{e2e("-short", "-run="+matrix)}},
 	}
+}
+
+// e2e returns a call of the journeys.
+func e2e(flags ...string) call {
+	return call{flags: append([]string{"-tags=e2e"}, flags...), packages: []string{"./test/e2e"}, cluster: true}
 }

@@ -1,0 +1,200 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// sample has the tests that the runner runs here. Those that call first fail only the first time.
+const sample = `package m
+
+import (
+	"fmt"
+	"os"
+	"testing"
+)
+
+func first(t *testing.T) bool { return os.Mkdir(t.Name()+".ran", 0o700) == nil }
+
+func TestSound(t *testing.T)   { first(t); t.Log("chatter") }
+func TestJourney(t *testing.T) { first(t) }
+func TestBroken(t *testing.T)  { t.Run("part", func(t *testing.T) { t.Error("each time") }) }
+func TestSkips(t *testing.T)   { t.Log("chatter"); t.Skip("only root can") }
+
+func TestListed(t *testing.T) {
+	if first(t) {
+		t.Error("the first time")
+	}
+}
+
+func TestUnlisted(t *testing.T) {
+	if first(t) {
+		t.Error("the first time")
+	}
+}
+
+func TestRaces(t *testing.T) {
+	if first(t) {
+		t.Error("the plugin said:\nWARNING: DATA RACE")
+	}
+}
+
+func TestRacesQuietly(t *testing.T) {
+	if first(t) {
+		t.Error("the plugin ended: exit status 66")
+	}
+}
+
+func TestBesideARace(*testing.T) { fmt.Fprintln(os.Stderr, "WARNING: DATA RACE") }
+
+func TestPanics(t *testing.T) {
+	if first(t) {
+		panic("the first time")
+	}
+}
+`
+
+// lab is a runner with a module of its own, and with nothing to build.
+type lab struct {
+	runner
+	dir   string
+	out   strings.Builder
+	built bool // Kubernetes
+}
+
+func newLab(t *testing.T) *lab {
+	t.Helper()
+	l := &lab{dir: t.TempDir()}
+	l.write(t, "go.mod", "module example.com/m\n")
+	l.write(t, "m_test.go", sample)
+	l.began, l.results.out = time.Now(), &l.out
+	l.unsteady = map[string]string{"TestListed": "it is slow", "TestBroken": "x", "TestRaces": "x", "TestRacesQuietly": "x", "TestPanics": "x"}
+	l.buildCluster = func() error { l.built = true; return nil }
+	return l
+}
+
+func (l *lab) write(t *testing.T, name, content string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(l.dir, name), []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (l *lab) tests(names string, cluster bool) call {
+	return call{dir: l.dir, flags: []string{"-vet=off", "-run=^Test(" + names + ")$"}, packages: []string{"."}, cluster: cluster}
+}
+
+func (l *lab) ran(test string) bool {
+	_, err := os.Stat(filepath.Join(l.dir, test+".ran"))
+	return err == nil
+}
+
+// expect runs the steps, and checks the verdict and what is printed. It returns the summary.
+func (l *lab) expect(t *testing.T, passes bool, says string, plan ...step) string {
+	t.Helper()
+	passed := l.run(plan)
+	before := l.out.Len()
+	l.results.write()
+	all := l.out.String()
+	if summary := all[before:]; passed != passes || strings.Contains(summary, "FAIL") == passes || !strings.Contains(all, says) || strings.Contains(all, "chatter") {
+		t.Errorf("passed: %t, want %t and %q, and nothing of the tests that pass:\n%s", passed, passes, says, all)
+	}
+	return all[before:]
+}
+
+func TestSecondTries(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		tests           string
+		cluster, passes bool
+		says            string
+	}{
+		"listed":                  {"Sound|Listed", true, true, "passed only the second time: TestListed (it is slow)"},
+		"without a cluster":       {"Listed", false, false, "the first time"},
+		"not listed":              {"Unlisted", true, false, "the first time"},
+		"beside one that is not":  {"Listed|Unlisted", true, false, "--- FAIL: TestUnlisted"},
+		"fails twice":             {"Sound|Broken", true, false, "each time"},
+		"a race in the plugin":    {"Races", true, false, "DATA RACE"},
+		"the exit code of a race": {"RacesQuietly", true, false, "exit status 66"},
+		"a race in another test":  {"Listed|BesideARace", true, false, "DATA RACE"},
+		"a panic":                 {"Panics", true, false, "panic: the first time"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			l.expect(t, test.passes, test.says, step{calls: []call{l.tests(test.tests, test.cluster)}})
+		})
+	}
+}
+
+func TestNoSecondTryWithTheRaceDetector(t *testing.T) {
+	r, first := runner{unsteady: map[string]string{"TestListed": "x"}}, &output{failed: []string{"TestListed"}}
+	if !r.mayRepeat(call{cluster: true}, first) || r.mayRepeat(call{cluster: true, flags: []string{"-race"}}, first) {
+		t.Error("want a second try only without -race")
+	}
+}
+
+func TestWithoutACluster(t *testing.T) {
+	t.Parallel()
+	const skips = "skipped: only root can\n\texample.com/m TestSkips\nskipped: this is user 1000\n\tthe tests on a cluster (step test)\n"
+	for ci, end := range map[bool]string{false: skips, true: skips + "\nFAIL\ttest: CI=true, but the cluster was skipped; run as root on Linux, or pass -no-cluster\n"} {
+		l := newLab(t)
+		l.noCluster, l.needCluster = errors.New("this is user 1000"), ci
+		summary := l.expect(t, !ci, "ok  \texample.com/m", step{name: "test", calls: []call{l.tests("Journey", true), l.tests("Sound|Skips", false)}})
+		if !strings.HasSuffix(summary, end) || l.built || l.ran("TestJourney") || !l.ran("TestSound") {
+			t.Errorf("CI=%t: built Kubernetes: %t, ran the journey: %t, and the rest: %t:\n%s", ci, l.built, l.ran("TestJourney"), l.ran("TestSound"), summary)
+		}
+	}
+}
+
+func TestSkippingEverythingFails(t *testing.T) {
+	l := newLab(t)
+	l.noCluster = errors.New("this is user 1000")
+	l.expect(t, false, "every step was skipped", step{calls: []call{l.tests("Journey", true)}})
+}
+
+func TestWithin(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.began, l.within = time.Now().Add(-2*time.Hour), time.Hour
+	l.expect(t, true, "skipped: no time was left\n\tthe rest (step rest, about 1s)\n",
+		step{calls: []call{l.tests("Sound", false)}}, step{"rest", "the rest", time.Second, []call{l.tests("Journey", true)}})
+	if !l.ran("TestSound") || l.ran("TestJourney") || l.built {
+		t.Error("when the time is over, want only the step without a price")
+	}
+	l.within = 4 * time.Hour
+	l.expect(t, true, "(step long, about 3h0m0s)",
+		step{"long", "", 3 * time.Hour, []call{l.tests("Broken", false)}}, step{"short", "", time.Hour, []call{l.tests("Journey", true)}})
+	if !l.ran("TestJourney") || !l.built {
+		t.Error("a step that fits has not run after one that does not")
+	}
+}
+
+func TestStepsGoOnAfterAFailure(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	summary := l.expect(t, false, "=== TestBroken/part\n", step{calls: []call{l.tests("Broken", false)}}, step{calls: []call{l.tests("Sound", false)}})
+	if !strings.HasPrefix(summary, "\nok  \texample.com/m") || !strings.Contains(summary, "\n\nFAIL\texample.com/m") {
+		t.Errorf("want the failure last:\n%s", summary)
+	}
+}
+
+func TestWhatCannotBeBuiltFails(t *testing.T) {
+	t.Parallel()
+	broken := func() error { return errors.New("no network") }
+	l := newLab(t)
+	l.buildCluster, l.buildServers = broken, broken
+	l.expect(t, false, "FAIL\ta: no network\nFAIL\tb: no network\n", step{name: "a", calls: []call{l.tests("Journey", true)}}, step{name: "b", calls: []call{{servers: true}}})
+
+	l = newLab(t)
+	l.write(t, "bad_test.go", "package m\n\nvar _ = nothing\n")
+	l.expect(t, false, "undefined: nothing", step{calls: []call{l.tests("Listed", true)}})
+
+	l = newLab(t)
+	l.write(t, "go.mod", "nonsense\n")
+	l.expect(t, false, "nonsense", step{calls: []call{l.tests("Sound", false)}})
+}

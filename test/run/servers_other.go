@@ -1,0 +1,6 @@
+//go:build !unix
+
+package main
+
+// buildServers builds nothing, because the tests that need a server skip themselves on this system.
+func buildServers() error { return nil }
