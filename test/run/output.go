@@ -121,10 +121,10 @@ const module = "github.com/kubectl-etcd/kubectl-etcd/"
 // position is what package testing puts before each message.
 var position = regexp.MustCompile(`^\s+\S+\.go:\d+: `)
 
-// reason returns the message of t.Skip, which is the last one that the test has logged.
+// reason returns the message of t.Skip, which is the last one that the test has logged. Only testscript logs after it.
 func reason(said []string) string {
 	for _, text := range slices.Backward(said) {
-		if at := position.FindString(text); at != "" && strings.TrimSpace(text[len(at):]) != "" {
+		if at := position.FindString(text); at != "" && !strings.Contains(at, "testscript.go:") {
 			return strings.TrimSpace(text[len(at):])
 		}
 	}
