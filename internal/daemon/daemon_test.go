@@ -27,6 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // site is an etcd with agents, and their archive in a folder.
@@ -253,6 +254,7 @@ func (s *site) takeStoreAway() (back func()) {
 
 func (s *site) link(target string) {
 	s.t.Helper()
+	needs.Unix(s.t, "replacing a symbolic link")
 	if err := errors.Join(os.Symlink(target, s.dir+".new"), os.Rename(s.dir+".new", s.dir)); err != nil {
 		s.t.Fatal(err)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // testTimeout is long: only a failing test reaches it.
@@ -98,6 +99,7 @@ func checkFile(t *testing.T, report *backup.Report) {
 }
 
 func TestSaveFile(t *testing.T) {
+	needs.Unix(t, "file modes")
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	cluster.Fill(100, 10<<10)
 	dir := t.TempDir()

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestAtUsage(t *testing.T) {
@@ -63,6 +64,8 @@ func TestParseWhen(t *testing.T) {
 
 // History that etcd no longer has comes from the archive.
 func TestAt(t *testing.T) {
+	needs.Unix(t, "sh")
+	needs.Programs(t, "kubectl")
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})
 	client := cluster.Open(cluster.Leader()).Raw()

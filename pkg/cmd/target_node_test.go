@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const pki = "etc/kubernetes/pki/etcd"
@@ -216,6 +217,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 
 // The first certificate that is good is used; what is wrong with the others is reported.
 func TestOnNodeCertificates(t *testing.T) {
+	needs.Unix(t, "file modes")
 	d := newNodeDisk(t, 1)
 	year := time.Now().Add(365 * 24 * time.Hour)
 	probe := filepath.Join(d.root, pki, "healthcheck-client")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestQuote(t *testing.T) {
@@ -27,6 +28,7 @@ func TestQuote(t *testing.T) {
 
 // A shell reads back exactly the value that was quoted, even if the command was copied from a screen.
 func TestQuoteIsOneWord(t *testing.T) {
+	needs.Unix(t, "sh")
 	for _, value := range append(commandtest.Hostile(), "%s%%\\n", "two  blanks", "~", "*", "!x", "x\ty") {
 		line := "printf '%s|' " + command.Quote(value) + " " + command.Quote("next one")
 		if strings.ContainsFunc(line, func(r rune) bool { return !unicode.IsPrint(r) }) {

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	testneeds "github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // helperOpener returns an opener for a cluster whose nodes have the given images. It appends the
@@ -96,6 +97,7 @@ func TestHelperReadsOnceForTwoClusters(t *testing.T) {
 
 // If the etcd pod has a shell, no pod is created.
 func TestHelperUsesThePodsShell(t *testing.T) {
+	testneeds.Unix(t, "sh")
 	authority := etcdtest.NewAuthority(t, "etcd-ca")
 	pair := authority.Issue(etcdtest.Leaf{CommonName: "healthcheck"})
 	dir := t.TempDir()

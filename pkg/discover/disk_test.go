@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // copyNode copies a node's disk, so that a test can change it.
@@ -66,6 +68,7 @@ func TestRootIsALink(t *testing.T) {
 // A link on the node's disk leads to a file on that disk, even if this machine has a file with the same
 // path.
 func TestLinksOfFiles(t *testing.T) {
+	needs.Unix(t, "symbolic links from the root")
 	root, here := copyNode(t, "rke2"), t.TempDir()
 	link := func(name, content string) (target string) {
 		target = filepath.Join(here, filepath.Base(name))
@@ -123,6 +126,7 @@ func TestTwoManifestsOfOnePod(t *testing.T) {
 }
 
 func TestGlob(t *testing.T) {
+	needs.Unix(t, "symbolic links from the root")
 	root := t.TempDir()
 	for _, name := range []string{"b.yaml", "a.yaml", "c.yml"} {
 		writeFile(t, filepath.Join(root, "data/conf", name), "")

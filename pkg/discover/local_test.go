@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const onNode = "testdata/onnode/"
@@ -246,6 +248,7 @@ func TestNoSuchRoot(t *testing.T) {
 
 // A symbolic link on a mounted disk leads to a path on that disk.
 func TestLinksStayOnTheDisk(t *testing.T) {
+	needs.Unix(t, "symbolic links from the root")
 	root := t.TempDir()
 	for _, dir := range []string{"data/etcd", "var/lib", "loop"} {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o700); err != nil {

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // contents maps the names of the files in dir to their contents, followed by the mode if it is not 0600.
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
+	needs.Unix(t, "file modes")
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)

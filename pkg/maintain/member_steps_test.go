@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // firstManifest is etcd's manifest from kubeadm init, joinedManifest the one from kubeadm join.
@@ -63,6 +64,7 @@ func joiningIn(dir string) Joining {
 // TestNodeStepsMoveTheFiles runs the printed commands twice on a node's files: with etcd's manifest
 // in place or moved away, and with the old data, other data or none.
 func TestNodeStepsMoveTheFiles(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	for _, test := range []struct {
 		name     string
 		manifest string
@@ -133,6 +135,7 @@ func TestNodeStepsMoveTheFiles(t *testing.T) {
 
 // A kubelet that has not noticed that the manifest is gone may start etcd again.
 func TestNodeStepsWaitForTheKubelet(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	t.Parallel()
 	j := joiningIn(t.TempDir())
 	put(t, filepath.Join(j.Layout.ManifestDir, "etcd.yaml"), firstManifest)
@@ -149,6 +152,7 @@ func TestNodeStepsWaitForTheKubelet(t *testing.T) {
 
 // A manifest of another form or another member is not changed, and the command says so.
 func TestNodeStepsRefuseAnotherShape(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	for name, manifest := range map[string]string{
 		"flags in one line":             "spec: {containers: [{command: [etcd, --data-dir=/var/lib/etcd, --name=a]}]}\n",
 		"initial-cluster's value apart": strings.ReplaceAll(firstManifest, "--initial-cluster=", "--initial-cluster\n    - "),

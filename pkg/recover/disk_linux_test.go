@@ -7,20 +7,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestDiskFull fills the disk that contains a node's data and journal at each step. Before anything is stopped, that
 // ends the recovery. Later the node waits, and continues when there is space again.
 func TestDiskFull(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount a small disk")
-	}
 	t.Parallel()
-	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=512m"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH) })
+	disk := needs.SmallDisk(t, "512m")
 	p, snapshot := rollBack(t, disk)
 	ballast, err := os.Create(filepath.Join(disk, "ballast"))
 	if err != nil {

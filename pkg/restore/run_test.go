@@ -20,6 +20,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestRestoreOneMember(t *testing.T) {
@@ -192,6 +193,7 @@ func TestRestoreSetsVersions(t *testing.T) {
 }
 
 func TestRestoreIsPrivateAndLeavesNothingElse(t *testing.T) {
+	needs.Unix(t, "file modes")
 	source := etcdtest.StartServer(t)
 	source.Work(t, "a", 20)
 	path := source.Save(t)

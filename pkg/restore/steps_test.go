@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func kubeadmPlan(t *testing.T) *Plan {
@@ -107,6 +108,7 @@ func TestNextStepsNeedEveryMember(t *testing.T) {
 }
 
 func TestNextStepsAreShell(t *testing.T) {
+	needs.Unix(t, "sh")
 	o := StepOptions{DataDir: "/var/lib/it's etcd", ManifestDir: "/etc/my manifests", Kubectl: "kubectl --context 'a b'"}
 	for _, s := range NextSteps(kubeadmPlan(t), o) {
 		if len(s.Commands) == 0 || s.Title == "" {
@@ -123,6 +125,7 @@ func TestNextStepsAreShell(t *testing.T) {
 // TestNextStepsMoveTheFiles runs the printed commands on a node's files, from the running layout to
 // the restored one. The commands that wait for processes are tested on a real cluster.
 func TestNextStepsMoveTheFiles(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	source := etcdtest.StartServer(t)
 	source.Work(t, "/registry/a", 20)
 	health := startHealth(t)
@@ -192,6 +195,7 @@ func TestNextStepsMoveTheFiles(t *testing.T) {
 
 // The folder keeps the previous manifest of a member that was replaced.
 func TestDiscardKeepsWhatIsNotItsOwn(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	root := t.TempDir()
 	held := filepath.Join(root, "manifests.held")
 	if err := os.Mkdir(held, 0o700); err != nil {
@@ -281,6 +285,8 @@ func TestNextStepsOfTheOtherEtcd(t *testing.T) {
 // The step waits only for the etcd with this data directory. The directory belongs to this test,
 // because other etcds may run here.
 func TestNextStepsWaitForTheirEtcd(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
+	needs.Programs(t, "pgrep")
 	dir := t.TempDir()
 	for _, s := range NextSteps(kubeadmPlan(t), StepOptions{DataDirFlag: dir + "/etcd-events"}) {
 		if s.ID != "stopped" {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // stepOf returns a step of a plan with three members and the token t.
@@ -32,6 +33,7 @@ func stepOf(t *testing.T, id string, options StepOptions) runbook.Step {
 // TestSwapFromEveryState pastes the swap into a shell, which continues after a failed command:
 // whatever the state before, no data is lost, and none is moved away without new data.
 func TestSwapFromEveryState(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	const old, fresh, member = "member.old-t/snap/db", "member.new-t/snap/db", "member/snap/db"
 	whole := map[string]string{old: "old", member: "new"}
 	for _, tc := range []struct {
@@ -136,6 +138,7 @@ func planted(t *testing.T, dir string) map[string]string {
 // The next step deletes the old data, so neither a quorum nor a different number of members is
 // enough, whatever the exit code of status.
 func TestHealthyWaitsForEveryMember(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	dir := t.TempDir()
 	answers := filepath.Join(dir, "answers")
 	write(t, answers, []byte("1 of 3\n2 of 3\n3 of 4\n2 of 2\n3 3 of 3 3\n\n3 of 3\nnever asked\n"))
@@ -157,6 +160,7 @@ func TestHealthyWaitsForEveryMember(t *testing.T) {
 
 // The waiting command prints nothing meanwhile.
 func TestLookWaitsQuietly(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
 	dir := t.TempDir()
 	asked := filepath.Join(dir, "asked")
 	script := "#!/bin/sh\nif test -e " + asked + "; then exit 0; fi\ntouch " + asked + "\necho connection refused >&2\nexit 1\n"

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -25,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -113,8 +113,7 @@ func noise(n int) string {
 // TestDiskFull: if the scratch disk is full, no base is taken, the error says why, and changes are
 // still archived.
 func TestDiskFull(t *testing.T) {
-	small := t.TempDir()
-	mount(t, small, "1m")
+	small := needs.SmallDisk(t, "1m")
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	for i := range 40 {
@@ -139,21 +138,10 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-func mount(t *testing.T, dir, size string) {
-	t.Helper()
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", dir).CombinedOutput(); err != nil {
-		t.Fatalf("mount a small disk: %v: %s", err, out)
-	}
-	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
-			t.Errorf("unmount: %v: %s", err, out)
-		}
-	})
-}
-
 // TestKilledWriter kills a writer at fifty random moments. The archive is valid each time, and at
 // the end nothing is missing.
 func TestKilledWriter(t *testing.T) {
+	needs.Unix(t, "signals")
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
@@ -592,12 +580,12 @@ func TestSealed(t *testing.T) {
 
 // TestNothingPlain: while a Secret is captured, its value is on the disk only in etcd's own files.
 func TestNothingPlain(t *testing.T) {
+	needs.Linux(t, "/proc")
 	const secret = "plaintext-that-must-not-be-found"
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	a := newArchived(t, t.TempDir())
 	scratch := t.TempDir()
-	mount(t, scratch, "64m")
 	etcdtest.Put(t, client.Raw(), "before", secret)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -636,6 +624,7 @@ func TestNothingPlain(t *testing.T) {
 // TestDeepVerifyLeavesNoName: the files of verify --deep never have a name, so none is left if it
 // is killed.
 func TestDeepVerifyLeavesNoName(t *testing.T) {
+	needs.Linux(t, "/proc")
 	const secret = "plaintext-that-must-have-no-name"
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]

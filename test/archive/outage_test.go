@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 // TestOutage writes as fast as possible for $WRITE (6s), while the store is down for $OUTAGE of it
 // (3s). The memory of the writer, which is a separate process, stays small, and nothing is missing.
 func TestOutage(t *testing.T) {
+	needs.Linux(t, "/proc")
 	write, outage := duration(t, "WRITE", 6*time.Second), duration(t, "OUTAGE", 3*time.Second)
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Quota: 8 << 30})
 	client := cluster.Clients()[0]

@@ -1,5 +1,3 @@
-//go:build unix
-
 // Package azure runs an emulator of Azure's blob storage (Azurite, in memory) for tests. It needs
 // node and npm, so only tests with the build tag azurite use it.
 package azure
@@ -15,7 +13,6 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -34,10 +31,7 @@ type Server struct {
 // Start downloads the emulator if it is not in the cache, and starts it.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Azurite)
-	if err != nil {
-		t.Fatal(err)
-	}
+	dir := program(t)
 	s := &Server{Container: "archive"}
 	folder := t.TempDir()
 	s.Address = process.Serve(t, func(address string) *exec.Cmd { return command(dir, address, folder) }, s.create)

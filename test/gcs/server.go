@@ -1,5 +1,3 @@
-//go:build unix
-
 // Package gcs runs an emulator of Google Cloud Storage (fake-gcs-server, in memory) for
 // tests.
 package gcs
@@ -13,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -26,10 +23,7 @@ type Server struct {
 // Start builds the emulator if it is not in the cache, and starts it.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	bin, err := binaries.Ensure(t.Context(), t.Output(), binaries.FakeGCS)
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := program(t)
 	s := &Server{Bucket: "archive"}
 	seed := t.TempDir() // each folder in it becomes a bucket
 	if err := os.Mkdir(filepath.Join(seed, s.Bucket), 0o755); err != nil {

@@ -1,5 +1,3 @@
-//go:build unix
-
 // Package process runs a server for a test, as a child process that stops when the test ends.
 package process
 

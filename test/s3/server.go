@@ -1,5 +1,3 @@
-//go:build unix
-
 // Package s3 runs a real S3 server (versitygw, on a folder) for tests, and a Proxy that disturbs
 // the connections to it. The server itself always works, so tests can bypass the proxy to check
 // what it has stored.
@@ -18,7 +16,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -37,10 +34,7 @@ type Server struct {
 // Start builds the server if it is not in the cache, and starts it on an empty folder.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	bin, err := binaries.Ensure(t.Context(), t.Output(), binaries.VersityGW)
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := program(t)
 	s := &Server{Bucket: "archive", AccessKey: "test", SecretKey: rand.Text(), Dir: t.TempDir()}
 	if err := os.Mkdir(filepath.Join(s.Dir, s.Bucket), 0o755); err != nil {
 		t.Fatal(err)

@@ -49,6 +49,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	archives "github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 var update = flag.Bool("update", false, "write testdata/*.txt again")
@@ -526,6 +527,7 @@ func TestErrors(t *testing.T) {
 
 // Others on the machine can reach the port, and see the folder's name.
 func TestSecrecy(t *testing.T) {
+	needs.Unix(t, "file modes")
 	t.Parallel()
 	s := serveAt(t, etcdtest.StartServer(t), 1)
 	for path, want := range map[string]fs.FileMode{s.Kubeconfig(): 0o600, filepath.Dir(s.Kubeconfig()): 0o700 | fs.ModeDir} {

@@ -16,18 +16,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestChangesLeaveRoomForEtcd sends changes that are larger than the disk.
 func TestChangesLeaveRoomForEtcd(t *testing.T) {
-	node := &recover.Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount a small disk")
-	}
-	if err := syscall.Mount("tmpfs", node.DataDir, "tmpfs", 0, "size=48m"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(node.DataDir, syscall.MNT_DETACH) })
+	node := &recover.Node{DataDir: needs.SmallDisk(t, "48m"), Kubernetes: t.TempDir()}
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	etcdtest.Put(t, client, "k", "")
 	stream, err := client.Snapshot(t.Context())
