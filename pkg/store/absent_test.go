@@ -34,14 +34,9 @@ func TestForbiddenIsNotAbsent(t *testing.T) {
 
 // TestUnknownHostIsNotAbsent: gocloud.dev reports "not found" if an Azure host doesn't exist.
 func TestUnknownHostIsNotAbsent(t *testing.T) {
-	server := &azure.Server{Address: "no..host", Container: "archive"} // an invalid name, so no DNS request is sent
-	server.Login(t)
-	bucket, err := OpenBucket(t.Context(), server.URL(""), false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer bucket.Close()
-	_, err = bucket.objects(t.Context(), "")
+	t.Parallel()
+	bucket := openAt(t, "azblob", "http://no..host", nil, longLimit) // an invalid name, so no DNS request is sent
+	_, err := bucket.objects(t.Context(), "")
 	if dns := (*net.DNSError)(nil); !errors.As(err, &dns) || errors.Is(err, ErrNotFound) {
 		t.Errorf("list: %v, want the error of the name's look-up", err)
 	}

@@ -167,15 +167,34 @@ func TestWriterLearnsOfTheFirstStall(t *testing.T) {
 	}
 }
 
+// The server only counts bytes: on a busy machine, a real one can need longer for a part than the limit.
 func TestSlowSourceIsNoStall(t *testing.T) {
 	t.Parallel()
-	bucket := openBehind(t, s3.Start(t), "", 2*shortLimit, func(http.ResponseWriter, *http.Request) bool { return true })
+	var received atomic.Int64
+	var complete atomic.Bool
+	bucket := openAt(t, "s3", serve(t, func(w http.ResponseWriter, r *http.Request) {
+		n, err := io.Copy(io.Discard, r.Body)
+		switch {
+		case err != nil:
+			hangUp(w, r)
+		case r.URL.Query().Has("uploads"):
+			page(200, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")(w, r)
+		case r.Method == http.MethodPut:
+			received.Add(n)
+			w.Header().Set("ETag", `"1"`)
+		case r.Method == http.MethodPost:
+			complete.Store(true)
+			page(200, "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>")(w, r)
+		default:
+			refusal(404, "NoSuchKey")(w, r)
+		}
+	}), nil, longLimit)
 	err := bucket.put(t.Context(), "key", func(w io.Writer) error {
 		_, err := w.Write(make([]byte, inParts))
-		time.Sleep(3 * shortLimit)
+		time.Sleep(longLimit * 3 / 2)
 		return err
 	})
-	if err != nil {
-		t.Error(err)
+	if err != nil || !complete.Load() || received.Load() < inParts {
+		t.Errorf("%v; %d bytes have arrived, and the upload is complete: %t", err, received.Load(), complete.Load())
 	}
 }

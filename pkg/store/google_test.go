@@ -14,11 +14,12 @@ import (
 
 // TestGoogleGivesUp: Google's own client would retry forever.
 func TestGoogleGivesUp(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Int32
-	bucket := openAnswering(t, func(w http.ResponseWriter, _ *http.Request) {
+	bucket := openAt(t, "gs", serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		asked.Add(1)
 		http.Error(w, "in trouble", http.StatusServiceUnavailable)
-	})
+	}), nil, longLimit)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if _, err := bucket.objects(ctx, ""); err == nil || asked.Load() != 4 {

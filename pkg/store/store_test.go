@@ -21,24 +21,27 @@ import (
 	"gocloud.dev/blob/memblob"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/api/googleapi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/test/gcs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 // TestContract runs the same tests on every kind of bucket.
 func TestContract(t *testing.T) {
 	t.Run("memory", func(t *testing.T) {
-		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"})
+		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"}, upload(0))
 	})
 	t.Run("folder", func(t *testing.T) {
+		needs.Unix(t, "file modes")
 		dir := filepath.Join(t.TempDir(), "a", "b")
 		bucket, err := OpenBucket(t.Context(), dir, true)
 		if err != nil {
 			t.Fatal(err)
 		}
-		contract(t, bucket)
+		contract(t, bucket, upload(0))
 		err = filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -56,7 +59,10 @@ func TestContract(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	t.Run("S3", func(t *testing.T) { contractOfServer(t, s3.Start(t)) })
+	t.Run("S3", func(t *testing.T) {
+		server := s3.Start(t)
+		contractOfServer(t, server, asFile(server))
+	})
 	t.Run("S3 with a private CA", func(t *testing.T) {
 		server := s3.StartTLS(t)
 		ca, err := os.ReadFile(server.CAFile)
@@ -67,9 +73,9 @@ func TestContract(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		contract(t, bucket)
+		contract(t, bucket, asFile(server))
 	})
-	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t)) })
+	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t), upload(googleapi.MinUploadChunkSize)) })
 }
 
 // server is a store that a test has started.
@@ -78,13 +84,31 @@ type server interface {
 	URL(prefix string) string
 }
 
-func contractOfServer(t *testing.T, s server) {
+func contractOfServer(t *testing.T, s server, fill filler) {
 	s.Login(t)
 	bucket, err := OpenBucket(t.Context(), s.URL("some/prefix"), true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	contract(t, bucket)
+	contract(t, bucket, fill)
+}
+
+// filler stores one of the many objects that a test only lists.
+type filler func(ctx context.Context, bucket *Bucket, key string) error
+
+// upload is a filler for any store. Google's client allocates its whole buffer for each object; 0 is the usual size.
+func upload(buffer int) filler {
+	return func(ctx context.Context, bucket *Bucket, key string) error {
+		return bucket.WriteAll(ctx, key, []byte("x"), &blob.WriterOptions{BeforeWrite: bucket.ownerOnly, BufferSize: buffer})
+	}
+}
+
+// asFile is a filler that writes into the server's folder, which is much faster than a request.
+func asFile(server *s3.Server) filler {
+	return func(_ context.Context, _ *Bucket, key string) error {
+		path := filepath.Join(server.Dir, server.Bucket, "some/prefix", key)
+		return errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("x"), 0o600))
+	}
 }
 
 var mark = Mark{Revision: 7, Time: noon, Writer: 0xabcd}
@@ -128,7 +152,7 @@ func plantedAliases(t *testing.T, bucket *Bucket) {
 	}
 }
 
-func contract(t *testing.T, bucket *Bucket) {
+func contract(t *testing.T, bucket *Bucket, fill filler) {
 	t.Cleanup(func() { _ = bucket.Close() })
 	if err := bucket.Try(t.Context()); err != nil {
 		t.Fatal(err)
@@ -200,7 +224,7 @@ func contract(t *testing.T, bucket *Bucket) {
 	for _, size := range []int{1000, 17 << 20} { // in one request, and in parts
 		t.Run(fmt.Sprintf("object of %d bytes", size), func(t *testing.T) { objectOf(t, bucket, size) })
 	}
-	t.Run("pages", func(t *testing.T) { pages(t, bucket) })
+	t.Run("pages", func(t *testing.T) { pages(t, bucket, fill) })
 }
 
 // objectOf tests the operations on one object that the archive needs.
@@ -250,14 +274,12 @@ func first(ctx context.Context, bucket *Bucket, key string, length int64) ([]byt
 }
 
 // pages lists more objects than fit into one answer.
-func pages(t *testing.T, bucket *Bucket) {
+func pages(t *testing.T, bucket *Bucket, fill filler) {
 	const many = 1001
 	var group errgroup.Group
 	group.SetLimit(8)
 	for i := range many {
-		group.Go(func() error {
-			return bucket.WriteAll(t.Context(), fmt.Sprintf("pages/of/%04d", i), []byte("x"), &blob.WriterOptions{BeforeWrite: bucket.ownerOnly})
-		})
+		group.Go(func() error { return fill(t.Context(), bucket, fmt.Sprintf("pages/of/%04d", i)) })
 	}
 	if err := group.Wait(); err != nil {
 		t.Fatal(err)

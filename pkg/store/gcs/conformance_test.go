@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"gocloud.dev/blob/driver"
 	"gocloud.dev/blob/drivertest"
@@ -19,7 +20,7 @@ import (
 type emulated struct{ server *gcs.Server }
 
 func (e emulated) MakeDriver(ctx context.Context) (driver.Bucket, error) {
-	return open(ctx, &url.URL{Scheme: Scheme, Host: e.server.Bucket}, Options{})
+	return open(ctx, &url.URL{Scheme: Scheme, Host: e.server.Bucket}, Options{Pause: time.Millisecond})
 }
 
 func (emulated) MakeDriverForNonexistentBucket(ctx context.Context) (driver.Bucket, error) {
