@@ -15,18 +15,32 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
+// Every workflow passes actionlint, and pins its actions.
+func TestWorkflows(t *testing.T) {
+	workflows, err := filepath.Glob(filepath.Join(root, ".github/workflows/*"))
+	if err != nil || len(workflows) < 2 {
+		t.Fatalf("the workflows are %q, %v", workflows, err)
+	}
+	for _, workflow := range workflows {
+		name := ".github/workflows/" + filepath.Base(workflow)
+		command(t, nil, "go", "-C", root, "tool", "-modfile=test/release/actionlint/go.mod", "actionlint", "-shellcheck=", name)
+		content, err := os.ReadFile(workflow)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, use := range regexp.MustCompile(`uses: (\S+)`).FindAllStringSubmatch(string(content), -1) {
+			if !regexp.MustCompile(`@[0-9a-f]{40}$`).MatchString(use[1]) {
+				t.Errorf("%s: %s is not pinned to a commit", name, use[1])
+			}
+		}
+	}
+}
+
 // The workflow runs only for a tag. TestWorkflow checks what can be checked beforehand.
 func TestWorkflow(t *testing.T) {
-	workflow := filepath.Join(root, ".github/workflows/release.yaml")
-	command(t, nil, "go", "-C", root, "tool", "-modfile=test/release/actionlint/go.mod", "actionlint", "-shellcheck=", ".github/workflows/release.yaml")
-	content, err := os.ReadFile(workflow)
+	content, err := os.ReadFile(filepath.Join(root, ".github/workflows/release.yaml"))
 	if err != nil {
 		t.Fatal(err)
-	}
-	for _, use := range regexp.MustCompile(`uses: (\S+)`).FindAllStringSubmatch(string(content), -1) {
-		if !regexp.MustCompile(`@[0-9a-f]{40}$`).MatchString(use[1]) {
-			t.Errorf("%s is not pinned to a commit", use[1])
-		}
 	}
 	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
 	if err != nil {
