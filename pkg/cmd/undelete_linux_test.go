@@ -18,7 +18,7 @@ import (
 // again.
 func TestUndeleteAsksAgain(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for ten seconds")
+		t.Skip("slow, so only in make test-all: waits for ten seconds")
 	}
 	t.Parallel()
 	cluster, reach := upkeepCluster(t, etcdtest.Options{})

@@ -27,6 +27,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestMain is also what runs on the nodes of a plane: the test's own program, under other names.
@@ -232,8 +233,9 @@ var planes = make(chan struct{}, 4)
 // newPlane starts a control plane. The first nodes keep everything in the folders listed in disks.
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
+	needs.Linux(t, "/proc, and a loopback address for each node")
 	if testing.Short() {
-		t.Skip("real etcds start and stop for up to a minute")
+		t.Skip("slow, so only in make test-all: real etcds start and stop for up to a minute")
 	}
 	planes <- struct{}{}
 	t.Cleanup(func() { <-planes })

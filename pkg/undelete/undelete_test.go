@@ -693,7 +693,7 @@ func (i *interrupted) Range(ctx context.Context, span past.Span, revision int64)
 // outage doesn't end the wait.
 func TestAfterDeletionMadeAgain(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for ten seconds")
+		t.Skip("slow, so only in make test-all: waits for ten seconds")
 	}
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
@@ -719,7 +719,7 @@ func TestAfterDeletionMadeAgain(t *testing.T) {
 // and its volumes' disks are not destroyed in between.
 func TestAfterDeletion(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for ten seconds")
+		t.Skip("slow, so only in make test-all: waits for ten seconds")
 	}
 	c := newCluster(t)
 	objects := c.shopObjects()

@@ -27,7 +27,7 @@ func unsteady() map[string]string {
 	const slowRead = "on a busy machine, a read through etcdctl in a pod can take longer than the 5 s that it gets"
 	return map[string]string{
 		"TestMemberRefusals":        slowRead,
-		"TestExamples":              slowRead + ", and Kubernetes can compact between two examples",
+		"TestExamples":              slowRead,
 		"TestTuneMeasuresDistances": "a busy machine adds milliseconds to the round trips that it measures",
 		"TestDefragUnderLoad":       "on a busy machine, a member can pause for longer than the 7 s that etcd gives a write",
 	}
@@ -43,7 +43,7 @@ func steps() []step {
 		}},
 		// It has no price, so that no data race passes because the machine was slow.
 		{"race", "the product's packages without their slow tests, with the race detector", 0, []call{
-			{flags: []string{"-short", "-race", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, servers: true},
+			{flags: []string{"-short", "-vet=off", "-race", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, servers: true},
 		}},
 		{"past", "the journeys into the past", 17 * time.Minute, []call{e2e("-vet=all", "-run="+past)}},
 		{"slow", "all packages with their slow tests and the race detector", 15 * time.Minute, []call{

@@ -126,7 +126,7 @@ func TestKilled(t *testing.T) {
 // With 500,000 objects, the keys may be in memory, but not the values.
 func TestMemory(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes half a million objects")
+		t.Skip("slow, so only in make test-all: writes half a million objects")
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector multiplies the memory; make test-all runs this test without it")
