@@ -39,6 +39,8 @@ type Options struct {
 	Log func(event Event, text string)
 	// Tick is how often the agent looks at etcd and the store; 0 means 2 s. All other times are multiples of it.
 	Tick time.Duration
+	// Timeout is the least time that a request to etcd or the store gets, however short Tick is; 0 means 2 s.
+	Timeout time.Duration
 }
 
 // Event is the kind of a line in the log.
@@ -89,10 +91,10 @@ type Agent struct {
 
 // New returns an agent that doesn't run yet.
 func New(o Options) *Agent {
-	o.Tick = cmp.Or(o.Tick, 2*time.Second)
+	o.Tick, o.Timeout = cmp.Or(o.Tick, 2*time.Second), cmp.Or(o.Timeout, 2*time.Second)
 	return &Agent{
 		options:  o,
-		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, time.Second), clients: map[string]*etcd.Client{}},
+		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, o.Timeout), clients: map[string]*etcd.Client{}},
 		election: election{self: rand.Text(), patience: patience * o.Tick},
 		proving:  make(chan struct{}, 1), changed: make(chan struct{}),
 		looked: time.Now(), blind: trouble{err: errStarting, since: time.Now()},
@@ -260,7 +262,7 @@ func (a *Agent) readNote(ctx context.Context, cluster etcd.ID) (*note, error) {
 	return nil, a.options.Backup.Archive.Answers(get)
 }
 
-func (a *Agent) storeLimit() time.Duration { return max(a.ticks(storeLimit), 2*time.Second) }
+func (a *Agent) storeLimit() time.Duration { return max(a.ticks(storeLimit), a.options.Timeout) }
 
 func (a *Agent) put(ctx context.Context, name string, n note) error {
 	ctx, cancel := context.WithTimeout(ctx, a.storeLimit())

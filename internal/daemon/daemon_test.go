@@ -28,6 +28,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // site is an etcd with agents, and their archive in a folder.
@@ -54,7 +55,11 @@ func newSite(t *testing.T, members int) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := etcdtest.Start(t, members, etcdtest.Options{})
+	var options etcdtest.Options
+	if members > 1 {
+		options.Configure = steady.Leader
+	}
+	cluster := etcdtest.Start(t, members, options)
 	s := &site{t: t, cluster: cluster, raw: cluster.Open(0).Raw(), dir: filepath.Join(t.TempDir(), "store"), keys: store.Keys{Recipients: []age.Recipient{identity.Recipient()}}}
 	s.link(t.TempDir())
 	s.put()
@@ -98,7 +103,8 @@ func (s *site) start(member int, change func(*daemon.Options)) *running {
 	r, name := &running{}, fmt.Sprint("node", member)
 	options := daemon.Options{
 		Pod: "pod-" + name, Node: name, Endpoints: []string{s.cluster.Members[member].Endpoint().URL}, ProveEvery: time.Hour, Tick: 100 * time.Millisecond,
-		Log: func(event daemon.Event, text string) { s.t.Log(name, event, text) },
+		Timeout: 15 * time.Second, // a slow answer is no failure that a test expects
+		Log:     func(event daemon.Event, text string) { s.t.Log(name, event, text) },
 		Open: func(url string) (*etcd.Client, error) {
 			return etcd.Open(etcd.Endpoint{Name: url, URL: url, Dial: func(ctx context.Context) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(url, "https://"))
@@ -128,6 +134,10 @@ func (s *site) start(member int, change func(*daemon.Options)) *running {
 	s.agents = append(s.agents, r)
 	return r
 }
+
+// patient is for tests with several agents. A writer that can't run for seven ticks loses its turn, and on a busy machine
+// that happens if the ticks are short.
+func patient(o *daemon.Options) { o.Tick = 500 * time.Millisecond }
 
 // put makes a revision, and returns it.
 func (s *site) put() int64 {
@@ -199,10 +209,10 @@ func (s *site) prove(r *running, want agent.Outcome) agent.Proof {
 
 func TestAnotherTakesOver(t *testing.T) {
 	s := newSite(t, 3)
-	s.start(0, nil)
+	s.start(0, patient)
 	first := s.writerOf(s.put())
-	s.start(1, nil)
-	s.start(2, nil)
+	s.start(1, patient)
+	s.start(2, patient)
 	s.until("the others know the writer", func() bool { return s.agents[1].Report().Writer == "node0" && s.agents[2].Report().Writer == "node0" })
 	if proof := s.prove(first, agent.Passed); len(proof.Agree) != 3 {
 		t.Errorf("it has compared with %v, and was given only its own member", proof.Agree)
@@ -263,9 +273,9 @@ func (s *site) link(target string) {
 // The writer keeps what the store doesn't take, says so, and has the first turn afterwards.
 func TestStoreIsAway(t *testing.T) {
 	s := newSite(t, 1)
-	s.start(0, nil)
+	s.start(0, patient)
 	writer := s.writerOf(s.put())
-	standby := s.start(0, nil)
+	standby := s.start(0, patient)
 	s.until("the second is ready", func() bool { return standby.Report().Ready })
 	back := s.takeStoreAway()
 	lost := s.put()
