@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // TestMain makes the real main available to scripts, also as "kubectl etcd", so that
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 // TestScripts runs testdata/script against a real etcd with three members and TLS. There are
 // also API servers that refuse every request, and some that have no objects.
 func TestScripts(t *testing.T) {
-	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+	cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 	cluster.Fill(20, 100)
 	files := writeFiles(t, cluster)
 	var endpoints []string

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 func TestUpkeepUsage(t *testing.T) {
@@ -55,6 +56,9 @@ func TestUpkeepUsage(t *testing.T) {
 func upkeepCluster(t *testing.T, options etcdtest.Options) (*etcdtest.Cluster, []string) {
 	t.Helper()
 	options.Plain = true
+	if options.Configure == nil {
+		options.Configure = steady.Leader
+	}
 	c := etcdtest.Start(t, 3, options)
 	var endpoints []string
 	for _, m := range c.Members {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // sourcesOf returns the sources for a real cluster.
@@ -30,7 +31,7 @@ func sourcesOf(cluster *etcdtest.Cluster) Sources {
 // Collect gets all facts from real members. A dead member only costs its own timeout, and doesn't
 // affect the others.
 func TestCollect(t *testing.T) {
-	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+	cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 	cluster.Fill(20, 100)
 	sources := sourcesOf(cluster)
 	sources.Sample, sources.Deep = 2*time.Second, true

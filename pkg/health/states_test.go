@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // TestRealStates creates problems in a real etcd, and checks that each is found. For problems of
@@ -29,7 +30,7 @@ func TestRealStates(t *testing.T) {
 	}{
 		{"even members", "H01", start(2, etcdtest.Options{}), nil, Critical, "worse than 1"},
 		{"a member is down", "H02", func(t *testing.T) *etcdtest.Cluster {
-			cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+			cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 			cluster.Members[cluster.Follower()].Stop()
 			return cluster
 		}, nil, Warning, "no further voter may fail"},
@@ -41,14 +42,14 @@ func TestRealStates(t *testing.T) {
 			return cluster
 		}, nil, Warning, "is a learner: it does not answer"},
 		{"a member that never started", "H03", func(t *testing.T) *etcdtest.Cluster {
-			cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+			cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 			if _, err := cluster.Open(0).Raw().MemberAdd(t.Context(), []string{"http://127.0.0.1:1"}); err != nil {
 				t.Fatal(err)
 			}
 			return cluster
 		}, nil, Critical, "never started"},
 		{"no space", "H20", func(t *testing.T) *etcdtest.Cluster {
-			cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+			cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 			cluster.RaiseAlarm(cluster.Members[1].ID(), pb.AlarmType_NOSPACE)
 			return cluster
 		}, nil, Critical, "NOSPACE"},
@@ -142,7 +143,7 @@ func fragmented(t *testing.T) *etcdtest.Cluster {
 
 // churned starts a cluster, and changes its leader five times.
 func churned(t *testing.T) *etcdtest.Cluster {
-	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+	cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 	for range 5 {
 		leader, follower := cluster.Leader(), cluster.Follower()
 		if _, err := cluster.Open(leader).Raw().MoveLeader(t.Context(), uint64(cluster.Members[follower].ID())); err != nil {

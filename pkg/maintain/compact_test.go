@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 func TestPlanCompact(t *testing.T) {
@@ -61,7 +62,7 @@ func clockOf(value []byte) (time.Time, bool) {
 
 func TestCompact(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	client, raw := m[0].Client, m[c.Leader()].Client.Raw()
 	if at, err := client.CompactRevision(t.Context()); err != nil || at != 0 {
@@ -210,7 +211,7 @@ func TestPlanDisarm(t *testing.T) {
 
 func TestDisarm(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	observe := func() etcd.Overview { return etcd.Observe(t.Context(), m, patience) }
 	c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE)
@@ -245,7 +246,7 @@ func TestDisarmedAndRaisedAgain(t *testing.T) {
 // The sizes are checked again after the question, which may have been open for a long time.
 func TestDisarmLooksAgain(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE)
 	plan, forced := PlanDisarm(look(t, m), DisarmOptions{}), PlanDisarm(look(t, m), DisarmOptions{Force: true})

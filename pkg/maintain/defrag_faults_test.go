@@ -10,12 +10,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // A member with two endpoints is defragmented once.
 func TestDefragOfAMemberReachedTwice(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	c.Fill(10, 100)
 	m := membersOf(c)
 	for _, i := range []int{c.Leader(), c.Follower()} {
@@ -39,7 +40,7 @@ func TestDefragOfAMemberReachedTwice(t *testing.T) {
 // If a run is interrupted while the leadership moves, the report names the new leader.
 func TestDefragInterruptedAtTheLeader(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -83,7 +84,7 @@ func lined(t *testing.T, c *etcdtest.Cluster, m Members, name string) *etcdtest.
 // report says so.
 func TestDefragWhenTheWayBreaks(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -105,7 +106,7 @@ func TestDefragWhenTheWayBreaks(t *testing.T) {
 // A member that doesn't answer in time after its defragmentation is not waited for.
 func TestDefragOfAMemberThatFreezes(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -124,7 +125,7 @@ func TestDefragOfAMemberThatFreezes(t *testing.T) {
 // A change of the leader ends the run as soon as the member is healthy, not after a minute.
 func TestDefragEndsWhenTheLeaderChanges(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -151,7 +152,7 @@ func TestDefragEndsWhenTheLeaderChanges(t *testing.T) {
 // If --endpoints names only some members, the refusal says which ones to add.
 func TestDefragOfSomeEndpoints(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	one := c.Follower()
 	m = m[one : one+1]

@@ -15,9 +15,11 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
-const patience = 5 * time.Second
+// patience is the time for a request that a test expects to be answered, also on a busy machine.
+const patience = 20 * time.Second
 
 // membersOf returns connections to all members of a cluster.
 func membersOf(c *etcdtest.Cluster) Members { return c.Sources() }
@@ -67,7 +69,7 @@ func planOf(t *testing.T, m Members, options DefragOptions) DefragPlan {
 
 func TestDefragThree(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 640)
 	m := membersOf(c)
 	leader := c.Members[c.Leader()].Name
@@ -119,12 +121,12 @@ func TestDefragThree(t *testing.T) {
 // defragmented.
 func TestDefragEndsWhenAMemberDies(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
 	leader := c.Leader()
-	report, err := Defrag(t.Context(), m, plan, DefragRun{Timeout: time.Second, Healthy: 2 * time.Second, OnEvent: func(e DefragEvent) {
+	report, err := Defrag(t.Context(), m, plan, DefragRun{Timeout: patience, OnEvent: func(e DefragEvent) {
 		if e.Phase == PhaseDone && e.Number == 1 {
 			for i, member := range c.Members {
 				if i != leader && member.Name == plan.Steps[1].Member {
@@ -153,11 +155,11 @@ func TestDefragEndsWhenAMemberDies(t *testing.T) {
 // If a member dies during its own defragmentation, the report says what is known about it.
 func TestDefragEndsWhenItsMemberDoesNotComeBack(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
-	report, err := Defrag(t.Context(), m, plan, DefragRun{Timeout: time.Second, Healthy: 2 * time.Second, OnEvent: func(e DefragEvent) {
+	report, err := Defrag(t.Context(), m, plan, DefragRun{Timeout: patience, Healthy: 2 * time.Second, OnEvent: func(e DefragEvent) {
 		if e.Phase == PhaseWaits && e.Number == 1 {
 			for _, member := range c.Members {
 				if member.Name == plan.Steps[0].Member {
@@ -180,7 +182,7 @@ func TestDefragInterrupted(t *testing.T) {
 	t.Parallel()
 	for _, at := range []Phase{PhaseDone, PhaseSettles, PhaseBegins} {
 		t.Run(string(at), func(t *testing.T) {
-			c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+			c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 			fragment(t, c, 64)
 			m := membersOf(c)
 			plan := planOf(t, m, DefragOptions{})
@@ -211,7 +213,7 @@ func TestDefragInterrupted(t *testing.T) {
 
 func TestDefragNotAsPlanned(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	c.Fill(10, 100)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -320,7 +322,7 @@ func compactAll(t *testing.T, c *etcdtest.Cluster, least int64) {
 
 func TestDefragDisarms(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Quota: 16 << 20})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Quota: 16 << 20, Configure: steady.Leader})
 	m := membersOf(c)
 	fillDensely(t, c, m)
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 func lockedFor(t *testing.T, m Members) time.Duration {
@@ -21,7 +22,7 @@ func lockedFor(t *testing.T, m Members) time.Duration {
 // While one run continues, no other can start, through any member; afterwards it can.
 func TestDefragKeepsOthersAway(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	fragment(t, c, 64)
 	m := membersOf(c)
 	plan := planOf(t, m, DefragOptions{})
@@ -120,7 +121,7 @@ func TestLockOfTheNextRun(t *testing.T) {
 // A member that hangs doesn't prevent the renewal, however long the timeout is.
 func TestLockIsRenewedPastAMemberThatHangs(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	line := etcdtest.NewLine(c.Members[0].Addr())
 	endpoint := c.Members[0].Endpoint()
 	endpoint.Dial = line.Dial
@@ -183,7 +184,7 @@ func TestLockInterrupted(t *testing.T) {
 // With one of three members removed and one paused by a defragmentation, there would be no quorum.
 func TestLockKeepsTheMembers(t *testing.T) {
 	t.Parallel()
-	m := membersOf(etcdtest.Start(t, 3, etcdtest.Options{Plain: true}))
+	m := membersOf(etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader}))
 	l := take(t, m, patience)
 	plan := PlanRemove(look(t, m), found(t, look(t, m), "b"))
 	report, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 func look(t *testing.T, m Members) etcd.Overview {
@@ -40,7 +41,7 @@ func found(t *testing.T, o etcd.Overview, text string) etcd.MemberView {
 
 // A learner is added, started with the printed settings and promoted; then the leader is removed.
 func TestMembersComeAndGo(t *testing.T) {
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	c.Fill(50, 100)
 	m := membersOf(c)
 	fresh := c.Prepare()
@@ -90,7 +91,7 @@ func TestMembersComeAndGo(t *testing.T) {
 
 func TestReplaceTheLost(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 	c.Fill(50, 100)
 	m := membersOf(c)
 	lost := c.Members[c.Follower()]
@@ -114,7 +115,7 @@ func TestReplaceTheLost(t *testing.T) {
 // If a replacement is interrupted after the removal, the report says so, and the addition can be planned again.
 func TestInterruptedReplace(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	lost := c.Members[c.Follower()]
 	lost.Stop()
@@ -138,7 +139,7 @@ func TestInterruptedReplace(t *testing.T) {
 
 func TestMoveLeadership(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	to := c.Members[c.Follower()]
 	overview := look(t, m)
@@ -156,7 +157,7 @@ func TestMoveLeadership(t *testing.T) {
 // The leadership is not moved to a member that has died since the plan was made.
 func TestSuccessorDiedMeanwhile(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	to := c.Members[c.Follower()]
 	view := found(t, look(t, m), to.Name)
@@ -183,7 +184,7 @@ func TestMembersChangedMeanwhile(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+			c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 			m := membersOf(c)
 			plan := PlanRemove(look(t, m), found(t, look(t, m), "b"))
 			meanwhile(c, m)
@@ -202,7 +203,7 @@ func TestMembersChangedMeanwhile(t *testing.T) {
 // A call without an answer may have succeeded: the member list shows it.
 func TestMemberCallsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	leader := c.Members[c.Leader()]
 	line := etcdtest.NewLine(leader.Addr())
@@ -222,7 +223,7 @@ func TestMemberCallsWithoutAnAnswer(t *testing.T) {
 			time.AfterFunc(10500*time.Millisecond, line.Release)
 		}
 	}
-	run := MemberRun{Timeout: patience, OnEvent: mute}
+	run := MemberRun{Timeout: 5 * time.Second, OnEvent: mute} // shorter than the silence
 	report, err := ChangeMembers(t.Context(), m, PlanAdd(look(t, m), NewMember{Name: "d", PeerURLs: []string{"http://127.0.0.1:1"}}), run)
 	if err != nil || report.Added == nil || len(report.List) != 4 {
 		t.Fatalf("added: %+v, %v", report, err)
@@ -329,7 +330,7 @@ func namesOf(members []etcd.Member) (names []string) {
 // A lost member that came back while the user was asked is not removed.
 func TestReplacedCameBack(t *testing.T) {
 	t.Parallel()
-	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
+	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	m := membersOf(c)
 	lost := c.Members[c.Follower()]
 	lost.Stop()
