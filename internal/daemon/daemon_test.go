@@ -137,7 +137,7 @@ func (s *site) start(member int, change func(*daemon.Options)) *running {
 
 // patient is for tests with several agents. A writer that can't run for seven ticks loses its turn, and on a busy machine
 // that happens if the ticks are short.
-func patient(o *daemon.Options) { o.Tick = 500 * time.Millisecond }
+func patient(o *daemon.Options) { o.Tick = time.Second }
 
 // put makes a revision, and returns it.
 func (s *site) put() int64 {

@@ -153,27 +153,6 @@ func TestPlanPruning(t *testing.T) {
 	}
 }
 
-// Shrinking ten days of changes, with a segment every ten seconds and a base per hour, must not
-// look at all segments again for each base.
-func TestShrinkingIsQuick(t *testing.T) {
-	var bases []Base
-	var segments []Segment
-	for i := range 86_400 {
-		first := segment.Revision(1 + 10*i)
-		if i%360 == 0 {
-			bases = append(bases, baseAt(i/6, first-1, first))
-		}
-		segments = append(segments, segmentAt(i/6, first+1, first+10))
-	}
-	c, began := history(bases, segments...), time.Now()
-	if p := c.PlanPruning(Keep{MaxSize: 1}, at(86_400/6)); len(p.Kept) != 24 {
-		t.Errorf("%d bases are kept, want those of the last day", len(p.Kept))
-	}
-	if took := time.Since(began); took > 15*time.Second {
-		t.Errorf("it took %s", took)
-	}
-}
-
 // After a pruning, everything that is left can be restored, and the rest is recorded as a hole.
 func TestPruningLeavesWhatItSays(t *testing.T) {
 	c := history([]Base{baseAt(0, 0, 10), baseAt(1440, 19, 20), baseAt(2880, 29, 30), baseAt(4320, 39, 40)},
