@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,20 +62,36 @@ func TestStoreFaults(t *testing.T) {
 func TestPruneSlowStore(t *testing.T) {
 	server := s3.Start(t)
 	server.Login(t)
-	proxy := server.Faulty(t)
-	archive := newArchived(t, proxy.URL("archive")).writer()
+	const together = 4
+	var deleting atomic.Int32
+	held, release := context.WithTimeout(t.Context(), time.Minute)
+	defer release()
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// A deletion starts with a HEAD. The first ones get no answer until enough of them wait.
+		if r.Method == http.MethodHead {
+			if deleting.Add(1) == together {
+				release()
+			}
+			select {
+			case <-held.Done():
+			case <-r.Context().Done(): // so that a request that is repeated counts once
+			}
+			deleting.Add(-1)
+		}
+		server.Handler().ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	server.Endpoint = front.URL
+	archive := newArchived(t, server.URL("archive")).writer()
 	p := &store.Pruning{Timeline: "20260725T120000Z-00000001", Names: []string{"200 segments"}}
 	for i := range segment.Revision(200) { // deleting a missing object is not an error
 		p.Segments = append(p.Segments, store.Segment{Name: segment.Name{First: i + 1, Last: i + 1, Time: time.Now(), Writer: 1}})
 	}
-	proxy.Delay(100 * time.Millisecond)
-	defer proxy.Heal()
-	began := time.Now()
 	if err := archive.Prune(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %s", took)
+	if !errors.Is(held.Err(), context.Canceled) {
+		t.Errorf("fewer than %d objects were deleted at once", together)
 	}
 }
 
