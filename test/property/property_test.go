@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/embed"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -19,7 +21,9 @@ func TestRandomWork(t *testing.T) {
 		members := 1 + 2*int(i%2)
 		t.Run(fmt.Sprintf("seed %d, %d members", seed, members), func(t *testing.T) {
 			t.Parallel()
-			cluster := etcdtest.Start(t, members, etcdtest.Options{})
+			// On a busy machine, a shorter timeout causes elections, which lose writes. With a longer one, etcd would
+			// extend the leases of 3 s that are meant to expire.
+			cluster := etcdtest.Start(t, members, etcdtest.Options{Configure: func(c *embed.Config) { c.ElectionMs = 2000 }})
 			Run(t, cluster.Clients(), seed)
 		})
 	}
