@@ -105,7 +105,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/discover
               desc: etcd takes a Dial func
         durable-knows-only-files:
-          files: ["**/pkg/durable/**"]
+          files: ["**/pkg/durable/**", "!$test"]
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd
               desc: durable makes files for anybody
