@@ -1,0 +1,186 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+var (
+	// ErrNoLocation means that an archive is needed, and the Spec has none.
+	ErrNoLocation = errors.New("--archive is missing: say where the archive is, in a folder or in object storage")
+	// ErrNoScratch means that the Spec names no folder for temporary files, and the user has no cache.
+	ErrNoScratch = errors.New("find a folder for scratch files")
+	// ErrSigned means that a Spec with WritesBack has no trusted writer for a signed archive.
+	ErrSigned = errors.New("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster")
+	// ErrNoChanges means that an archive ends before the moment of a [History].
+	ErrNoChanges = errors.New("the archive has no changes after that time")
+)
+
+// MomentError means that a text can't be used as a moment.
+type MomentError struct {
+	Text string
+	// SummerTime is set if Text is a time of day that the clocks skip or repeat. It is one way to read it.
+	SummerTime time.Time
+}
+
+func (e *MomentError) Error() string {
+	if !e.SummerTime.IsZero() {
+		return fmt.Sprintf("%s is not clear, because summer time starts or ends then: write it with its offset, such as %s", e.Text, e.SummerTime.Format(time.RFC3339))
+	}
+	return fmt.Sprintf("%q is neither a revision nor an earlier time", e.Text)
+}
+
+// UnclearTimeError means that a time has no date, and that the cluster's clock differs from this machine's.
+type UnclearTimeError struct {
+	Text          string
+	Time          time.Time // what Text means by this machine's clock
+	Cluster, Here time.Time // what the clocks show
+}
+
+func (e *UnclearTimeError) Error() string {
+	return fmt.Sprintf("it is not clear when %s was: a clock of the cluster shows %s, and this machine's %s", e.Text, stamp(e.Cluster), stamp(e.Here))
+}
+
+// ClocksError is a restore.ClocksError with the archive that it is about.
+type ClocksError struct {
+	Err         error
+	Archive     Archive
+	First, Last segment.Revision // the time is one of these revisions
+}
+
+func (e *ClocksError) Error() string { return e.Err.Error() }
+func (e *ClocksError) Unwrap() error { return e.Err }
+
+// AgentFolderError means that the running etcd has forgotten a moment, and that the agent's archive is on a node.
+type AgentFolderError struct{ Folder, Node string }
+
+func (e *AgentFolderError) Error() string {
+	return fmt.Sprintf("this is not in etcd's recent history, and the agent's archive is in the folder %s on node %s", e.Folder, e.Node)
+}
+
+// WriterError means that one of Archive.Trusted is not a public key.
+type WriterError struct{ Err error }
+
+func (e *WriterError) Error() string { return e.Err.Error() }
+func (e *WriterError) Unwrap() error { return e.Err }
+
+// NameError means that no archive can have the name that was found.
+type NameError struct{ Err error }
+
+func (e *NameError) Error() string { return e.Err.Error() }
+func (e *NameError) Unwrap() error { return e.Err }
+
+// NoArchiveError means that a location has no archive with the given names. It wraps store.ErrNotFound.
+type NoArchiveError struct {
+	Location string
+	Others   []store.ArchiveID
+}
+
+func (e *NoArchiveError) Error() string {
+	if len(e.Others) == 0 {
+		return fmt.Sprintf("there is no archive in %s: %v", e.Location, store.ErrNotFound)
+	}
+	return fmt.Sprintf("this archive is not in %s: %v", e.Location, store.ErrNotFound)
+}
+
+func (e *NoArchiveError) Unwrap() error { return store.ErrNotFound }
+
+// Names lists the archives that the location has.
+func (e *NoArchiveError) Names() string { return names(e.Others) }
+
+// SeveralArchivesError means that a location has more than one archive with the given names.
+type SeveralArchivesError struct {
+	Location      string
+	Matching, All []store.ArchiveID
+}
+
+func (e *SeveralArchivesError) Error() string {
+	return fmt.Sprintf("there are %d archives in %s: %s", len(e.Matching), e.Location, names(e.All))
+}
+
+func names(ids []store.ArchiveID) string {
+	var list []string
+	for _, id := range ids {
+		list = append(list, id.String())
+	}
+	return strings.Join(list, ", ")
+}
+
+// NoTimelineError means that an archive doesn't have the named timeline. It wraps store.ErrNotFound.
+type NoTimelineError struct {
+	Location string
+	ID       store.TimelineID
+}
+
+func (e *NoTimelineError) Error() string {
+	return fmt.Sprintf("archive %s has no timeline %s: %v", e.Location, e.ID, store.ErrNotFound)
+}
+
+func (e *NoTimelineError) Unwrap() error { return store.ErrNotFound }
+
+// SeveralTimelinesError means that the user has to name a timeline.
+type SeveralTimelinesError struct {
+	Choices []*store.Contents
+	Newest  store.TimelineID
+}
+
+func (e *SeveralTimelinesError) Error() string {
+	lines := []string{fmt.Sprintf("the archive has %d timelines:", len(e.Choices))}
+	for _, c := range e.Choices {
+		last, at := c.Latest()
+		keys := 0
+		if n := len(c.Bases); n > 0 {
+			keys = c.Bases[n-1].Info.Keys
+		}
+		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, stamp(at), keys, c.Timeline.Reason))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// DamagedTimelineError means that the user has to name a timeline, because one that may be the newest can't be read.
+type DamagedTimelineError struct{ Err error }
+
+func (e *DamagedTimelineError) Error() string { return e.Err.Error() }
+func (e *DamagedTimelineError) Unwrap() error { return e.Err }
+
+// LostTimelineError means that a newer timeline has lost its full backups. It wraps store.ErrDamaged.
+type LostTimelineError struct{ Lost, Older store.TimelineID }
+
+func (e *LostTimelineError) Error() string {
+	return fmt.Sprintf("%v: the newer timeline %s has no full backup that can be read", store.ErrDamaged, e.Lost)
+}
+
+func (e *LostTimelineError) Unwrap() error { return store.ErrDamaged }
+
+// LostStateError means that an archive once had a newer state than it can restore. It wraps store.ErrDamaged.
+type LostStateError struct {
+	Trace    store.Trace
+	Readable segment.Revision // the newest that can be restored
+}
+
+func (e *LostStateError) Error() string {
+	return fmt.Sprintf("%v: the newest state can't be restored: %s, but what can be read ends at revision %d", store.ErrDamaged, e.Trace, e.Readable)
+}
+
+func (e *LostStateError) Unwrap() error { return store.ErrDamaged }
+
+// NoBaseError means that no timeline has a full backup that can be used. It wraps Damage, or else store.ErrNoBase.
+type NoBaseError struct {
+	Location string
+	Damage   error // nil if there never was one
+}
+
+func (e *NoBaseError) Error() string {
+	if e.Damage != nil {
+		return fmt.Sprintf("archive %s has no full backup that can be used: %v", e.Location, e.Damage)
+	}
+	return fmt.Sprintf("archive %s has no full backup yet: %v", e.Location, store.ErrNoBase)
+}
+
+func (e *NoBaseError) Unwrap() error { return cmp.Or(e.Damage, store.ErrNoBase) }

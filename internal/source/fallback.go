@@ -1,0 +1,48 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// withFallback calls try with the source of s. If that is the running etcd, which has forgotten the moment, and try
+// allows it, it calls try again with an archive.
+func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (again bool, err error)) error {
+	if s.Etcd == nil || s.NamesBackup() {
+		_, err := try(s.backup())
+		return err
+	}
+	again, err := try(running{s})
+	if !again || !s.Etcd.forgot(ctx, m, err) {
+		return err
+	}
+	if s.Archive.Location == "" {
+		var agentErr error
+		if s.Archive, agentErr = s.agentArchive(ctx); s.Archive.Location == "" {
+			return cmp.Or(agentErr, err)
+		}
+	}
+	s.Archive.Default = false
+	if s.OnFallback != nil {
+		s.OnFallback(s.Archive)
+	}
+	s.notice("etcd no longer remembers that time, so it is read from the archive")
+	_, err = try(archive{s})
+	return err
+}
+
+// forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that
+// exists doesn't count: an archive may have one from weeks ago, which the user doesn't mean.
+func (e *Etcd) forgot(ctx context.Context, m Moment, cause error) bool {
+	switch notDeleted := errors.Is(cause, past.ErrNotDeleted); {
+	case notDeleted && m.IsZero():
+		return true
+	case notDeleted && m.deleted != "":
+		now, err := past.Get(ctx, e.Source, m.deleted, 0)
+		return err == nil && now == nil
+	}
+	return errors.Is(cause, past.ErrForgotten)
+}

@@ -1,0 +1,78 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// State is the cluster at a moment.
+type State struct {
+	past.Source
+	// Revision is that of the moment. It is 0 if the caller has to search the source: for the zero Moment, and for
+	// [BeforeDeletion] in the running etcd.
+	Revision int64
+	// Time is that of the moment, by the cluster's clock if the running etcd is read. It is zero unless the moment is a
+	// time or an age.
+	Time   time.Time
+	Prefix string // of all keys: "/registry/"
+
+	close  func() error // nil if nothing is open
+	pinned bool
+}
+
+// Close releases the files of a backup. It leaves the running etcd open.
+func (s *State) Close() error {
+	if s.close == nil {
+		return nil
+	}
+	return s.close()
+}
+
+// Pin says that the caller has acted on this state, so that [Open] tries no other source.
+func (s *State) Pin() { s.pinned = true }
+
+// Open opens the state at a moment, and calls read with it. If the source is the running etcd, and read fails because
+// etcd has forgotten what it needs, Open calls read again with an archive: the default one, or else the agent's. It
+// returns the state with which read succeeded, and the caller closes it.
+func Open(ctx context.Context, s Spec, m Moment, read func(*State) error) (state *State, err error) {
+	err = s.withFallback(ctx, m, func(r reader) (again bool, err error) {
+		if state, err = s.open(ctx, r, m); err != nil {
+			return true, err
+		}
+		if err := read(state); err != nil {
+			return !state.pinned, errors.Join(err, state.Close())
+		}
+		return false, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return state, nil
+}
+
+func (s Spec) open(ctx context.Context, r reader, m Moment) (*State, error) {
+	if _, live := r.(running); !live {
+		if err := s.compareClocks(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	state, err := r.open(ctx, m)
+	if err != nil || state.Prefix != "" {
+		return state, err
+	}
+	if state.Prefix, err = s.prefix(ctx, state); err != nil {
+		return nil, errors.Join(err, state.Close())
+	}
+	return state, nil
+}
+
+// prefix returns the prefix of the API servers' keys: the cluster's, or else the one that they have in a source.
+func (s Spec) prefix(ctx context.Context, in past.Source) (string, error) {
+	if s.Prefix != "" {
+		return s.Prefix, nil
+	}
+	return past.FindPrefix(ctx, in)
+}

@@ -1,0 +1,134 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Plan says which base and segments of an open archive lead to a moment.
+type Plan struct {
+	*restore.ArchivePlan
+	Archive *store.Archive
+	Asked   time.Time // zero unless the moment is a time or an age
+	Highest int64     // the highest revision of all timelines
+
+	spec     Spec
+	timeline *timeline
+}
+
+// PlanArchive finds a moment in s.Archive. The caller closes the plan.
+func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
+	a := archive{s}
+	t, err := a.openTimeline(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
+	if err = a.checkNewest(t.contents, m); err == nil {
+		p.ArchivePlan, err = restore.PlanArchive(ctx, t.Archive, t.contents, m.when())
+	}
+	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {
+		err = &ClocksError{Err: err, Archive: s.Archive, First: clocks.First, Last: clocks.Last}
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close())
+	}
+	for _, c := range t.all {
+		p.Highest = max(p.Highest, int64(c.Highest(p.Revision)))
+	}
+	return p, nil
+}
+
+// Close closes the archive.
+func (p *Plan) Close() error { return p.timeline.Close() }
+
+// lossLimit is the maximum number of objects that are listed by name because they own things outside the
+// cluster.
+const lossLimit = 50
+
+// Loss returns what a restore undoes: all changes after the restore point. If a full backup is rewound to it,
+// the backup contains the rest.
+func (p *Plan) Loss(ctx context.Context) (_ *restore.LossReport, err error) {
+	var loss restore.Loss
+	last := p.Revision
+	err = eachChange(ctx, p.Archive, p.Timeline.ID, p.Rest, func(change segment.Change) error {
+		if change.Revision <= last {
+			return nil
+		}
+		last = change.Revision
+		return loss.Add(change)
+	})
+	if err != nil {
+		return nil, err
+	}
+	report := loss.Report(lossLimit)
+	return &report, nil
+}
+
+// Made is a snapshot that was written, and how it was verified.
+type Made struct {
+	Moment *restore.Moment `json:"moment"`
+	Proof  *restore.Proof  `json:"proof"`
+	Origin *store.Origin   `json:"origin,omitempty"` // of an archive
+}
+
+// Write writes the snapshot of the plan into an empty file, and verifies it.
+func (p *Plan) Write(ctx context.Context, to *os.File) (*Made, error) {
+	var base *snapshot.File
+	err := p.WithBase(ctx, func() (err error) {
+		p.spec.notice("reading the base of revision %d, %s", p.Chain.Base.Info.Last, etcd.Size(p.Chain.Base.Info.StoredSize))
+		if base, err = restore.FetchBase(ctx, p.Archive, p.Timeline.ID, p.Chain.Base, to); err != nil {
+			_, seekErr := to.Seek(0, io.SeekStart)
+			return errors.Join(err, seekErr, to.Truncate(0))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
+	if n := len(p.Chain.Segments); n > 0 {
+		p.spec.notice("applying %d segments up to revision %d", n, p.Revision)
+	}
+	moment, err := restore.SnapshotAtInPlace(ctx, base, int64(p.Revision), reading.Next)
+	if err := errors.Join(err, reading.Close()); err != nil {
+		return nil, err
+	}
+	proof, err := restore.Prove(ctx, to, moment.Attestations, len(p.Chain.Base.Info.Identity.Members))
+	if err != nil {
+		return nil, err
+	}
+	origin := p.Archive.Origin()
+	return &Made{moment, proof, &origin}, nil
+}
+
+// WithBase calls read, which uses the plan's base. If that base is damaged and another one leads to the same revision,
+// it changes the plan to that one and calls read again.
+func (p *Plan) WithBase(ctx context.Context, read func() error) error {
+	for t := p.timeline; ; {
+		err := read()
+		if !errors.Is(err, store.ErrDamaged) && !errors.Is(err, snapshot.ErrDamaged) {
+			return err
+		}
+		t.contents = t.contents.Without([]store.Mark{p.Chain.Base.Mark}, nil)
+		other, planErr := restore.PlanArchive(ctx, p.Archive, t.contents, restore.When{Revision: p.Revision})
+		if planErr != nil {
+			return err
+		}
+		damage := p.Archive.CheckStored(ctx, p.Timeline.ID, p.Chain.Base)
+		if !errors.Is(damage, store.ErrDamaged) {
+			return err
+		}
+		p.spec.notice("warning: %v; another full backup is used instead; check the archive: %s", damage, seeDamage)
+		p.Chain, p.Bytes = other.Chain, other.Bytes
+	}
+}

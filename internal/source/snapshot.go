@@ -1,0 +1,115 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+)
+
+// Restorable is a verified snapshot of a moment, and how it came about.
+type Restorable struct {
+	File     *snapshot.File // nil for an archive from [Preview]
+	Label    string         // to show in place of the path, if File is a temporary file
+	Revision int64          // of the moment; 0 if it is all of a snapshot file or a data directory
+	// ID recognizes the backup when a command runs again: the hash of a snapshot file, or the path of a data directory.
+	// The hash of File doesn't, because building a database twice gives different bytes. It is empty for an archive.
+	ID string
+
+	Made     *Made               // nil unless an archive was read, or a snapshot file was rewound
+	Salvaged *restore.Salvaged   // of a data directory
+	Plan     *Plan               // of an archive
+	Loss     *restore.LossReport // of an archive; nil if the changes after the moment can't be read
+
+	scratch *os.File // has no name; nil if File is the user's own
+}
+
+// Snapshot returns the state of a backup at a moment. If a file has to be built for that, it is in dir, unencrypted and
+// without a name. The caller closes the result.
+func Snapshot(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
+	return build(func(r *Restorable) error { return s.backup().snapshot(ctx, m, dir, r) })
+}
+
+// Preview is [Snapshot] for a dry run. Of an archive, it only makes the plan.
+func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
+	if a, ok := s.backup().(archive); ok {
+		return build(func(r *Restorable) error { return a.plan(ctx, m, r) })
+	}
+	return Snapshot(ctx, s, m, dir)
+}
+
+// ForNode is [Snapshot] for a node that goes back to Restorable.Revision itself. A snapshot file stays as it is, so it
+// needs no space here. Other files are built in the scratch folder.
+func ForNode(ctx context.Context, s Spec, m Moment) (*Restorable, error) {
+	if f, ok := s.backup().(file); ok {
+		return build(func(r *Restorable) error { return f.whole(ctx, m, r) })
+	}
+	dir, err := ScratchDir(s.Scratch)
+	if err != nil {
+		return nil, err
+	}
+	return Snapshot(ctx, s, m, dir)
+}
+
+// ReadyFile returns the path of the snapshot file that s names, if all of it is the state at a moment. Otherwise it
+// returns "", and [Snapshot] has to build one.
+func ReadyFile(s Spec, m Moment) string {
+	if f, ok := s.backup().(file); ok && m.when().Latest {
+		return f.path
+	}
+	return ""
+}
+
+func build(fill func(*Restorable) error) (*Restorable, error) {
+	r := &Restorable{}
+	if err := fill(r); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func (r *Restorable) createScratch(dir string) (err error) {
+	if r.scratch, err = tmpfile.Create(dir); err != nil {
+		return fmt.Errorf("make a scratch file: %w", err)
+	}
+	return nil
+}
+
+// openScratch verifies the temporary file, which was built from a revision of the backup called name.
+func (r *Restorable) openScratch(ctx context.Context, name string, revision int64) (err error) {
+	r.Label = fmt.Sprintf("%s, revision %d", name, revision)
+	r.File, err = snapshot.OpenFile(ctx, r.scratch, "")
+	return err
+}
+
+// Open returns the bytes of File.
+func (r *Restorable) Open() (io.ReadCloser, error) {
+	if r.scratch != nil {
+		return io.NopCloser(io.NewSectionReader(r.scratch, 0, r.File.Size)), nil
+	}
+	return os.Open(r.File.Path)
+}
+
+// Highest returns the highest revision of all timelines in the archive, or 0 without an archive.
+func (r *Restorable) Highest() int64 {
+	if r.Plan == nil {
+		return 0
+	}
+	return r.Plan.Highest
+}
+
+// Close removes the temporary file, and closes the archive.
+func (r *Restorable) Close() (err error) {
+	if r.scratch != nil {
+		err = tmpfile.Close(r.scratch)
+	}
+	if r.Plan != nil {
+		err = errors.Join(err, r.Plan.Close())
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+package source
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// A time is found in the log of a data directory too, and in the snapshot that is made of it.
+func TestSnapshotAtATime(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	member, client := cluster.Members[0], cluster.Open(0).Raw()
+	renew(t, client, "a", noon.Add(-3*time.Hour))
+	member.Stop()
+	database := filepath.Join(member.Dir, "member", "snap", "db")
+	early, err := os.ReadFile(database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	member.Start()
+	client = cluster.Open(cluster.Leader()).Raw()
+	middle := renew(t, client, "a", noon.Add(-2*time.Hour))
+	last := renew(t, client, "a", noon.Add(-time.Hour))
+	member.Stop()
+	if err := os.WriteFile(database, early, 0o600); err != nil { // the last two revisions are only in the log
+		t.Fatal(err)
+	}
+	saved := saveForNode(t, member.Dir)
+	for _, path := range []string{member.Dir, saved} {
+		for text, want := range map[string]struct {
+			revision int64
+			notice   string
+			err      error
+		}{
+			"90m": {revision: middle, notice: path + " had revision"},
+			"10m": {revision: last, notice: "warning: " + path + " ends at 2026-07-25T11:00:00Z"},
+			"4h":  {err: past.ErrForgotten},
+		} {
+			dir, notice := t.TempDir(), ""
+			r, err := Snapshot(t.Context(), Spec{Path: path, Notice: func(text command.Text) { notice = text.String() }}, parsed(t, text, noon), dir)
+			if !errors.Is(err, want.err) || !strings.HasPrefix(notice, want.notice) {
+				t.Errorf("%s in %s: %v, %q", text, path, err, notice)
+			}
+			if err == nil && (r.File.Contents.Revision != want.revision || r.Revision != want.revision || r.Close() != nil) {
+				t.Errorf("%s in %s: revision %d, want %d", text, path, r.File.Contents.Revision, want.revision)
+			}
+			if left, _ := os.ReadDir(dir); len(left) > 0 {
+				t.Errorf("%s in %s leaves %s", text, path, left[0].Name())
+			}
+		}
+	}
+	r, err := ForNode(t.Context(), Spec{Path: saved}, parsed(t, "90m", noon))
+	if err != nil || r.File.Path != saved || r.ID != r.File.SHA256 || r.Revision != middle || r.Close() != nil {
+		t.Errorf("a file for a node: %+v, %v; want it as it is, with revision %d", r, err, middle)
+	}
+}
+
+// saveForNode writes what a node would get for a data directory into a file, and returns its path.
+func saveForNode(t *testing.T, dataDir string) string {
+	t.Helper()
+	r, err := ForNode(t.Context(), Spec{Path: dataDir, Scratch: t.TempDir()}, Moment{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if r.ID != dataDir {
+		t.Errorf("the ID is %q, want the directory", r.ID)
+	}
+	sent, err := r.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sent.Close()
+	content, err := io.ReadAll(sent)
+	if sum := sha256.Sum256(content); err != nil || hex.EncodeToString(sum[:]) != r.File.SHA256 {
+		t.Fatalf("%d bytes of %d are sent: %v", len(content), r.File.Size, err)
+	}
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

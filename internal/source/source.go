@@ -1,0 +1,106 @@
+// Package source reads the cluster as it was at a moment: from a snapshot file, a data directory, an archive or the
+// running etcd.
+//
+// A [Spec] says where to read, and a [Moment] when. With both, [Open] gives the objects of that moment, and [Snapshot]
+// a snapshot to restore. [History] and [Changes] give what changed after it.
+//
+// Each kind of source has one file: file.go, datadir.go, archive.go and etcd.go. Spec.backup chooses among them. The
+// forms of a time are in time.go.
+//
+// The package prints nothing. Its errors are in errors.go, and notices go to Spec.Notice.
+package source
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Spec says where to read the past. Set at most one of Path, DataDir and an Archive that is not the default. With none
+// of them, the source is Etcd; without that, it is the default archive.
+type Spec struct {
+	Path    string // of a snapshot file or a data directory
+	DataDir string
+	Archive Archive
+	// Etcd is the running etcd, or nil if the caller has no connection. If a backup is read, its clock is compared with
+	// this machine's.
+	Etcd   *Etcd
+	Prefix string // of all keys, with the last slash; if it is empty, it is looked for
+
+	// WritesBack means that what is read may get into a cluster. A signed archive then needs a trusted writer.
+	WritesBack bool
+	Keys       registry.Keys // decrypt what API servers have encrypted in a backup
+	Scratch    string        // as for [ScratchDir]
+
+	Notice func(command.Text) // may be nil
+	// OnFallback is called before an archive is read in place of Etcd. It may be nil.
+	OnFallback func(Archive)
+}
+
+// reader is a kind of source.
+type reader interface {
+	// open returns the state at a moment. It need not set the prefix.
+	open(ctx context.Context, m Moment) (*State, error)
+}
+
+// backup is a kind of source that can be restored.
+type backup interface {
+	reader
+	// snapshot fills in r with the state at a moment. Its temporary files go into dir.
+	snapshot(ctx context.Context, m Moment, dir string, r *Restorable) error
+}
+
+// backup returns the backup that s names, or else the default archive.
+func (s Spec) backup() backup {
+	switch {
+	case s.DataDir != "":
+		return dataDir{s, s.DataDir}
+	case s.Path == "":
+		return archive{s}
+	}
+	if info, err := os.Stat(s.Path); err == nil && info.IsDir() {
+		return dataDir{s, s.Path}
+	}
+	return file{s, s.Path}
+}
+
+// NamesBackup reports whether s names a snapshot file, a data directory or an archive.
+func (s Spec) NamesBackup() bool { return s.Path != "" || s.DataDir != "" || s.NamesArchive() }
+
+// NamesArchive reports whether s names an archive. A default archive doesn't count.
+func (s Spec) NamesArchive() bool { return s.Archive.Location != "" && !s.Archive.Default }
+
+// For returns the Spec for a command that can't read the past from the running etcd. If it is given a moment but no
+// backup, it means the default archive.
+func (s Spec) For(moments ...Moment) Spec {
+	if !s.NamesBackup() && slices.ContainsFunc(moments, func(m Moment) bool { return !m.IsZero() }) {
+		s.Archive.Default = false
+	}
+	return s
+}
+
+func (s Spec) notice(format string, values ...any) {
+	if s.Notice != nil {
+		s.Notice(command.Textf(format, values...))
+	}
+}
+
+// ScratchDir creates the folder for temporary files, and returns it: dir, or else one in the user's cache.
+func ScratchDir(dir string) (string, error) {
+	if dir == "" {
+		cache, err := os.UserCacheDir()
+		if err != nil {
+			return "", fmt.Errorf("%w: %w", ErrNoScratch, err)
+		}
+		dir = filepath.Join(cache, "kubectl-etcd")
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", fmt.Errorf("make the scratch folder: %w", err)
+	}
+	return dir, nil
+}
