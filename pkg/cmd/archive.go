@@ -115,23 +115,8 @@ func (f *archiveFlags) take(getenv func(string) string) {
 	}
 }
 
-// readAgain lists the flags that make another command read the same source.
-func (f *archiveFlags) readAgain() (argv []string) {
-	for _, one := range []struct {
-		flag   string
-		values []string
-	}{
-		{"--archive", []string{f.location}}, {"--archive-name", []string{f.archiveName}}, {"--timeline", []string{f.timeline}},
-		{"--ca-file", []string{f.caFile}}, {"--identity", f.identities}, {"--trusted-writer", f.trusted},
-	} {
-		for _, value := range one.values {
-			if value != "" {
-				argv = append(argv, one.flag, value)
-			}
-		}
-	}
-	return argv
-}
+// readAgain lists the given flags that make another command read the same archive.
+func (f *archiveFlags) readAgain() []string { return archiveArgs(f.archive()) }
 
 func splitList(text string) (list []string) {
 	for _, part := range strings.Split(text, ",") {

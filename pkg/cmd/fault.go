@@ -73,6 +73,7 @@ var (
 
 // explain returns the message, the hints and the exit code of an error. path is the command that ran.
 func (s *session) explain(err error, path string) fault {
+	err = withSourceHint(err)
 	f := fault{message: err.Error(), code: exitError}
 	var (
 		exit     exitWith

@@ -1,0 +1,47 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+func TestSourceErrorsHaveHints(t *testing.T) {
+	ids := []store.ArchiveID{{Name: "a", Etcd: "main"}, {Name: "b", Etcd: "main"}}
+	for _, test := range []struct {
+		err  error
+		code int
+		hint string
+	}{
+		{&source.MomentError{Text: "noon"}, exitUsage, source.Forms() + ": kubectl etcd x --to-time TIME"},
+		{&source.UnclearTimeError{Text: "2m", Time: noon}, exitError, "write the date and time instead of 2m"},
+		{&source.ClocksError{Err: restore.ErrClocks, Archive: source.Archive{Location: "a"}, First: 3, Last: 17}, exitError, "tail --archive a --from 3 --to 17"},
+		{&source.AgentFolderError{}, exitError, "copy or mount that folder"},
+		{source.ErrNoScratch, exitError, "--scratch-dir DIR"},
+		{source.ErrNoLocation, exitUsage, "x --archive "},
+		{source.ErrNoChanges, exitError, "run this: kubectl etcd x"},
+		{source.ErrSigned, exitUsage, "--trusted-writer KEY"},
+		{&source.WriterError{Err: store.ErrKeys}, exitUsage, "--trusted-writer KEY"},
+		{&source.NameError{Err: errors.New("bad")}, exitUsage, "see which archives there are"},
+		{&source.NoArchiveError{}, exitError, "take a first backup there"},
+		{&source.NoArchiveError{Others: ids}, exitError, "choose one of a/main, b/main"},
+		{&source.SeveralArchivesError{Matching: ids, All: ids}, exitUsage, "choose one: kubectl etcd x --archive-name "},
+		{&source.NoTimelineError{}, exitError, "choose one from this list"},
+		{&source.SeveralTimelinesError{Newest: "new"}, exitUsage, "--timeline new"},
+		{&source.DamagedTimelineError{Err: store.ErrDamaged}, exitDamaged, "--timeline ID"},
+		{&source.LostTimelineError{Older: "old"}, exitDamaged, "--timeline old"},
+		{&source.LostStateError{Readable: 17}, exitDamaged, "--to-revision 17"},
+		{&source.NoBaseError{Damage: store.ErrDamaged}, exitDamaged, "see what is damaged"},
+		{&source.NoBaseError{}, exitError, "if etcd still runs, take one"},
+	} {
+		code, stderr := runError(t.Context(), fmt.Errorf("do it: %w", test.err))
+		if _, hints, _ := strings.Cut(stderr, "hint: "); code != test.code || !strings.Contains(hints, test.hint) {
+			t.Errorf("%T: code %d, %s; want %d and %q", test.err, code, stderr, test.code, test.hint)
+		}
+	}
+}
