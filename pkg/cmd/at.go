@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -51,11 +52,9 @@ type atOptions struct {
 	namespace string
 	now       func() time.Time
 
-	at      string // the moment, as it was given
-	when    restore.When
-	command []string         // empty for a shell
-	live    *connect.Cluster // nil until the running etcd is opened
-	closers []func() error   // for everything that run opened
+	spec    source.Spec
+	moment  source.Moment
+	command []string // empty for a shell
 }
 
 // newAtCommand builds "kubectl etcd at".
@@ -84,7 +83,7 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	o.command = args[1:]
 	switch {
 	case dash == 0:
-		return usagef("the time is missing: put it before --").hint("for example: %s", command.Again().For(append([]string{"1h", "--"}, args...)...))
+		return usagef("the time is missing: put it before --").hint("write TIME as %s: %s", source.Forms(), command.Again().For(append([]string{"TIME", "--"}, args...)...))
 	case len(o.command) > 0 && dash != 1:
 		return usagef("-- is missing between the time and the command").hint("run this: %s", command.Again().For(append([]string{args[0], "--"}, o.command...)...))
 	case o.file != "" && o.location != "":
@@ -92,11 +91,23 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	case len(o.command) > 0 && o.serve:
 		return usagef("--serve runs no command: leave out %s", command.Join(o.command)).hint("run this: %s", command.Again().For(args[0]))
 	}
-	o.at = args[0]
-	if o.when, err = parseWhen(o.at, o.now()); err != nil {
-		return mistake{err}.hint("for example: %s", command.Again().For("1h"))
+	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
+		err = o.moment.CheckPast()
 	}
+	if err != nil {
+		return mistake{err}.hint("write TIME as %s: %s", source.Forms(), command.Again().For(append([]string{"TIME"}, afterDash(o.command)...)...))
+	}
+	o.spec = o.sourceSpec(o.archiveFlags, o.name)
+	o.spec.Path = o.file
 	return o.target.complete(nil)
+}
+
+// afterDash returns a command with the -- before it, or nothing for no command.
+func afterDash(argv []string) []string {
+	if len(argv) == 0 {
+		return nil
+	}
+	return append([]string{"--"}, argv...)
 }
 
 // parseWhen parses a revision, a time of day, an age, or a timestamp.
@@ -131,27 +142,35 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	searching, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	detach := context.AfterFunc(ctx, cancel)
-	defer func() {
-		for _, end := range slices.Backward(o.closers) {
-			err = errors.Join(err, end())
+	namespace, _, err := o.kube.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return fmt.Errorf("read the context's namespace: %w", err)
+	}
+	if !o.spec.NamesBackup() {
+		var c *connect.Cluster
+		if c, err = o.openToRead(searching, "main"); err != nil {
+			return err
 		}
-	}()
-	archived := o.location != ""
-	o.take(o.getenv)
-	server, err := o.start(searching, archived)
-	if errors.Is(err, past.ErrForgotten) && !archived && o.file == "" {
-		found, findErr := o.findArchive(searching, &o.target, o.live)
-		if findErr != nil {
-			return findErr
+		defer func() { err = errors.Join(err, c.Close()) }()
+		if err := o.readFrom(searching, c); err != nil {
+			return err
 		}
-		if !found {
-			return withHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", command.Again("--archive", "LOCATION"))
-		}
-		server, err = o.start(searching, true)
+	}
+	var server *serve.Server
+	state, err := source.Open(searching, o.spec, o.moment, func(state *source.State) (err error) {
+		server, err = serve.Start(searching, serve.Options{
+			Source: state.Source, Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
+			Name: o.momentName(), Namespace: cmp.Or(o.namespace, namespace),
+		})
+		return err
+	})
+	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
+		return withHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", command.Again("--archive", "LOCATION"))
 	}
 	if err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, server.Close(), state.Close()) }()
 	if o.serve {
 		o.endless = true
 		_, _ = fmt.Fprintln(o.Out, server.Kubeconfig())
@@ -174,76 +193,30 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	return err
 }
 
-// start serves the cluster as it was at the requested time, from the running etcd, a snapshot
-// file or an archive.
-func (o *atOptions) start(ctx context.Context, archived bool) (*serve.Server, error) {
-	namespace, _, err := o.kube.ToRawKubeConfigLoader().Namespace()
+// readFrom makes the running etcd the source.
+func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
+	if types := inOtherEtcds(c); len(types) > 0 {
+		o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
+	}
+	live, err := o.etcd(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("read the context's namespace: %w", err)
+		return err
 	}
-	options := serve.Options{Revision: int64(o.when.Revision), Time: o.when.Time, Namespace: cmp.Or(o.namespace, namespace)}
-	options.Name = fmt.Sprintf("revision %d", o.when.Revision)
-	if o.when.Revision == 0 {
-		layout := time.TimeOnly
-		if o.now().Sub(o.when.Time) >= 24*time.Hour {
-			layout = time.DateTime
-		}
-		options.Name = o.when.Time.Local().Format(layout)
+	if prefix := keyPrefixFlag(c); prefix != "" {
+		o.spec.Prefix = prefix + "/"
 	}
-	switch {
-	case o.file != "":
-		records, err := past.OpenSnapshot(ctx, o.file)
-		if err != nil {
-			return nil, err
-		}
-		o.closers = append(o.closers, records.Close)
-		options.Source = records
-	case archived:
-		a, err := o.openSource(ctx, o.session, o.name, o.when)
-		if err != nil {
-			return nil, err
-		}
-		o.closers = append(o.closers, a.close)
-		scratch, err := o.scratch()
-		if err != nil {
-			return nil, err
-		}
-		records, err := a.records(ctx, scratch)
-		if err != nil {
-			return nil, err
-		}
-		o.closers = append(o.closers, records.Close)
-		options.Source, options.Revision = records, int64(a.plan.Revision)
+	o.addEtcd(&o.spec, c, live)
+	return nil
+}
+
+// momentName returns what the shell's prompt calls the moment.
+func (o *atOptions) momentName() string {
+	switch at := o.moment.Time(); {
+	case at.IsZero():
+		return fmt.Sprintf("revision %d", o.moment.Revision())
+	case o.now().Sub(at) >= 24*time.Hour:
+		return at.Local().Format(time.DateTime)
 	default:
-		c, err := o.openToRead(ctx, "main")
-		if err != nil {
-			return nil, err
-		}
-		o.live, o.closers = c, append(o.closers, c.Close)
-		if types := inOtherEtcds(c); len(types) > 0 {
-			o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
-		}
-		if options.Source, err = o.etcd(ctx, c); err != nil {
-			return nil, err
-		}
-		if prefix := keyPrefixFlag(c); prefix != "" {
-			options.Prefix = prefix + "/"
-		}
+		return at.Local().Format(time.TimeOnly)
 	}
-	if options.Prefix == "" {
-		if options.Prefix, err = past.FindPrefix(ctx, options.Source); err != nil {
-			return nil, err
-		}
-	}
-	if options.Revision == 0 && o.file == "" {
-		if options.Revision, options.Time, err = o.revisionAt(ctx, options.Source, options.Prefix, o.at, o.when); err != nil {
-			return nil, err
-		}
-	}
-	server, err := serve.Start(ctx, options)
-	if err != nil {
-		return nil, err
-	}
-	o.closers = append(o.closers, server.Close)
-	return server, nil
 }
