@@ -5,18 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 const historyExample = `  # What changed in a Deployment in the last minutes?
@@ -39,7 +36,6 @@ type historyOptions struct {
 	objectOptions
 	status bool
 	from   string
-	since  restore.When // the value of --from
 }
 
 // newHistoryCommand builds "kubectl etcd history".
@@ -48,18 +44,12 @@ func newHistoryCommand(s *session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "history TYPE/NAME", Short: "Show when an object changed, what, and by which client",
 		Long: historyLong, Example: historyExample, GroupID: groupLook, Args: cobra.RangeArgs(1, 2),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) (err error) {
 			if err := o.complete(args); err != nil {
 				return err
 			}
-			if o.from != "" {
-				if o.location == "" {
-					return againWithout(usagef("--from needs --archive; without it, everything that etcd remembers is shown"), "--from")
-				}
-				var err error
-				if o.since, err = parseWhen(o.from, o.now()); err != nil {
-					return again(mistake{err}, "--from", "1d")
-				}
+			if o.moment, err = earlierFlag("--from", o.from, o.now()); err != nil {
+				return err
 			}
 			return o.run(c.Context())
 		},
@@ -94,20 +84,22 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	found := objectHistory{Object: nameOfTarget(target), Changes: []past.Edit{}}
-	edits, closeSource, err := o.edits(ctx, cluster, target.Key(), &found)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closeSource()) }()
-	for edit, err := range edits {
+	if o.spec.Prefix = target.Prefix(); !o.spec.NamesBackup() {
+		live, err := o.etcd(ctx, cluster)
 		if err != nil {
 			return err
 		}
-		if o.status || !edit.StatusOnly {
-			found.Changes = append(found.Changes, edit)
-		}
+		o.addEtcd(&o.spec, cluster, live)
 	}
+	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
+	if errors.Is(err, past.ErrForgotten) && !o.moment.IsZero() && !o.spec.NamesArchive() {
+		return withHints(err, command.Textf("to see the changes that are left: %s", command.Again().Without("--from")),
+			command.Textf("an archive reaches further back: %s", command.Again("--archive", "LOCATION").Without("--from-file")))
+	}
+	if err != nil {
+		return err
+	}
+	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]past.Edit{}, edits.List...)}
 	if o.format.Structured() {
 		return o.format.Print(o.Out, render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found})
 	}
@@ -117,55 +109,6 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 		o.notice("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", command.Again("--encryption-config", "FILE").With(o.hintFlags))
 	}
 	return screen.Flush()
-}
-
-// edits returns the changes of a key from the source that the flags name, and sets the revisions of found.
-func (o *historyOptions) edits(ctx context.Context, cluster *connect.Cluster, key string, found *objectHistory) (_ iter.Seq2[past.Edit, error], _ func() error, err error) {
-	if o.location != "" {
-		return o.archivedEdits(ctx, key, found)
-	}
-	var source past.Source
-	closeSource := func() error { return nil }
-	if o.file != "" {
-		records, err := past.OpenSnapshot(ctx, o.file)
-		if err != nil {
-			return nil, nil, err
-		}
-		source, closeSource = past.Decrypt(records, o.keys), records.Close
-	} else if source, err = o.etcd(ctx, cluster); err != nil {
-		return nil, nil, err
-	}
-	if found.From, found.To, err = source.Bounds(ctx); err != nil {
-		return nil, nil, errors.Join(err, closeSource())
-	}
-	return past.History(ctx, source, key, found.From, found.To), closeSource, nil
-}
-
-// archivedEdits is like edits, for an archive.
-func (o *historyOptions) archivedEdits(ctx context.Context, key string, found *objectHistory) (iter.Seq2[past.Edit, error], func() error, error) {
-	scratch, err := o.scratch()
-	if err != nil {
-		return nil, nil, err
-	}
-	a, c, closeArchive, err := o.openTimeline(ctx, o.session, o.name)
-	if err != nil {
-		return nil, nil, err
-	}
-	since := bounds{from: o.since.Time, fromRevision: o.since.Revision}
-	segments := since.choose(c.Cover(), o.now())
-	if len(segments) == 0 {
-		return nil, nil, errors.Join(withHint(errors.New("the archive has no changes after that time"), "run this: %s", command.Again().Without("--from")), closeArchive())
-	}
-	found.From, found.To = int64(segments[0].First), int64(segments[len(segments)-1].Last)
-	size := int64(0)
-	for i, s := range segments {
-		size += s.Size
-		if i > 0 && s.First > segments[i-1].Last+1 {
-			o.notice("warning: revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1)
-		}
-	}
-	o.notice("reading %s of changes, %s", etcd.Count(len(segments), "segment"), render.Bytes(size))
-	return past.ArchivedHistory(ctx, a, c, segments, key, o.keys, scratch), closeArchive, nil
 }
 
 func viewHistory(s *render.Screen, found objectHistory) {

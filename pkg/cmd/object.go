@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -37,6 +38,8 @@ type objectOptions struct {
 	object schema.GroupResource
 	named  string       // empty for several objects of the type, for example with "undelete -l"
 	when   restore.When // zero without --at
+	spec   source.Spec
+	moment source.Moment // zero without --at
 	now    func() time.Time
 }
 
@@ -110,7 +113,12 @@ func (o *objectOptions) completeType(kind string) error {
 	if err := o.target.complete(nil); err != nil {
 		return err
 	}
-	return o.readKeys()
+	if err := o.readKeys(); err != nil {
+		return err
+	}
+	o.spec = o.sourceSpec(o.archiveFlags, o.name)
+	o.spec.Path, o.spec.Keys = o.file, o.keys
+	return nil
 }
 
 // always lists the types that can be resolved without asking the API server.

@@ -35,7 +35,7 @@ func TestHistoryOfANamespace(t *testing.T) {
 	if code != exitOK || !strings.Contains(out.String(), "created") || !strings.Contains(out.String(), ".metadata.labels.team  a → b") {
 		t.Errorf("code %d\n%s%s", code, out, errOut)
 	}
-	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing", "revert ns/shop --at x": "neither a revision", "history ns/shop --from 1d": "--from needs --archive", "history ns/shop --archive a --from x": "neither a revision"} {
+	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing", "revert ns/shop --at x": "neither a revision", "history ns/shop --archive a --from x": "neither a revision"} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %s", args, code, stderr)
 		}
