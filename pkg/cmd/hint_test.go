@@ -130,7 +130,7 @@ func TestCorrectedLines(t *testing.T) {
 		"at -- kubectl get pods":                           "at 1h -- kubectl get pods",
 		"at 1h kubectl --context prod":                     "at 1h --context prod -- kubectl",
 		"at yesterday":                                     "at 1h",
-		"diff configmap/a --at x":                          "diff configmap/a --at 1h",
+		"diff configmap/a --at x":                          "diff configmap/a --at TIME",
 		"member add a=b --peer-urls https://a:2380":        "member add node3 --peer-urls https://a:2380",
 		"member add d --peer-urls https://a:1,https://a:1": "member add d --peer-urls https://a:1",
 		"member promote d --wait 0s":                       "member promote d --wait 10m",

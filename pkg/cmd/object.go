@@ -103,11 +103,12 @@ func (o *objectOptions) completeType(kind string) error {
 	if o.location != "" { // an archive from the environment is used only for history that etcd no longer has
 		o.take(o.getenv)
 	}
+	var err error
+	if o.moment, err = earlierFlag("--at", o.at, o.now()); err != nil {
+		return err
+	}
 	if o.at != "" {
-		var err error
-		if o.when, err = parseWhen(o.at, o.now()); err != nil {
-			return again(mistake{err}, "--at", "1h")
-		}
+		o.when, _ = parseWhen(o.at, o.now())
 	}
 	o.object = schema.ParseGroupResource(kind)
 	if err := o.target.complete(nil); err != nil {
@@ -174,6 +175,13 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 		}
 	}
 	return undelete.NewTarget(prefix, resource.Group, object), nil
+}
+
+// openEarlier calls read with the earlier state of a target, as source.Open does. What is read may get into the cluster.
+func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, live past.Source, target undelete.Target, read func(*source.State) error) (*source.State, error) {
+	o.spec.Prefix, o.spec.WritesBack = target.Prefix(), true
+	o.addEtcd(&o.spec, c, live)
+	return source.Open(ctx, o.spec, o.moment, read)
 }
 
 // source returns the source of the objects' earlier state, and its revision, or 0 if the plan has to find that. The
@@ -314,16 +322,16 @@ func (o *objectOptions) archived(ctx context.Context, live undelete.Etcd, target
 		}
 		return past.Decrypt(records, o.keys), revision, records.Close, nil
 	}
-	source, err := o.openSource(ctx, o.session, o.name, when)
+	from, err := o.openSource(ctx, o.session, o.name, when)
 	if err != nil {
 		return nil, 0, nil, err
 	}
-	defer func() { err = errors.Join(err, source.close()) }()
-	records, err := source.records(ctx, scratch)
+	defer func() { err = errors.Join(err, from.close()) }()
+	records, err := from.records(ctx, scratch)
 	if err != nil {
 		return nil, 0, nil, err
 	}
-	revision := int64(source.plan.Revision)
+	revision := int64(from.plan.Revision)
 	if o.at == "" && o.named == "" {
 		revision = 0 // each object has its own revision
 	}

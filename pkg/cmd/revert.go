@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -61,7 +61,7 @@ func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
 	c.Args = cobra.RangeArgs(1, 2)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.at == "" {
-			return again(usagef("--at is missing: say how long ago, such as 1h, or the time, such as 14:03"), "--at", "1h")
+			return badMoment(errors.New("--at is missing: say how long ago, such as 1h, or the time, such as 14:03"), "--at")
 		}
 		if err := o.complete(args); err != nil {
 			return err
@@ -86,25 +86,18 @@ func (o *revertOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = o.compare(ctx, live, target)
-	if !errors.Is(err, past.ErrForgotten) || o.file != "" || o.location != "" {
+	state, err := o.openEarlier(ctx, cluster, live, target, func(state *source.State) error { return o.compare(ctx, state, target) })
+	if err != nil {
 		return err
 	}
-	if found, findErr := o.findArchive(ctx, &o.target, cluster); !found {
-		return cmp.Or(findErr, err)
-	}
-	return o.compare(ctx, live, target)
+	return state.Close()
 }
 
 // compare shows the difference from the earlier state. For revert, it then changes the object
 // back.
-func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target undelete.Target) (err error) {
-	source, revision, closeSource, err := o.source(ctx, live, target)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closeSource()) }()
-	kv, err := past.Get(ctx, source, target.Key(), revision)
+func (o *revertOptions) compare(ctx context.Context, earlier *source.State, target undelete.Target) error {
+	revision := earlier.Revision
+	kv, err := past.Get(ctx, earlier, target.Key(), revision)
 	if err != nil {
 		return err
 	}
@@ -119,7 +112,7 @@ func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target 
 	if err != nil {
 		return err
 	}
-	err = api.Owns(ctx, source, target, revision)
+	err = api.Owns(ctx, earlier, target, revision)
 	if errors.Is(err, undelete.ErrOtherCluster) {
 		return withHint(err, "use the kubeconfig of that cluster: --kubeconfig FILE")
 	}
@@ -159,7 +152,9 @@ func (o *revertOptions) compare(ctx context.Context, live undelete.Etcd, target 
 // sourceFlags returns the flags with which another command reads the same snapshot or archive.
 func (o *revertOptions) sourceFlags() []string {
 	flags := o.readAgain()
-	if o.file != "" {
+	if o.spec.NamesArchive() {
+		flags = archiveArgs(o.spec.Archive)
+	} else if o.file != "" {
 		flags = []string{"--from-file", o.file}
 	}
 	if o.config != "" {
