@@ -78,43 +78,6 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-func TestParseMoment(t *testing.T) {
-	now := time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC)
-	for text, want := range map[string]string{
-		"-15m": "2026-07-25T11:45:00Z", "-2d": "2026-07-23T12:00:00Z", "2026-07-25T14:30:00+02:00": "2026-07-25T12:30:00Z",
-		"2026-07-25 10:00Z": "2026-07-25T10:00:00Z", "2026-07-25T10:00:00.5Z": "2026-07-25T10:00:00.5Z",
-		"2026-07-25T10:00:00": "", "yesterday": "", "-x": "", "--5m": "",
-		"1h": "2026-07-25T11:00:00Z", "10:00": "2026-07-25T10:00:00Z", "12:00:01": "2026-07-24T12:00:01Z",
-	} {
-		got, err := parseMoment(text, now)
-		if (err == nil) != (want != "") || err == nil && got.UTC().Format(time.RFC3339Nano) != want {
-			t.Errorf("%q is %s, %v, want %q", text, got, err, want)
-		}
-	}
-}
-
-func TestSummerTime(t *testing.T) {
-	berlin, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
-	night := time.Date(2027, 3, 28, 1, 0, 0, 0, berlin)
-	if got, err := parseMoment("02:30", night); err != nil || night.Sub(got) != 22*time.Hour+30*time.Minute {
-		t.Errorf("the day before it starts: %s, %v", got, err)
-	}
-	if _, err := parseWhen("02:30", night.Add(5*time.Hour)); err == nil || !strings.Contains(err.Error(), "summer time") {
-		t.Errorf("a time that was skipped: %v", err)
-	}
-	for _, hour := range []int{0, 3, 23} {
-		now := time.Date(2026, 10, 25, hour, 45, 0, 0, time.UTC).In(berlin)
-		for text, twice := range map[string]bool{"01:30": false, "02:30": true, "03:30": false} {
-			if got, err := parseMoment(text, now); (err != nil) != twice {
-				t.Errorf("%s at %s: %s, %v", text, now, got, err)
-			}
-		}
-	}
-}
-
 func TestParseBytes(t *testing.T) {
 	for text, want := range map[string]int64{"0": 0, "4096": 4096, "1KiB": 1024, "20MB": 20e6, "1.5GiB": 3 << 29, "2 GB": 2e9, "1T": 1e12} {
 		if got, err := parseBytes(text); err != nil || got != want {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,8 +17,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 const atExample = `  # List the pods of two minutes ago
@@ -108,23 +105,6 @@ func afterDash(argv []string) []string {
 		return nil
 	}
 	return append([]string{"--"}, argv...)
-}
-
-// parseWhen parses a revision, a time of day, an age, or a timestamp.
-func parseWhen(text string, now time.Time) (restore.When, error) {
-	when := restore.When{Now: now}
-	if revision, err := strconv.ParseInt(text, 10, 64); err == nil && revision > 0 {
-		when.Revision = segment.Revision(revision)
-		return when, nil
-	}
-	var err error
-	if when.Time, err = parseMoment(text, now); err != nil && strings.Contains(text, ":") {
-		return when, err
-	}
-	if err != nil || when.Time.After(now) {
-		return when, fmt.Errorf("%q is neither a revision nor an earlier time, such as 14:03, 1h or 2026-07-25T14:30:00Z", text)
-	}
-	return when, nil
 }
 
 // timeAfterAt removes the minus from the time in "at -1h", because it would be parsed as a flag.

@@ -12,17 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -39,25 +35,6 @@ func TestAtUsage(t *testing.T) {
 	} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
-		}
-	}
-}
-
-func TestParseWhen(t *testing.T) {
-	zone := time.FixedZone("", 2*3600)
-	now := time.Date(2026, 12, 17, 14, 10, 0, 0, zone)
-	for text, want := range map[string]string{
-		"704": "revision 704", "1h": "2026-12-17T13:10:00+02:00", "-90s": "2026-12-17T14:08:30+02:00", "2d": "2026-12-15T14:10:00+02:00",
-		"14:03": "2026-12-17T14:03:00+02:00", "14:03:07": "2026-12-17T14:03:07+02:00", "14:11": "2026-12-16T14:11:00+02:00",
-		"2026-12-17T11:00:00Z": "2026-12-17T11:00:00Z", "-5": "", "0": "", "14": "revision 14", "25:00": "", "": "",
-	} {
-		when, err := parseWhen(text, now)
-		got := when.Time.Format(time.RFC3339)
-		if when.Revision > 0 {
-			got = fmt.Sprintf("revision %d", when.Revision)
-		}
-		if (err == nil) != (want != "") || err == nil && got != want {
-			t.Errorf("%q: %s, %v; want %q", text, got, err, want)
 		}
 	}
 }
@@ -146,53 +123,5 @@ func TestAt(t *testing.T) {
 	}
 	if code, out, stderr := at(nil, second, []string{"--archive", archive}, get...); code != exitOK || out != "pod/a\npod/b\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
-	}
-}
-
-// "2m" is two minutes ago by the cluster's clock, whatever time it is here.
-func TestAgeByTheClustersClock(t *testing.T) {
-	t.Parallel()
-	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
-	client := cluster.Clients()[0]
-	now := time.Now()
-	for name, ahead := range map[string]time.Duration{"behind": -3 * time.Minute, "the same": 0, "ahead": 3 * time.Minute} {
-		var want int64 // the renewal itself: what follows it may be later than the time
-		for _, ago := range []time.Duration{4 * time.Minute, time.Minute, 0} {
-			etcdtest.Put(t, client.Raw(), "/registry/leases/kube-system/"+name, leaseOf(t, now.Add(ahead-ago)))
-			written, err := client.Raw().Put(t.Context(), "/registry/x", name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if ago > 2*time.Minute {
-				want = written.Header.Revision - 1
-			}
-		}
-		s, _, errOut := testSession(nil)
-		when, err := parseWhen("2m", now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		revision, at, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "2m", when)
-		if err != nil || revision != want || now.Add(ahead-2*time.Minute).Sub(at).Abs() > time.Millisecond {
-			t.Errorf("%s: revision %d at %s, %v; want %d", name, revision, at, err, want)
-		}
-		o := newObjectOptions(s)
-		o.at, o.file, o.when.Now, o.when.Time = "2m", "missing.db", now, now.Add(-2*time.Minute)
-		_, _, _, named := o.source(t.Context(), past.Live{Client: client}, undelete.NewTarget("/registry", "", registry.Object{}))
-		when.Time = now.Add(-time.Hour)
-		_, _, forgotten := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", "1h", when)
-		_, _, undated := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", when.Time.Format("15:04"), when)
-		when.Time = now.Add(-time.Minute)
-		if _, _, err := s.revisionAt(t.Context(), past.Live{Client: client}, "/registry/", when.Time.Format("15:04"), when); (err != nil) != (ahead < 0) {
-			t.Errorf("%s: a time that the cluster may not have reached: %v", name, err)
-		}
-		for _, err := range []error{named, forgotten, undated} {
-			if err == nil || strings.Contains(err.Error(), "it is not clear when") != (ahead != 0) {
-				t.Errorf("%s: an age in a backup: %v", name, err)
-			}
-		}
-		if told := strings.Contains(errOut.String(), "by the cluster's"); told != (ahead != 0) {
-			t.Errorf("%s: %s", name, errOut)
-		}
 	}
 }

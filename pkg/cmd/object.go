@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +19,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -36,8 +33,7 @@ type objectOptions struct {
 	decryption
 
 	object schema.GroupResource
-	named  string       // empty for several objects of the type, for example with "undelete -l"
-	when   restore.When // zero without --at
+	named  string // empty for several objects of the type, for example with "undelete -l"
 	spec   source.Spec
 	moment source.Moment // zero without --at
 	now    func() time.Time
@@ -100,15 +96,9 @@ func (o *objectOptions) completeType(kind string) error {
 	if o.file != "" && o.location != "" {
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	}
-	if o.location != "" { // an archive from the environment is used only for history that etcd no longer has
-		o.take(o.getenv)
-	}
 	var err error
 	if o.moment, err = earlierFlag("--at", o.at, o.now()); err != nil {
 		return err
-	}
-	if o.at != "" {
-		o.when, _ = parseWhen(o.at, o.now())
 	}
 	o.object = schema.ParseGroupResource(kind)
 	if err := o.target.complete(nil); err != nil {
@@ -182,160 +172,6 @@ func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, liv
 	o.spec.Prefix, o.spec.WritesBack = target.Prefix(), true
 	o.addEtcd(&o.spec, c, live)
 	return source.Open(ctx, o.spec, o.moment, read)
-}
-
-// source returns the source of the objects' earlier state, and its revision, or 0 if the plan has to find that. The
-// source is the running etcd, unless the flags name a snapshot or an archive.
-func (o *objectOptions) source(ctx context.Context, live undelete.Etcd, target undelete.Target) (past.Source, int64, func() error, error) {
-	nothing := func() error { return nil }
-	if !o.when.Time.IsZero() && (o.file != "" || o.location != "") {
-		clock, err := past.FindClock(ctx, live, target.Prefix())
-		if err == nil {
-			err = clocksAgree(clock, o.at, o.when)
-		}
-		if err != nil && !errors.Is(err, past.ErrNoClock) {
-			return nil, 0, nil, err
-		}
-	}
-	switch {
-	case o.file != "":
-		records, err := past.OpenSnapshot(ctx, o.file)
-		if err != nil {
-			return nil, 0, nil, err
-		}
-		revision, err := o.revisionIn(ctx, past.Decrypt(records, o.keys), target)
-		if err != nil {
-			return nil, 0, nil, errors.Join(err, records.Close())
-		}
-		return past.Decrypt(records, o.keys), revision, records.Close, nil
-	case o.location != "":
-		return o.archived(ctx, live, target)
-	case o.when.Revision != 0:
-		return live, int64(o.when.Revision), nothing, nil
-	case !o.when.Time.IsZero():
-		revision, _, err := o.revisionAt(ctx, live, target.Prefix(), o.at, o.when)
-		return live, revision, nothing, err
-	}
-	return live, 0, nothing, nil
-}
-
-// revisionAt finds the last revision at a time in the running etcd. text is the time as the user wrote it, and
-// when.Time is its value by this machine's clock. The clock may be wrong, so an age such as 2m counts back from the
-// cluster's time. It also returns the time by the cluster's clock.
-func (s *session) revisionAt(ctx context.Context, live past.Source, prefix, text string, when restore.When) (int64, time.Time, error) {
-	clock, err := past.FindClock(ctx, live, prefix)
-	if err != nil {
-		return 0, when.Time, err
-	}
-	revision, at := int64(0), when.Time
-	if !isAge(text) {
-		revision, err = clock.RevisionAt(ctx, at)
-	} else {
-		revision, at, err = clock.RevisionAgo(ctx, when.Now.Sub(at))
-	}
-	if errors.Is(err, past.ErrForgotten) || at.Sub(clock.Now) > time.Minute { // an archive may be read next, or the date is wrong
-		err = cmp.Or(clocksAgree(clock, text, when), err)
-	}
-	if other, differs := clock.Differs(when.Now); differs && err == nil {
-		s.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", render.Time(other), render.Time(when.Now), text)
-	}
-	return revision, at, err
-}
-
-// clocksAgree refuses a time without a date in a backup if this machine and the cluster disagree about the time.
-// Either of them may have dated the backup, and 14:03 may be today for one and yesterday for the other.
-func clocksAgree(clock *past.Clock, text string, when restore.When) error {
-	other, differs := clock.Differs(when.Now)
-	if hasDate := strings.Count(text, "-") > 1; !differs || hasDate {
-		return nil
-	}
-	return withHint(fmt.Errorf("it is not clear when %s was: a clock of the cluster shows %s, and this machine's %s", text, render.Time(other), render.Time(when.Now)),
-		"write the date and time instead of %s; by this machine's clock it is %s", text, render.Time(when.Time))
-}
-
-// isAge reports whether a time is written like 2m or -1d.
-func isAge(text string) bool {
-	_, err := parseDays(strings.TrimPrefix(text, "-"))
-	return err == nil
-}
-
-// revisionIn returns the revision of a snapshot at which to read the object: the one given by --at, or else
-// the last one before its deletion.
-func (o *objectOptions) revisionIn(ctx context.Context, records past.Source, target undelete.Target) (int64, error) {
-	if o.when.Revision != 0 {
-		return int64(o.when.Revision), nil
-	}
-	if !o.when.Time.IsZero() {
-		clock, err := past.FindClock(ctx, records, target.Prefix())
-		if err != nil {
-			return 0, err
-		}
-		return clock.RevisionAt(ctx, o.when.Time)
-	}
-	if o.named == "" {
-		return 0, nil
-	}
-	_, head, err := records.Bounds(ctx)
-	if err != nil {
-		return 0, err
-	}
-	there, err := past.Get(ctx, records, target.Key(), head)
-	if err != nil {
-		return 0, err
-	}
-	if there != nil {
-		if object, _ := registry.Metadata(there.Value); object == nil || object.DeletionTimestamp == nil { // nil: encrypted
-			return head, nil
-		}
-	}
-	deletion, err := past.FindDeletion(ctx, records, target.Key())
-	if err != nil {
-		return 0, err
-	}
-	return deletion.Whole, nil
-}
-
-// archived is like source, for an archive.
-func (o *objectOptions) archived(ctx context.Context, live undelete.Etcd, target undelete.Target) (_ past.Source, _ int64, _ func() error, err error) {
-	scratch, err := o.scratch()
-	if err != nil {
-		return nil, 0, nil, err
-	}
-	o.writesBack = true
-	when := o.when
-	switch {
-	case o.at == "" && o.named == "":
-		when, o.anyLatest = restore.When{Latest: true}, true
-	case o.at == "":
-		a, c, closeArchive, err := o.openTimeline(ctx, o.session, o.name)
-		if err != nil {
-			return nil, 0, nil, err
-		}
-		defer closeArchive() //nolint:errcheck // it is only read from
-		now, err := past.Get(ctx, live, target.Key(), 0)
-		if err != nil {
-			return nil, 0, nil, err
-		}
-		records, revision, err := past.OpenDeleted(ctx, a, c, target.Key(), now != nil, o.keys, scratch)
-		if err != nil {
-			return nil, 0, nil, err
-		}
-		return past.Decrypt(records, o.keys), revision, records.Close, nil
-	}
-	from, err := o.openSource(ctx, o.session, o.name, when)
-	if err != nil {
-		return nil, 0, nil, err
-	}
-	defer func() { err = errors.Join(err, from.close()) }()
-	records, err := from.records(ctx, scratch)
-	if err != nil {
-		return nil, 0, nil, err
-	}
-	revision := int64(from.plan.Revision)
-	if o.at == "" && o.named == "" {
-		revision = 0 // each object has its own revision
-	}
-	return past.Decrypt(records, o.keys), revision, records.Close, nil
 }
 
 // connectToRead opens the etcd that has the object, to read it with or without a certificate.

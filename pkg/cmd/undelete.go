@@ -238,7 +238,7 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 // sinceWhen adds the time at which the history begins to an error that may be due to the history
 // being too short.
 func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
-	if u.location != "" || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
+	if u.spec.NamesArchive() || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
 		return cause
 	}
 	floor, _, err := u.then.Bounds(ctx)
@@ -262,7 +262,7 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 		was = "were"
 	}
 	switch {
-	case errors.Is(err, past.ErrNotDeleted) && (o.location != "" || o.file != "" || o.at != ""):
+	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return withHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):
 		return withHints(fmt.Errorf("%s %s not deleted in the time that etcd remembers: %w", what, was, err),

@@ -112,7 +112,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if !u.throughAPI && len(plan.Objects) > 0 {
 		u.notice("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
 	}
-	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
+	if at := plan.DeletedAt; at != nil && !u.spec.NamesBackup() {
 		u.notice("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
 	}
 	return u.agreed(ctx, "Bring the deleted objects back?", u.yes)

@@ -43,7 +43,7 @@ func (o *undeleteOptions) print(done undeletion) error {
 	default:
 		viewUndeletePlan(screen, done.Plan)
 		text := "nothing was changed; run the command again without --dry-run to bring them back"
-		if at := done.Plan.DeletedAt; at != nil && o.file == "" && o.location == "" {
+		if at := done.Plan.DeletedAt; at != nil && !o.spec.NamesBackup() {
 			text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at.Add(compactionInterval)))
 		}
 		screen.Line(render.Cell{Text: text, Tone: render.Dim})
