@@ -21,7 +21,6 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -312,33 +311,6 @@ func (f *archiveFlags) which(ctx context.Context, bucket *store.Bucket, etcdName
 // archiveAgain is the command line that the user typed, for one archive.
 func archiveAgain(id store.ArchiveID) command.Command {
 	return command.Again("--archive-name", id.Name, "--etcd", id.Etcd)
-}
-
-// openTimeline opens the selected archive to read one of its timelines.
-func (f *archiveFlags) openTimeline(ctx context.Context, s *session, etcdName string) (*store.Archive, *store.Contents, func() error, error) {
-	keys, err := f.readerKeys(s)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	a, closeArchive, err := f.read(ctx, s, etcdName, keys)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	c, all, err := f.history(ctx, a)
-	if err == nil {
-		err = f.reportDamage(s, c, all)
-	}
-	if err != nil {
-		return nil, nil, nil, errors.Join(err, closeArchive())
-	}
-	genuine, err := a.WithoutPlanted(ctx, c)
-	if err != nil {
-		return nil, nil, nil, errors.Join(err, closeArchive())
-	}
-	if planted := len(c.Segments) - len(genuine.Segments); planted > 0 {
-		s.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s", etcd.Count(planted, "segment"), command.New(command.Archive, "verify").With(s.hintFlags))
-	}
-	return a, genuine, closeArchive, nil
 }
 
 // signPublicHint is for a signed archive that is read without a trusted writer.

@@ -4,20 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 const tailExample = `  # Show changes as they happen
@@ -55,8 +52,10 @@ type tailOptions struct {
 	flush     time.Duration
 	scratch   string
 
-	now  func() time.Time
-	lost registry.Object // the deleted object for the hint at the end
+	spec        source.Spec
+	first, last source.Moment // of --from and --to
+	now         func() time.Time
+	lost        registry.Object // the deleted object for the hint at the end
 }
 
 // newTailCommand builds "kubectl etcd tail".
@@ -92,8 +91,21 @@ func newTailCommand(s *session) *cobra.Command {
 	return c
 }
 
-func (o *tailOptions) complete(args []string) error {
-	given := o.location != ""
+func (o *tailOptions) complete(args []string) (err error) {
+	if o.first, err = momentFlag("--from", o.from, o.now()); err != nil {
+		return err
+	}
+	if o.last, err = momentFlag("--to", o.to, o.now()); err != nil {
+		return err
+	}
+	etcd := o.name
+	if etcd == "" && len(args) > 0 {
+		etcd = args[0]
+	}
+	if o.spec = o.sourceSpec(o.archiveFlags, etcd); o.into == "" {
+		o.spec = o.spec.For(o.first, o.last)
+	}
+	given := o.spec.NamesArchive()
 	switch {
 	case o.into != "" && given:
 		return againWithout(usagef("--archive and --into can't be combined: --archive reads old changes, --into stores new ones"), "--into")
@@ -108,12 +120,6 @@ func (o *tailOptions) complete(args []string) error {
 	if _, err := path.Match(o.object, ""); err != nil {
 		return again(usagef("--name %q is not a valid pattern", o.object), "--name", "web-*")
 	}
-	o.take(o.getenv)
-	if o.into != "" {
-		o.location = o.into
-	} else if !given {
-		o.location = "" // a live tail ignores the archive in the environment
-	}
 	if given {
 		return nil
 	}
@@ -125,8 +131,8 @@ func (o *tailOptions) run(ctx context.Context) error {
 	switch {
 	case o.into != "":
 		return o.capture(ctx)
-	case o.location != "":
-		return o.read(ctx)
+	case o.spec.NamesArchive():
+		return source.Changes(ctx, o.spec, o.first, o.last, func(c segment.Change) error { return o.print(c) })
 	}
 	return o.live(ctx)
 }
@@ -138,14 +144,16 @@ func (o *tailOptions) hintUndelete() {
 		return
 	}
 	undo := undeleteCommand(o.lost)
-	if o.location != "" {
-		undo = undeleteCommand(o.lost, o.readAgain()...)
+	if o.spec.NamesArchive() {
+		undo = undeleteCommand(o.lost, archiveArgs(o.spec.Archive)...)
 	}
 	o.notice("%s", command.Textf("hint: to bring back a deleted object, run for example: %s", undo).With(o.hintFlags))
 }
 
 // capture stores changes in an archive that has a full backup.
 func (o *tailOptions) capture(ctx context.Context) error {
+	o.location = o.into
+	o.take(o.getenv)
 	b := &backupOptions{target: o.target, now: o.now}
 	b.archiveFlags, b.follow, b.flush, b.scratchDir = o.archiveFlags, true, o.flush, o.scratch
 	b.spoolBytes, b.keep.all = 1<<30, true
@@ -194,107 +202,4 @@ func (o *tailOptions) live(ctx context.Context) error {
 			}
 		},
 	}, o.print)
-}
-
-// read shows the changes in an archive.
-func (o *tailOptions) read(ctx context.Context) (err error) {
-	a, c, closeArchive, err := o.openTimeline(ctx, o.session, o.name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closeArchive()) }()
-	within, err := o.within()
-	if err != nil {
-		return err
-	}
-	reading := restore.ReadSegments(ctx, a, c.Timeline.ID, within.choose(c.Cover(), o.now()))
-	defer func() { err = errors.Join(err, reading.Close()) }()
-	for {
-		record, err := reading.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if change, ok := record.(segment.Change); ok && within.has(change) {
-			if err := o.print(change); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// bounds limit what is shown; zero values mean no limit.
-type bounds struct {
-	from, to           time.Time
-	fromRevision, last segment.Revision
-
-	begins, ends segment.Revision // from applies only to changes up to begins, and to only to changes from ends on
-}
-
-func (o *tailOptions) within() (b bounds, err error) {
-	if b.from, b.fromRevision, err = o.bound(o.from); err != nil {
-		return b, again(mistake{err}, "--from", "2h")
-	}
-	if b.to, b.last, err = o.bound(o.to); err != nil {
-		return b, again(mistake{err}, "--to", "1h")
-	}
-	return b, nil
-}
-
-// bound parses a revision or a time.
-func (o *tailOptions) bound(text string) (time.Time, segment.Revision, error) {
-	if text == "" {
-		return time.Time{}, 0, nil
-	}
-	var revision int64
-	if n, err := fmt.Sscanf(text+"\n", "%d\n", &revision); err == nil && n == 1 && revision > 0 {
-		return time.Time{}, segment.Revision(revision), nil
-	}
-	at, err := parseMoment(text, o.now())
-	if err != nil {
-		return at, 0, fmt.Errorf("%q is neither a revision nor a time, such as 2026-07-25T14:30:00Z or 2h", text)
-	}
-	return at, 0, nil
-}
-
-// choose returns the segments that may have changes within the bounds. Their times are only labels, and a
-// clock may have been wrong for a while: no segment is skipped because of a time that contradicts the times
-// before or after it.
-func (b *bounds) choose(segments []store.Segment, now time.Time) []store.Segment {
-	first, last := 0, len(segments)
-	newest := time.Time{}
-	for i, s := range segments {
-		if s.Time.After(newest) && !store.Ahead(s.Time, now) {
-			if newest = s.Time; s.Time.Add(time.Millisecond).Before(b.from) { // the time in a name is rounded down
-				first = i + 1
-			}
-		}
-	}
-	oldest := now.AddDate(1000, 0, 0)
-	for i, s := range slices.Backward(segments) {
-		if s.Time.Before(oldest) {
-			if oldest = s.Time; !b.to.IsZero() && s.Time.After(b.to) { // the segment may have begun earlier
-				last = i + 1
-			}
-		}
-	}
-	if first >= last {
-		return nil
-	}
-	segments = segments[first:last]
-	if b.begins = segments[0].Last; segments[0].Time.Before(b.from) {
-		b.from = time.Time{}
-	}
-	if b.ends = segments[len(segments)-1].First; store.Ahead(segments[len(segments)-1].Time, now) {
-		b.to = time.Time{}
-	}
-	return slices.DeleteFunc(slices.Clone(segments), func(s store.Segment) bool { return s.Last < b.fromRevision || b.last > 0 && s.First > b.last })
-}
-
-// has reports whether a change of a chosen segment is within the bounds.
-func (b *bounds) has(c segment.Change) bool {
-	return c.Revision >= b.fromRevision && (b.last == 0 || c.Revision <= b.last) &&
-		(c.Revision > b.begins || !c.Upper.Before(b.from)) && (c.Revision < b.ends || b.to.IsZero() || !c.Lower.After(b.to))
 }

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -35,7 +36,7 @@ func TestTailLeadsToUndelete(t *testing.T) {
 		if err := s.complete(); err != nil {
 			t.Fatal(err)
 		}
-		o := &tailOptions{target: newTarget(s), namespace: test.namespace, archiveFlags: archiveFlags{location: test.archive}}
+		o := &tailOptions{target: newTarget(s), namespace: test.namespace, spec: source.Spec{Archive: source.Archive{Location: test.archive}}}
 		for key := range strings.FieldsSeq(test.deleted) {
 			record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("/registry/" + key)})
 			if err != nil {
