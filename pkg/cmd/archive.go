@@ -313,57 +313,8 @@ func archiveAgain(id store.ArchiveID) command.Command {
 	return command.Again("--archive-name", id.Name, "--etcd", id.Etcd)
 }
 
+// seeDamage lists what is damaged in an archive.
+var seeDamage = command.New(command.Archive, "verify")
+
 // signPublicHint is for a signed archive that is read without a trusted writer.
 var signPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", command.Again("--trusted-writer", "KEY"))
-
-func isSigned(c *store.Contents) bool {
-	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed })
-}
-
-// history returns the contents of the chosen timeline, and of all timelines. If there are several, the user
-// must choose.
-func (f *archiveFlags) history(ctx context.Context, a *store.Archive) (*store.Contents, []*store.Contents, error) {
-	timelines, err := a.Timelines(ctx)
-	switch err := store.Unlisted(timelines, err); {
-	case err == nil:
-	case !store.OnlyDamaged(err):
-		return nil, nil, err
-	case f.timeline == "" && len(timelines) > 0: // the damaged timeline may be the newest
-		return nil, nil, withHint(err, "choose another timeline from this list: %s; then run this: %s", seeBackups, command.Again("--timeline", "ID"))
-	case len(timelines) == 0:
-		return nil, nil, err
-	}
-	var all []*store.Contents
-	var chosen []*store.Contents
-	for _, t := range timelines {
-		c, err := a.Contents(ctx, t)
-		if err != nil {
-			return nil, nil, err
-		}
-		all = append(all, c)
-		if f.timeline == "" && offered(c) || f.timeline == string(t.ID) {
-			chosen = append(chosen, c)
-		}
-	}
-	if f.writesBack && !a.Origin().Proven && (f.signed || slices.ContainsFunc(all, isSigned)) {
-		return nil, nil, usagef("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster").hints(signPublicHint)
-	}
-	switch {
-	case len(chosen) == 1:
-		return chosen[0], all, nil
-	case f.timeline != "":
-		return nil, all, withHint(fmt.Errorf("archive %s has no timeline %s: %w", a.Location(), f.timeline, store.ErrNotFound), "choose one from this list: %s", seeBackups)
-	case len(chosen) == 0:
-		return nil, all, noBase(a, all)
-	}
-	lines := []string{fmt.Sprintf("the archive has %d timelines:", len(chosen))}
-	for _, c := range chosen {
-		last, at := c.Latest()
-		keys := 0
-		if n := len(c.Bases); n > 0 {
-			keys = c.Bases[n-1].Info.Keys
-		}
-		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, render.Time(at), keys, c.Timeline.Reason))
-	}
-	return nil, all, usagef("%s", strings.Join(lines, "\n")).hint("this restores the newest: %s", command.Again("--timeline", string(newestTimeline(all, chosen))))
-}

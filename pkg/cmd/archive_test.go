@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -44,38 +43,6 @@ func twoHistories(t *testing.T) (*store.Archive, []store.TimelineID) {
 		ids = append(ids, id)
 	}
 	return a, ids
-}
-
-// If there are several timelines, the caller must choose one.
-func TestHistory(t *testing.T) {
-	a, ids := twoHistories(t)
-	_, all, err := (&archiveFlags{}).history(t.Context(), a)
-	var usage *usageError
-	if !errors.As(err, &usage) || len(all) != 2 {
-		t.Fatalf("%v, %d timelines, want a usage error about two", err, len(all))
-	}
-	for _, part := range []string{string(ids[0]), string(ids[1]), "revision 10", "7 keys", "fork", "2026-07-25T13:00:00Z"} {
-		if !strings.Contains(err.Error(), part) {
-			t.Errorf("the error lacks %q: %v", part, err)
-		}
-	}
-	c, _, err := (&archiveFlags{timeline: string(ids[0])}).history(t.Context(), a)
-	if err != nil || c.Timeline.ID != ids[0] {
-		t.Errorf("chosen: %v", err)
-	}
-	if _, _, err := (&archiveFlags{timeline: "none"}).history(t.Context(), a); !errors.Is(err, store.ErrNotFound) {
-		t.Errorf("one that is not there: %v", err)
-	}
-	damaged := filepath.Join(a.Location(), "20260726T120000Z-00000009")
-	if err := errors.Join(os.Mkdir(damaged, 0o700), os.WriteFile(filepath.Join(damaged, "timeline.json"), []byte("junk"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := (&archiveFlags{}).history(t.Context(), a); !errors.Is(err, store.ErrDamaged) {
-		t.Errorf("beside a damaged one: %v, want %v", err, store.ErrDamaged)
-	}
-	if c, _, err := (&archiveFlags{timeline: string(ids[0])}).history(t.Context(), a); err != nil || c.Timeline.ID != ids[0] {
-		t.Errorf("chosen beside a damaged one: %v", err)
-	}
 }
 
 func TestParseBytes(t *testing.T) {
@@ -265,25 +232,5 @@ func TestNewestBesideADamagedTimeline(t *testing.T) {
 	want := time.Date(2026, 7, 25, 14, 0, 0, 0, time.UTC)
 	if found, err := newestOf(t.Context(), a); err != nil || !found.LastCapture.Equal(want) {
 		t.Errorf("%+v, %v, want %s", found, err, want)
-	}
-}
-
-// A restore has to exceed the highest revision of all timelines. A planted name can't make that impossible.
-func TestHighestBesideAPlantedName(t *testing.T) {
-	a, ids := twoHistories(t)
-	for _, last := range []segment.Revision{30, 1 << 62} {
-		name := segment.Name{First: 11, Last: last, Time: noon, Writer: 2}.String()
-		if err := os.WriteFile(filepath.Join(a.Location(), string(ids[1]), name), make([]byte, 300), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s, _, _ := testSession(nil)
-	f := archiveFlags{location: strings.TrimSuffix(a.Location(), "/c/main"), timeline: string(ids[0])}
-	source, err := f.openSource(t.Context(), s, "", restore.When{Revision: 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := source.close(); err != nil || source.highest != 30 {
-		t.Errorf("the highest revision is %d, %v, want 30", source.highest, err)
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 const exportExample = `  # Write the newest captured state as a plain snapshot
@@ -46,14 +46,17 @@ func newExportCommand(s *session) *cobra.Command {
 			if err := o.refuseNamespace("export", o.readAgain()); err != nil {
 				return err
 			}
-			o.take(o.getenv)
 			if o.file == "" {
 				return again(usagef("-f FILE is missing"), "-f", "snapshot.db")
 			}
-			if err := o.completeMoment(o.now()); err != nil {
+			moment, err := o.parseMoment(o.now())
+			if err != nil {
 				return err
 			}
-			return o.run(c.Context())
+			if moment.IsZero() {
+				return noMoment()
+			}
+			return o.run(c.Context(), moment)
 		},
 	}
 	o.addReader(c.Flags())
@@ -63,51 +66,41 @@ func newExportCommand(s *session) *cobra.Command {
 	return c
 }
 
-func (o *exportOptions) run(ctx context.Context) (err error) {
+func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err error) {
 	if _, err := os.Lstat(o.file); err == nil {
 		return fmt.Errorf("%s: %w", o.file, os.ErrExist)
 	}
-	source, err := o.openSource(ctx, o.session, o.etcd, o.when)
+	plan, err := source.PlanArchive(ctx, o.sourceSpec(o.archiveFlags, o.etcd), moment)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, source.close()) }()
-	scratch, err := scratchBeside(o.file)
+	defer func() { err = errors.Join(err, plan.Close()) }()
+	file, err := durable.Create(o.file, false)
 	if err != nil {
 		return err
 	}
-	var m *made
-	err = restore.NewFile(scratch, func(file *os.File) (err error) {
-		m, err = source.write(ctx, file, func(step string) { o.notice("%s", step) })
-		return err
-	})
+	defer file.Discard()
+	database, err := os.OpenFile(file.Temp(), os.O_RDWR, 0) // the changes are applied in place
 	if err != nil {
 		return err
 	}
-	if err := publish(scratch, o.file); err != nil {
-		return errors.Join(err, os.Remove(scratch))
+	m, err := plan.Write(ctx, database)
+	if err := errors.Join(err, database.Close()); err != nil {
+		return err
 	}
-	return o.print(source, m)
+	if err := file.Commit(); err != nil {
+		return err
+	}
+	return o.print(plan, m)
 }
 
-// publish gives a finished file its name, unless that file exists.
-func publish(from, to string) error {
-	if err := os.Link(from, to); err != nil {
-		return fmt.Errorf("name the snapshot: %w", err)
-	}
-	if err := os.Remove(from); err != nil {
-		return err
-	}
-	return durable.SyncDir(filepath.Dir(to))
-}
-
-func (o *exportOptions) print(source *archiveSource, m *made) error {
+func (o *exportOptions) print(plan *source.Plan, m *source.Made) error {
 	if o.format.Structured() {
 		return o.format.Print(o.Out, render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m})
 	}
 	s := o.screen()
 	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": snapshot of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
-	viewMoment(s, source, o.now())
+	viewMoment(s, plan, o.now())
 	viewMade(s, m)
 	s.Line()
 	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: restoreCommand(o.file).String(), Tone: render.Strong})

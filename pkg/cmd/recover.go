@@ -14,13 +14,13 @@ import (
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
@@ -52,8 +52,8 @@ type recoverOptions struct {
 	ssh     []string
 	image   string
 	program string
-	newest  bool           // the archive is restored only if no node has newer data
-	file    *snapshot.File // of --from-file
+	newest  bool               // the archive is restored only if no node has newer data
+	file    *source.Restorable // of --from-file
 	telling sync.Mutex
 	allLost bool // no node had data to go back to
 }
@@ -90,16 +90,14 @@ func (o *recoverOptions) complete(args []string) error {
 	if o.newest = !o.onNode && archive && o.source.given() == 0; o.newest {
 		o.source.latest = true
 	}
-	o.source.writesBack = true
 	if err := o.source.completeSource(args); err != nil {
 		return err
 	}
 	if o.source.hasSource() && o.Survivor {
 		return againWithout(usagef("--from-this-node and a backup can't be combined: leave out --from-this-node"), "--from-this-node")
 	}
-	if o.source.toRevision == 0 {
-		o.Snapshot = o.source.fromFile
-	}
+	o.source.spec.WritesBack = true
+	o.Snapshot = source.ReadyFile(o.source.spec, o.source.moment)
 	return nil
 }
 
@@ -209,15 +207,15 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 		return nil
 	}
 	o.source.dryRun = true
-	source, err := o.source.open(ctx)
+	from, err := o.source.open(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, source.done()) }()
-	if source.snapshot == nil {
-		return o.source.printArchivePlan(source)
+	defer func() { err = errors.Join(err, from.Close()) }()
+	if from.File == nil {
+		return o.source.printArchivePlan(from)
 	}
-	o.notice("the backup is intact, up to revision %d", source.snapshot.Contents.Revision)
+	o.notice("the backup is intact, up to revision %d", from.File.Contents.Revision)
 	return o.review(ctx)
 }
 
@@ -256,12 +254,12 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	source, err := o.source.open(ctx)
+	from, err := o.source.open(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, source.done()) }()
-	if err := o.Node.CheckFree(source.snapshot.Size); err != nil {
+	defer func() { err = errors.Join(err, from.Close()) }()
+	if err := o.Node.CheckFree(from.File.Size); err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
 	file, err := durable.Create(path, true)
@@ -269,19 +267,19 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer file.Discard()
-	if err := source.snapshot.Copy(ctx, file); err != nil {
+	if err := from.File.Copy(ctx, file); err != nil {
 		return err
 	}
 	if err := file.Commit(); err != nil {
 		return err
 	}
-	o.Snapshot, o.Highest = path, source.highest()
-	if source.archive == nil {
+	o.Snapshot, o.Highest = path, from.Highest()
+	if from.Plan == nil {
 		return nil
 	}
 	screen := o.planScreen()
-	viewMoment(screen, source.archive, o.source.now())
-	viewLoss(screen, source.loss, source.archive.plan.Revision, source.archive.plan.Newest)
+	viewMoment(screen, from.Plan, o.source.now())
+	viewLoss(screen, from.Loss, from.Plan.Revision, from.Plan.Newest)
 	return screen.Flush()
 }
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -22,7 +22,7 @@ type recoverPlan struct {
 	Sources []recoverSource `json:"sources,omitempty"`
 	Backup  *recover.Review `json:"backup,omitempty"`
 
-	archive *archiveSource
+	archive *source.Plan
 	jobs    []remote.Job
 }
 
@@ -56,11 +56,11 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 			err = errors.Join(err, nodes[0].Discard(ctx))
 		}
 	}()
-	if o.source.location != "" {
-		if plan.archive, err = o.source.openSource(ctx, o.session, "", o.source.when); err != nil {
+	if o.source.spec.NamesArchive() {
+		if plan.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err != nil {
 			return err
 		}
-		defer plan.archive.close() //nolint:errcheck // only read
+		defer plan.archive.Close() //nolint:errcheck // only read
 	}
 	err = o.choose(ctx, plan, job)
 	if missing := new(remote.MissingError); errors.As(err, &missing) {
@@ -88,9 +88,9 @@ func (o *recoverOptions) request() string {
 	case o.Back:
 		return "undo"
 	case o.file != nil:
-		return fmt.Sprintf("snapshot %s at %d", o.file.SHA256, o.source.toRevision)
-	case o.source.location != "":
-		location, _, _ := strings.Cut(o.source.location, "?")
+		return strings.TrimSpace(fmt.Sprintf("snapshot %s at %d %s", o.file.ID, o.source.toRevision, o.source.toTime))
+	case o.source.spec.NamesArchive():
+		location, _, _ := strings.Cut(o.source.spec.Archive.Location, "?")
 		return fmt.Sprintf("archive %s %s at %d %s", location, o.source.timeline, o.source.toRevision, o.source.toTime)
 	}
 	return "newest data"
@@ -124,7 +124,7 @@ func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy 
 func (plan *recoverPlan) knowsPods() bool {
 	needed := plan.Backup.Revision
 	if plan.archive != nil && remote.Quorum(plan.Nodes) { // the archive was read after the nodes
-		needed = min(needed, int64(plan.archive.plan.Chain.Base.Info.Last))
+		needed = min(needed, int64(plan.archive.Chain.Base.Info.Last))
 	}
 	return slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision > needed })
 }
@@ -156,11 +156,11 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 	}
 	name, named := o.source.fromFile, o.source.hasSource()
 	if a := plan.archive; a != nil {
-		name, job.Highest = "the archive", a.highest
+		name, job.Highest = "the archive", a.Highest
 		// With a quorum, the archive may only seem newer, because it was read later.
-		if o.newest && (remote.Quorum(nodes) || first.HasData() && first.Revision >= int64(a.plan.Revision)) {
+		if o.newest && (remote.Quorum(nodes) || first.HasData() && first.Revision >= int64(a.Revision)) {
 			named = false
-			plan.Sources = append(plan.Sources, recoverSource{Name: name, Revision: int64(a.plan.Revision)})
+			plan.Sources = append(plan.Sources, recoverSource{Name: name, Revision: int64(a.Revision)})
 		}
 	}
 	switch {
@@ -208,18 +208,18 @@ func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remo
 var undeleteInstead = command.Textf("to bring back only what was deleted: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))
 
 // send gives a node the snapshot file, or the archive's state if archive is not nil.
-func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *archiveSource) (*recover.Review, error) {
+func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *source.Plan) (*recover.Review, error) {
 	o.notice("sending the backup to %s, and checking it there", to.Member)
 	if archive == nil {
-		file, err := os.Open(o.file.Path)
+		file, err := o.file.Open()
 		if err != nil {
 			return nil, err
 		}
 		defer file.Close() //nolint:errcheck // only read
-		return to.Send(ctx, remote.Backup{Snapshot: file, Size: o.file.Size, Revision: o.source.toRevision})
+		return to.Send(ctx, remote.Backup{Snapshot: file, Size: o.file.File.Size, Revision: o.file.Revision})
 	}
 	var review *recover.Review
-	err := archive.withBase(ctx, func() (err error) { // the node keeps nothing of a backup that broke off
+	err := archive.WithBase(ctx, func() (err error) { // the node keeps nothing of a backup that broke off
 		review, err = sendArchive(ctx, to, archive)
 		return err
 	})
@@ -227,14 +227,14 @@ func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *arc
 }
 
 // sendArchive gives a node the base and the changes of the archive's plan.
-func sendArchive(ctx context.Context, to *remote.Node, archive *archiveSource) (*recover.Review, error) {
-	p := archive.plan
-	base, err := archive.archive.OpenBase(ctx, p.Timeline.ID, p.Chain.Base)
+func sendArchive(ctx context.Context, to *remote.Node, archive *source.Plan) (*recover.Review, error) {
+	p := archive.ArchivePlan
+	base, err := archive.Archive.OpenBase(ctx, p.Timeline.ID, p.Chain.Base)
 	if err != nil {
 		return nil, err
 	}
 	defer base.Close() //nolint:errcheck // reading it to its end has checked it
-	changes := restore.ReadChain(ctx, archive.archive, p.Timeline.ID, p.Chain)
+	changes := restore.ReadChain(ctx, archive.Archive, p.Timeline.ID, p.Chain)
 	info := p.Chain.Base.Info
 	review, err := to.Send(ctx, remote.Backup{
 		Snapshot: base, Size: info.Size, Changes: changes.Next, Revision: int64(p.Revision), Voters: len(info.Identity.Members),
@@ -251,9 +251,9 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	screen.Line()
 	if plan.Backup != nil {
 		if a := plan.archive; a != nil {
-			loss, _ := a.loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
+			loss, _ := a.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
 			viewMoment(screen, a, o.source.now())
-			viewLoss(screen, loss, a.plan.Revision, a.plan.Newest)
+			viewLoss(screen, loss, a.Revision, a.Newest)
 		}
 		viewReview(screen, plan.Backup, o.hintFlags)
 		if remote.Quorum(plan.Nodes) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -18,7 +19,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 var bySSH = command.Textf("if Kubernetes is down, name the control plane nodes: %s", command.Again("--ssh", "root@NODE0,root@NODE1,root@NODE2"))
@@ -37,10 +37,11 @@ func newRecoverServeCommand(s *session) *cobra.Command {
 // onAllNodes reaches the control plane nodes by SSH or through pods, and calls do with those that answer.
 func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context, []*remote.Node) error) (err error) {
 	if o.source.fromFile != "" { // before anything is started
-		if o.file, err = snapshot.Open(ctx, o.source.fromFile); err != nil {
+		if o.file, err = source.ForNode(ctx, o.source.spec, o.source.moment); err != nil {
 			return err
 		}
-		if o.file.Contents.Partial {
+		defer o.file.Close() //nolint:errcheck // only read
+		if o.file.File.Contents.Partial {
 			return recover.ErrPartial
 		}
 	}
@@ -116,8 +117,8 @@ func (o *recoverOptions) sshTargets(ctx context.Context) (targets []remote.Targe
 		for _, pod := range main.Pods {
 			nodes = append(nodes, restore.Target{Name: pod.Node, PeerURLs: pod.PeerURLs})
 		}
-		if o.file != nil && len(nodes) < len(o.file.Members) { // an API server on an empty etcd doesn't know all the nodes
-			for _, m := range o.file.Members {
+		if o.file != nil && len(nodes) < len(o.file.File.Members) { // an API server on an empty etcd doesn't know all the nodes
+			for _, m := range o.file.File.Members {
 				if !slices.ContainsFunc(nodes, func(n restore.Target) bool { return n.Name == m.Name }) {
 					nodes = append(nodes, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
 				}

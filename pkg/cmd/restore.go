@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
 	"github.com/spf13/cobra"
@@ -79,6 +80,8 @@ type restoreOptions struct {
 	dryRun         bool
 	live           bool
 
+	spec       source.Spec
+	moment     source.Moment
 	members    []restore.Target // of --initial-cluster
 	targetFlag string           // a given flag that chooses a cluster
 	now        func() time.Time
@@ -147,7 +150,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 	case o.targetVersion != "" && !minorVersion.MatchString(o.targetVersion):
 		return again(usagef("--target-version %q is not a minor version such as 3.6", o.targetVersion), "--target-version", "3.6")
 	}
-	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || o.location == "") {
+	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || !o.spec.NamesArchive()) {
 		return againWithout(usagef("leave out --%s: restore contacts no running cluster without --live", o.targetFlag), "--"+o.targetFlag)
 	}
 	if o.live {
@@ -202,22 +205,22 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if !o.hasSource() {
 		return o.list(ctx)
 	}
-	source, err := o.open(ctx)
+	from, err := o.open(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, source.done()) }()
-	if source.snapshot == nil { // an archive's plan
-		return o.printArchivePlan(source)
+	defer func() { err = errors.Join(err, from.Close()) }()
+	if from.File == nil { // an archive's plan
+		return o.printArchivePlan(from)
 	}
 	options := o.planOptions()
-	options.HighestKnown = source.highest()
+	options.HighestKnown = from.Highest()
 	var found running
 	if o.live {
 		if found, err = o.askRunning(ctx); err != nil {
 			return err
 		}
-		if err := found.fits(source.snapshot.Contents); err != nil {
+		if err := found.fits(from.File.Contents); err != nil {
 			return err
 		}
 		options.HighestKnown = max(options.HighestKnown, found.highest)
@@ -225,7 +228,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 			options.Members = found.members
 		}
 	}
-	plan, err := restore.NewPlan(source.snapshot, options)
+	plan, err := restore.NewPlan(from.File, options)
 	if err != nil {
 		return err
 	}
@@ -236,10 +239,10 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if source.label != "" {
-		report.Plan.Snapshot.Path = source.label
+	if from.Label != "" {
+		report.Plan.Snapshot.Path = from.Label
 	}
-	return o.printReport(report, found, source)
+	return o.printReport(report, found, from)
 }
 
 func (o *restoreOptions) planOptions() restore.Options {
@@ -262,13 +265,16 @@ func (o *restoreOptions) printPlan(plan *restore.Plan) error {
 	return screen.Flush()
 }
 
-func (o *restoreOptions) printReport(report *restore.Report, found running, source *restoreSource) error {
+func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable) error {
 	done := restored{
-		Report: *report, Made: source.made, Undone: source.loss, Newest: source.newest(), Salvaged: source.salvaged,
+		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
 		Others: o.others(&report.Plan), Next: o.steps(&report.Plan, found), OwnersWay: found.cluster.Owner.Restore,
 	}
+	if from.Plan != nil {
+		done.Newest = int64(from.Plan.Newest)
+	}
 	if len(done.Next) > 0 && len(o.members) == 0 && !report.Plan.Snapshot.Contents.Partial {
-		done.InPlace = o.inPlace(source)
+		done.InPlace = o.inPlace(from)
 		done.ByHand = command.Again("--out-dir", "by-hand", "--output", "wide").Without("--data-dir", "--member").With(o.hintFlags)
 	}
 	if o.format.Structured() {
@@ -301,21 +307,18 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 
 // inPlace returns the command that restores the same state on the control plane nodes, without data
 // directories and steps.
-func (o *restoreOptions) inPlace(source *restoreSource) command.Command {
-	inPlace, revision := append([]string{"recover"}, o.kubeFlags()...), o.toRevision
+func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
+	inPlace := append([]string{"recover"}, o.kubeFlags()...)
 	switch {
 	case o.fromFile != "":
 		inPlace = append(inPlace, o.fromFile)
 	case o.fromDataDir != "":
 		inPlace = append(inPlace, "--on-node", "--from-data-dir", o.fromDataDir)
 	default:
-		inPlace = append(inPlace, o.readAgain()...)
+		inPlace = append(inPlace, archiveArgs(o.spec.Archive)...)
 	}
-	if source.made != nil {
-		revision = source.made.Moment.Revision
-	}
-	if revision > 0 {
-		inPlace = append(inPlace, "--to-revision", strconv.FormatInt(revision, 10))
+	if from.Revision > 0 {
+		inPlace = append(inPlace, "--to-revision", strconv.FormatInt(from.Revision, 10))
 	}
 	return command.New(command.Nothing, inPlace...)
 }
@@ -323,7 +326,7 @@ func (o *restoreOptions) inPlace(source *restoreSource) command.Command {
 // restored is the result of a restore, and the next steps.
 type restored struct {
 	restore.Report
-	Made     *made               `json:"made,omitempty"`           // if it was built from an archive or an earlier revision
+	Made     *source.Made        `json:"made,omitempty"`           // if it was built from an archive or an earlier revision
 	Newest   int64               `json:"newestRevision,omitempty"` // of the archive's timeline
 	Salvaged *restore.Salvaged   `json:"salvaged,omitempty"`       // of a data directory
 	Undone   *restore.LossReport `json:"undone,omitempty"`         // the changes after the restore point
