@@ -187,14 +187,6 @@ func (f *archiveFlags) trustedWriters() ([]ed25519.PublicKey, error) {
 	return trusted, nil
 }
 
-func (f *archiveFlags) readerKeys(s *session) (keys store.Keys, err error) {
-	if keys.Trusted, err = f.trustedWriters(); err != nil {
-		return keys, err
-	}
-	keys.Identities, err = store.ReadIdentities(f.identities, s.askPassphrase)
-	return keys, err
-}
-
 // askPassphrase prompts for a passphrase at a terminal, without echoing it.
 func (s *session) askPassphrase(file string) (string, error) {
 	in, ok := s.In.(*os.File)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -41,7 +42,6 @@ func newBackupsCommand(s *session) *cobra.Command {
 		Use: "backups", Short: "Show which times can be restored from an archive",
 		Long: backupsLong, Example: backupsExample, GroupID: groupBackup, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.take(o.getenv)
 			return o.run(c.Context())
 		},
 	}
@@ -86,18 +86,20 @@ type baseRow struct {
 }
 
 func (o *backupsOptions) run(ctx context.Context) (err error) {
-	a, closeArchive, err := o.read(ctx, o.session, o.etcd, store.Keys{})
+	spec := o.sourceSpec(o.archiveFlags, o.etcd)
+	spec.Archive.Identities, spec.Archive.Trusted = nil, nil // it lists everything, and needs no key
+	a, err := source.OpenArchive(ctx, spec)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeArchive()) }()
-	timelines, damage := a.Timelines(ctx)
-	if damage = store.Unlisted(timelines, damage); damage != nil && !store.OnlyDamaged(damage) {
-		return damage
+	defer func() { err = errors.Join(err, a.Close()) }()
+	timelines, damage, err := a.List(ctx, "")
+	if err != nil {
+		return err
 	}
 	var list []history
 	for _, t := range timelines {
-		h, err := readHistory(ctx, a, t)
+		h, err := readHistory(ctx, a.Archive, t)
 		if err != nil {
 			return err
 		}
@@ -110,10 +112,7 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 }
 
 func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (history, error) {
-	c, err := a.Contents(ctx, t)
-	if err == nil && a.Origin().Proven {
-		c, err = a.Signed(ctx, c)
-	}
+	c, err := source.Trusted(ctx, a, t)
 	if err != nil {
 		return history{}, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -50,7 +51,6 @@ func newVerifyCommand(s *session) *cobra.Command {
 		Use: "verify", Short: "Check that an archive can be restored",
 		Long: verifyLong, Example: verifyExample, GroupID: groupBackup, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.take(o.getenv)
 			return o.run(c.Context())
 		},
 	}
@@ -62,32 +62,23 @@ func newVerifyCommand(s *session) *cobra.Command {
 }
 
 func (o *verifyOptions) run(ctx context.Context) (err error) {
-	keys, err := o.readerKeys(o.session)
+	spec := o.sourceSpec(o.archiveFlags, o.etcd)
+	a, err := source.OpenArchive(ctx, spec)
 	if err != nil {
 		return err
 	}
-	a, closeArchive, err := o.read(ctx, o.session, o.etcd, keys)
+	defer func() { err = errors.Join(err, a.Close()) }()
+	timelines, damage, err := a.List(ctx, spec.Archive.Timeline)
 	if err != nil {
 		return err
-	}
-	defer func() { err = errors.Join(err, closeArchive()) }()
-	timelines, damage := a.Timelines(ctx)
-	if damage = store.Unlisted(timelines, damage); damage != nil && !store.OnlyDamaged(damage) {
-		return damage
 	}
 	var list []*restore.Verification
 	for _, t := range timelines {
-		if o.timeline != "" && o.timeline != string(t.ID) {
-			continue
-		}
-		v, err := o.verify(ctx, a, t)
+		v, err := o.verify(ctx, a.Archive, t, len(spec.Archive.Identities) > 0)
 		if err != nil {
 			return err
 		}
 		list = append(list, v)
-	}
-	if o.timeline != "" && len(list) == 0 {
-		return withHint(fmt.Errorf("archive %s has no timeline %s: %w", a.Location(), o.timeline, store.ErrNotFound), "choose one from this list: %s", seeBackups)
 	}
 	if err := errors.Join(o.print(list), damage, faulty(list)); err != nil {
 		return err
@@ -99,12 +90,12 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 	return nil
 }
 
-func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline) (*restore.Verification, error) {
+func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline, hasKey bool) (*restore.Verification, error) {
 	c, err := a.Contents(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	sealed := len(o.identities) == 0 && encrypted(c)
+	sealed := !hasKey && encrypted(c)
 	if sealed && o.deep {
 		return nil, again(usagef("--deep needs the private key: add --identity FILE"), "--identity", "archive-key.txt")
 	}
