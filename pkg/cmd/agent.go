@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -150,7 +151,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 		return agent.Options{}, id, usagef("--node %s has no member of etcd %s", o.node, cluster.Name).hint(
 			"choose one of %s: %s", strings.Join(nodes, ", "), command.Again("--node", "NODE").Without("--yes"))
 	}
-	ca, err := o.readCA()
+	ca, err := source.ReadCA(o.caFile)
 	if err != nil {
 		return agent.Options{}, id, err
 	}

@@ -28,7 +28,7 @@ type archiveKey struct {
 // chooseKey finds or makes the archive's key. Without a recipient, it becomes the recipient.
 func (o *installOptions) chooseKey() (err error) {
 	if o.noEncryption {
-		_, err := o.writerRecipients(o.session)
+		_, err := o.writerRecipients(o.archiveFlags)
 		return err
 	}
 	files, named := o.identities, len(o.identities) > 0

@@ -78,7 +78,7 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if err := o.completeAgent(); err != nil || o.dryRun {
 		return err
 	}
-	_, err = o.writerKeys(o.session)
+	_, err = o.writerKeys(o.archiveFlags)
 	return err
 }
 

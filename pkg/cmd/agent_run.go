@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/daemon"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -70,7 +71,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	bucket, err := o.openBucket(ctx, true)
+	bucket, err := source.CreateBucket(ctx, o.sourceSpec(o.archiveFlags, ""))
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return badArchiveName(err)
 	}
-	dir, err := o.scratch()
+	dir, err := source.ScratchDir(o.scratchDir)
 	if err != nil {
 		return err
 	}

@@ -1,18 +1,9 @@
 package cmd
 
 import (
-	"bytes"
-	"cmp"
-	"context"
-	"crypto/ed25519"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -47,10 +38,6 @@ type archiveFlags struct {
 	trusted      []string
 	timeline     string
 	scratchDir   string
-	access       store.Access // of the agent that writes it
-	signed       bool         // its agent signs, whatever the archive contains now
-	writesBack   bool         // what is read may get into the cluster, so a signed archive needs trusted
-	anyLatest    bool         // the user didn't ask for the latest state, so the newest that can be read will do
 }
 
 func (f *archiveFlags) addPlace(flags *pflag.FlagSet) {
@@ -74,22 +61,6 @@ func (f *archiveFlags) addReader(flags *pflag.FlagSet) {
 
 func (f *archiveFlags) addScratch(flags *pflag.FlagSet) {
 	flags.StringVar(&f.scratchDir, "scratch-dir", "", "`DIR` for temporary files, which are encrypted (default the user's cache)")
-}
-
-// scratch returns the folder for temporary files, which are encrypted and have no name.
-func (f *archiveFlags) scratch() (string, error) {
-	dir := f.scratchDir
-	if dir == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			return "", withHint(fmt.Errorf("find a folder for scratch files: %w", err), "choose a folder with free space: %s", command.Again("--scratch-dir", "DIR"))
-		}
-		dir = filepath.Join(cache, binaryName)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", fmt.Errorf("make the scratch folder: %w", err)
-	}
-	return dir, nil
 }
 
 // take fills in unset flags from the environment.
@@ -129,13 +100,9 @@ func splitList(text string) (list []string) {
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
 
-// writerKeys are the public keys to encrypt to, and the private key to sign with. From then on, a folder that can't keep
-// the archive private gives a warning.
-func (f *archiveFlags) writerKeys(s *session) (keys store.Keys, err error) {
-	f.access.OnShared = func(err error) {
-		s.notice("warning: %v; check that the options of its mount keep other users from reading the archive", err)
-	}
-	if keys.Recipients, err = f.writerRecipients(s); err != nil || f.signKey == "" {
+// writerKeys reads the public keys to encrypt to, and the private key to sign with.
+func (s *session) writerKeys(f archiveFlags) (keys store.Keys, err error) {
+	if keys.Recipients, err = s.writerRecipients(f); err != nil || f.signKey == "" {
 		return keys, err
 	}
 	if keys.Signer, err = store.ReadSigner(f.signKey); err != nil {
@@ -145,7 +112,7 @@ func (f *archiveFlags) writerKeys(s *session) (keys store.Keys, err error) {
 }
 
 // writerRecipients returns the keys to encrypt for. It returns none only with --no-encryption.
-func (f *archiveFlags) writerRecipients(s *session) ([]age.Recipient, error) {
+func (s *session) writerRecipients(f archiveFlags) ([]age.Recipient, error) {
 	if f.noEncryption {
 		if len(f.recipients) > 0 {
 			return nil, againWithout(usagef("--no-encryption and --recipient can't be combined: leave out --no-encryption"), "--no-encryption")
@@ -178,15 +145,6 @@ func badArchiveName(err error) error {
 	return mistake{err}.hint("choose another name: %s", command.Again("--archive-name", "NAME").Without("--yes"))
 }
 
-// trustedWriters are the public keys of the writers whose objects are accepted.
-func (f *archiveFlags) trustedWriters() ([]ed25519.PublicKey, error) {
-	trusted, err := store.ParseWriters(f.trusted)
-	if err != nil {
-		return nil, mistake{err}.hints(signPublicHint)
-	}
-	return trusted, nil
-}
-
 // askPassphrase prompts for a passphrase at a terminal, without echoing it.
 func (s *session) askPassphrase(file string) (string, error) {
 	in, ok := s.In.(*os.File)
@@ -197,107 +155,6 @@ func (s *session) askPassphrase(file string) (string, error) {
 	word, err := term.ReadPassword(int(in.Fd()))
 	_, _ = fmt.Fprintln(s.ErrOut)
 	return string(word), err
-}
-
-// openBucket opens the archive's storage location.
-func (f *archiveFlags) openBucket(ctx context.Context, create bool) (*store.Bucket, error) {
-	if f.location == "" {
-		return nil, again(usagef("--archive is missing: say where the archive is, in a folder or in object storage"), "--archive", "s3://BUCKET/PREFIX")
-	}
-	ca, err := f.readCA()
-	if err != nil {
-		return nil, err
-	}
-	return store.OpenBucketWith(ctx, f.location, create, store.Access{CA: slices.Concat(ca, f.access.CA), Env: f.access.Env, OnShared: f.access.OnShared})
-}
-
-// maxCAFile is several times the size of all public roots together.
-const maxCAFile = 4 << 20
-
-// readCA returns the content of --ca-file; nil without that flag.
-func (f *archiveFlags) readCA() ([]byte, error) {
-	if f.caFile == "" {
-		return nil, nil
-	}
-	file, err := os.Open(f.caFile)
-	if err != nil {
-		return nil, fmt.Errorf("read --ca-file: %w", err)
-	}
-	defer file.Close() //nolint:errcheck // only read
-	ca, err := io.ReadAll(io.LimitReader(file, maxCAFile))
-	if err != nil {
-		return nil, fmt.Errorf("read --ca-file: %w", err)
-	}
-	ca = bytes.TrimPrefix(ca, []byte("\ufeff"))
-	if !x509.NewCertPool().AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("read --ca-file: %w", store.ErrCA)
-	}
-	return ca, nil
-}
-
-// read opens an archive to read from: the one that is named, or the only one there.
-func (f *archiveFlags) read(ctx context.Context, s *session, etcdName string, keys store.Keys) (_ *store.Archive, _ func() error, err error) {
-	bucket, err := f.openBucket(ctx, false)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, bucket.Close())
-		}
-	}()
-	id, err := f.which(ctx, bucket, etcdName)
-	if err != nil {
-		return nil, nil, err
-	}
-	a, err := store.NewArchive(bucket, id, keys)
-	if err != nil {
-		return nil, nil, mistake{err}.hint("see which archives there are: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
-	}
-	s.notice("reading archive %s in %s", id, bucket)
-	if f.writesBack && !a.Origin().Proven {
-		s.notice("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
-	}
-	return a, bucket.Close, nil
-}
-
-func (f *archiveFlags) which(ctx context.Context, bucket *store.Bucket, etcdName string) (store.ArchiveID, error) {
-	all, err := store.Archives(ctx, bucket)
-	if err != nil {
-		return store.ArchiveID{}, err
-	}
-	etcdName = etcdName[strings.LastIndexByte(etcdName, '/')+1:] // archives have no namespaces
-	var names []string
-	matching := slices.DeleteFunc(slices.Clone(all), func(id store.ArchiveID) bool {
-		return f.archiveName != "" && id.Name != f.archiveName || etcdName != "" && id.Etcd != etcdName
-	})
-	if f.archiveName == "" && etcdName == "" && len(matching) > 1 { // if the archives all belong to one cluster, use the main etcd's
-		name := matching[0].Name
-		same := !slices.ContainsFunc(matching, func(id store.ArchiveID) bool { return id.Name != name })
-		if main := (store.ArchiveID{Name: name, Etcd: "main"}); same && slices.Contains(matching, main) {
-			return main, nil
-		}
-	}
-	for _, id := range all {
-		names = append(names, id.String())
-	}
-	switch len(matching) {
-	case 0:
-		if named, err := store.NewArchive(bucket, store.ArchiveID{Name: f.archiveName, Etcd: cmp.Or(etcdName, "main")}, store.Keys{}); err == nil {
-			if _, err := named.Timelines(ctx); errors.Is(err, fs.ErrPermission) { // the list leaves out other users' folders
-				return store.ArchiveID{}, err
-			}
-		}
-		if len(all) == 0 {
-			return store.ArchiveID{}, withHint(fmt.Errorf("there is no archive in %s: %w", bucket, store.ErrNotFound), "correct the location, or take a first backup there: %s", takeBase)
-		}
-		return store.ArchiveID{}, withHint(fmt.Errorf("this archive is not in %s: %w", bucket, store.ErrNotFound),
-			"choose one of %s: %s", strings.Join(names, ", "), archiveAgain(all[0]))
-	case 1:
-		return matching[0], nil
-	}
-	return store.ArchiveID{}, usagef("there are %d archives in %s: %s", len(matching), bucket, strings.Join(names, ", ")).hint(
-		"choose one: %s", archiveAgain(matching[0]))
 }
 
 // archiveAgain is the command line that the user typed, for one archive.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -76,7 +77,7 @@ func (o *backupOptions) completeArchive() (err error) {
 		return usagef("--follow adds a full backup every %s, so it needs a retention rule", o.every).hint(
 			"run this, or use --keep-all to delete nothing: %s", command.Again("--keep-within", "48h", "--keep-daily", "14"))
 	}
-	o.writer, err = o.writerKeys(o.session)
+	o.writer, err = o.writerKeys(o.archiveFlags)
 	return err
 }
 
@@ -159,7 +160,7 @@ func (o *backupOptions) archiveOptions(ctx context.Context, c *connect.Cluster, 
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
 	}
-	bucket, err := o.openBucket(ctx, true)
+	bucket, err := source.CreateBucket(ctx, o.sourceSpec(o.archiveFlags, ""))
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
 	}
@@ -167,7 +168,7 @@ func (o *backupOptions) archiveOptions(ctx context.Context, c *connect.Cluster, 
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, errors.Join(badArchiveName(err), bucket.Close())
 	}
-	dir, err := o.scratch()
+	dir, err := source.ScratchDir(o.scratchDir)
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, errors.Join(err, bucket.Close())
 	}

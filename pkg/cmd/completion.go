@@ -198,16 +198,14 @@ func eachTimeline(ctx context.Context, s *session, c *cobra.Command, do func(*st
 		}
 		return ""
 	}
-	f := archiveFlags{location: value("archive"), archiveName: value("archive-name")}
-	f.take(s.getenv)
-	a, end, err := f.read(ctx, s, value("etcd"), store.Keys{})
+	a, err := s.openListing(ctx, archiveFlags{location: value("archive"), archiveName: value("archive-name")}, value("etcd"))
 	if err != nil {
 		return
 	}
-	defer end() //nolint:errcheck // only read
+	defer a.Close() //nolint:errcheck // only read
 	timelines, _ := a.Timelines(ctx)
 	for _, t := range timelines {
-		do(a, t)
+		do(a.Archive, t)
 	}
 }
 

@@ -88,16 +88,12 @@ func (f *archiveFlags) archived(ctx context.Context, s *session, c *connect.Clus
 	if c.Transport == connect.Direct {
 		etcdName = "" // with --endpoints the name is an address
 	}
-	trusted, err := f.trustedWriters()
+	a, err := quiet.openListing(ctx, *f, etcdName)
 	if err != nil {
 		return unknown(etcd.Shorten(err))
 	}
-	a, closeArchive, err := f.read(ctx, &quiet, etcdName, store.Keys{Trusted: trusted})
-	if err != nil {
-		return unknown(etcd.Shorten(err))
-	}
-	defer func() { _ = closeArchive() }() // it was only read
-	found, err := newestOf(ctx, a)
+	defer func() { _ = a.Close() }() // it was only read
+	found, err := newestOf(ctx, a.Archive)
 	if err != nil {
 		return unknown(etcd.Shorten(err))
 	}

@@ -48,7 +48,6 @@ func newPruneCommand(s *session) *cobra.Command {
 		Use: "prune", Short: "Delete old backups from an archive",
 		Long: pruneLong, Example: pruneExample, GroupID: groupBackup, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.take(o.getenv)
 			if err := o.keep.complete(); err != nil {
 				return err
 			}
@@ -68,15 +67,12 @@ func newPruneCommand(s *session) *cobra.Command {
 }
 
 func (o *pruneOptions) run(ctx context.Context) (err error) {
-	trusted, err := o.trustedWriters()
+	opened, err := o.openListing(ctx, o.archiveFlags, o.etcd)
 	if err != nil {
 		return err
 	}
-	a, closeArchive, err := o.read(ctx, o.session, o.etcd, store.Keys{Trusted: trusted})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closeArchive()) }()
+	defer func() { err = errors.Join(err, opened.Close()) }()
+	a := opened.Archive
 	plans, damage := o.keep.plan(ctx, a, o.now())
 	if damage != nil && !store.OnlyDamaged(damage) {
 		return damage

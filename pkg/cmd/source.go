@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"context"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
@@ -20,6 +21,13 @@ func (s *session) sourceSpec(f archiveFlags, etcd string) source.Spec {
 		Archive: archive, Scratch: f.scratchDir,
 		Notice: func(text command.Text) { s.notice("%s", text.With(s.hintFlags)) },
 	}
+}
+
+// openListing opens an archive for a command that reads only names and metadata, and so needs no private key.
+func (s *session) openListing(ctx context.Context, f archiveFlags, etcd string) (*source.Opened, error) {
+	spec := s.sourceSpec(f, etcd)
+	spec.Archive.Identities = nil
+	return source.OpenArchive(ctx, spec)
 }
 
 // archive returns the archive that the flags describe.

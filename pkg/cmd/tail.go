@@ -158,7 +158,7 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	b.archiveFlags, b.follow, b.flush, b.scratchDir = o.archiveFlags, true, o.flush, o.scratch
 	b.spoolBytes, b.keep.all = 1<<30, true
 	var err error
-	if b.writer, err = o.writerKeys(o.session); err != nil {
+	if b.writer, err = o.writerKeys(o.archiveFlags); err != nil {
 		return err
 	}
 	c, err := o.connectOne(ctx)
