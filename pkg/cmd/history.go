@@ -58,7 +58,7 @@ func newHistoryCommand(s *session) *cobra.Command {
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
 	flags.BoolVar(&o.status, "status", false, "include changes of only the status")
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the changes from; it contains the minutes before it")
-	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the archive's beginning)")
+	flags.StringVar(&o.from, "from", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
 	o.addReader(flags)
 	o.addScratch(flags)
 	o.addDecryption(flags)

@@ -15,7 +15,7 @@ import (
 
 // addSource adds the flags that choose what is restored.
 func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
-	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE` to restore from")
+	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE`, or data directory, to restore from")
 	flags.StringVar(&o.fromDataDir, "from-data-dir", "", "data `DIR` of a stopped member to restore from")
 	o.addReader(flags)
 	o.addMoment(flags)
