@@ -45,17 +45,21 @@ func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 
 // CheckBaseSpace returns ErrNoSpace if the size in a base's .info exceeds the free space in dir.
 func CheckBaseSpace(b store.Base, dir string) error {
-	return CheckFree(fmt.Sprint("base of revision ", b.Revision), b.Info.Size, dir)
+	return checkFree(ErrNoScratchSpace, fmt.Sprint("base of revision ", b.Revision), b.Info.Size, dir)
 }
 
 // CheckFree returns ErrNoSpace if dir has less than size bytes free.
 func CheckFree(what string, size int64, dir string) error {
+	return checkFree(ErrNoSpace, what, size, dir)
+}
+
+func checkFree(full error, what string, size int64, dir string) error {
 	free, _, err := freeSpace(dir)
 	if err != nil {
 		return fmt.Errorf("look for free space in %s: %w", dir, err)
 	}
 	if size > free {
-		return fmt.Errorf("%w: %s needs %d MiB in %s, which has %d MiB", ErrNoSpace, what, size>>20, dir, free>>20)
+		return fmt.Errorf("%w: %s needs %d MiB in %s, which has %d MiB", full, what, size>>20, dir, free>>20)
 	}
 	return nil
 }

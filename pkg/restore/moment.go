@@ -106,7 +106,7 @@ func LeaveRoom(changes Changes, dir string) Changes {
 			}
 		}
 		if err == nil && size > every {
-			size, err = 0, CheckFree("the next part of the changes", size+reserve, dir)
+			size, err = 0, checkFree(ErrNoScratchSpace, "the next part of the changes", size+reserve, dir)
 		}
 		return record, err
 	}

@@ -25,4 +25,8 @@ var (
 	ErrNoMember = fmt.Errorf("%w: choose one", ErrMembers)
 	// ErrNoSpace means that a file system has less free space than the plan needs.
 	ErrNoSpace = errors.New("not enough disk space")
+	// ErrNoScratchSpace is ErrNoSpace for the temporary files of a read from an archive.
+	ErrNoScratchSpace = fmt.Errorf("%w", ErrNoSpace)
+	// ErrAfterLatest comes with store.ErrNoBase for a time after the archive's newest state.
+	ErrAfterLatest = errors.New("use --latest")
 )

@@ -185,8 +185,8 @@ func (s *search) answer(ctx context.Context, a *store.Archive, c *store.Contents
 	case certain > 0:
 		return 0, &ClocksError{s.at, certain, s.made}
 	case s.at.After(until):
-		return 0, fmt.Errorf("%w: %s is after the last that was captured, revision %d at %s: use --latest",
-			store.ErrNoBase, asked, newest, until.UTC().Format(time.RFC3339))
+		return 0, fmt.Errorf("%w: %s is after the last that was captured, revision %d at %s: %w",
+			store.ErrNoBase, asked, newest, until.UTC().Format(time.RFC3339), ErrAfterLatest)
 	case !c.Known(s.made, s.at):
 		return 0, c.Unknown(s.made, s.at)
 	}
