@@ -12,6 +12,14 @@ import (
 // ErrNoMember means that a name or ID matches no member, or more than one.
 var ErrNoMember = errors.New("member not found")
 
+// Causes that come with ErrNoMember.
+var (
+	// ErrSameName means that several members have the name.
+	ErrSameName = errors.New("use an ID")
+	// ErrNoList means that no member has sent the list of members.
+	ErrNoList = errors.New("the member list is unknown")
+)
+
 // Shape is the number of members, and how many of them may fail.
 type Shape struct {
 	Voters   int `json:"voters"`
@@ -81,12 +89,12 @@ func FindMember(overview etcd.Overview, text string) (etcd.MemberView, error) {
 		case 1:
 			return found[0], nil
 		default:
-			return etcd.MemberView{}, fmt.Errorf("%w: %d members are named %q; use an ID: %s", ErrNoMember, len(found), text, strings.Join(idsOf(found), ", "))
+			return etcd.MemberView{}, fmt.Errorf("%w: %d members are named %q; %w: %s", ErrNoMember, len(found), text, ErrSameName, strings.Join(idsOf(found), ", "))
 		}
 	}
 	there := "there are " + strings.Join(listed(overview), ", ")
 	if len(listed(overview)) == 0 {
-		there = "the member list is unknown"
+		return etcd.MemberView{}, fmt.Errorf("%w: %q; %w", ErrNoMember, text, ErrNoList)
 	}
 	return etcd.MemberView{}, fmt.Errorf("%w: %q; %s", ErrNoMember, text, there)
 }

@@ -101,7 +101,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: the control plane of %s does not stop; start its kubelet", ErrRefused, r.Member)
+	return fmt.Errorf("%w: the control plane of %s does not stop; %w", ErrRefused, r.Member, ErrKubelet)
 }
 
 // salvage proposes restoring everything in a data directory.

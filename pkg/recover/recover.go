@@ -47,6 +47,18 @@ var (
 	ErrLate = errors.New("it was too late to give up: the recovery is finished")
 )
 
+// Causes of ErrRefused and ErrReturned that have a remedy of their own.
+var (
+	// ErrAlone is ErrRefused because no other node has reached this one.
+	ErrAlone = fmt.Errorf("%w: no other node has connected", ErrRefused)
+	// ErrNotAllBack is ErrRefused for an undo in which a node took no part.
+	ErrNotAllBack = fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused)
+	// ErrKubelet comes with ErrRefused if a node's control plane does not stop.
+	ErrKubelet = errors.New("start its kubelet")
+	// ErrNotReady is ErrReturned because [Options.GiveUpAfter] passed before anything was stopped.
+	ErrNotReady = fmt.Errorf("%w: not all nodes were ready", ErrReturned)
+)
+
 // Options are one node's inputs to a recovery.
 type Options struct {
 	Node     *Node
@@ -206,7 +218,7 @@ func (r *run) loop(ctx context.Context) error {
 		case alone && own.CantUndo && r.noneCanUndo(ctx, own):
 			return ErrNoOldData
 		case alone && r.Unattended && r.late(passed(&r.since.began)):
-			return fmt.Errorf("%w: no other node has connected to port %d", ErrRefused, r.Port)
+			return fmt.Errorf("%w to port %d", ErrAlone, r.Port)
 		case alone && r.Unattended:
 		case alone && own.CantUndo:
 			r.say("waiting for a node that has old data; run on all others, as root: %s", command.New(command.Nothing, "recover", "undo", "--on-node"))
@@ -282,10 +294,10 @@ func (r *run) gaveUp(plan *Plan) error {
 		}
 	}
 	if plan.Undoes != "" {
-		return fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused)
+		return ErrNotAllBack
 	}
 	if r.Unattended && r.late(passed(&r.since.began)) && !slices.ContainsFunc(r.journal.Events, func(e Event) bool { return e.Phase == Stopped }) {
-		return fmt.Errorf("%w: not all nodes were ready within %s; a large database needs a longer --give-up-after", ErrReturned, r.GiveUpAfter)
+		return fmt.Errorf("%w within %s; a large database needs a longer --give-up-after", ErrNotReady, r.GiveUpAfter)
 	}
 	return ErrReturned
 }

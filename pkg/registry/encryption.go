@@ -16,6 +16,9 @@ import (
 // ErrNoKeys means that a file is not an EncryptionConfiguration, or has no usable keys.
 var ErrNoKeys = errors.New("no usable encryption keys")
 
+// ErrKMS is ErrNoKeys for a file that names only KMS plugins.
+var ErrKMS = fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", ErrNoKeys)
+
 // Keys has the keys with which API servers encrypt values, indexed by the prefix of the encrypted value, for example
 // "k8s:enc:aescbc:v1:key1". Different resources can have different keys with the same name.
 type Keys map[string][]decrypter
@@ -33,7 +36,7 @@ func ParseKeys(config []byte) (Keys, error) {
 		}
 	}
 	if err == nil {
-		err = fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", ErrNoKeys)
+		err = ErrKMS
 	}
 	return nil, err
 }

@@ -152,7 +152,6 @@ func looksLikeBolt(r io.ReaderAt) bool {
 }
 
 var magics = []struct{ prefix, kind string }{
-	{"\x1f\x8b", "compressed with gzip: unpack it first"},
 	{"\x28\xb5\x2f\xfd", "compressed with zstd: unpack it first"},
 	{"\xfd7zXZ\x00", "compressed with xz: unpack it first"},
 	{"PK\x03\x04", "a zip archive: unpack it first"},
@@ -168,6 +167,9 @@ func notSnapshot(r io.ReaderAt, size int64) error {
 	head := make([]byte, min(size, 512))
 	if _, err := r.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return err
+	}
+	if bytes.HasPrefix(head, []byte("\x1f\x8b")) {
+		return ErrGzip
 	}
 	for _, m := range magics {
 		if bytes.HasPrefix(head, []byte(m.prefix)) {

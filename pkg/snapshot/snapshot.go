@@ -24,6 +24,8 @@ import (
 var (
 	// ErrNotSnapshot means that the file is not an etcd snapshot.
 	ErrNotSnapshot = errors.New("not an etcd snapshot")
+	// ErrGzip is ErrNotSnapshot for a file that is compressed with gzip.
+	ErrGzip = fmt.Errorf("%w: it is compressed with gzip: unpack it first", ErrNotSnapshot)
 	// ErrNoChecksum means that the file is an etcd database without the sha256 that every snapshot
 	// ends with, so it can't be verified. It wraps ErrNotSnapshot.
 	ErrNoChecksum = fmt.Errorf("%w: it has no sha256 at its end: the database was copied out of a data directory, where it may be half written, or the file lost its last bytes", ErrNotSnapshot)

@@ -140,7 +140,7 @@ var errNotFile = errors.New("that is the secret key itself: save it in a file, a
 func ReadIdentities(paths []string, passphrase func(file string) (string, error)) (list []age.Identity, err error) {
 	for _, path := range paths {
 		if secret.In(path) {
-			return nil, fmt.Errorf("%w: identity %s: %w", ErrKeys, secret.Hidden, errNotFile)
+			return nil, fmt.Errorf("%w %s: %w", ErrIdentity, secret.Hidden, errNotFile)
 		}
 		content, err := os.ReadFile(path)
 		if err == nil {
@@ -150,7 +150,7 @@ func ReadIdentities(paths []string, passphrase func(file string) (string, error)
 				continue
 			}
 		}
-		return nil, fmt.Errorf("%w: identity %s: %w", ErrKeys, path, err)
+		return nil, fmt.Errorf("%w %s: %w", ErrIdentity, path, err)
 	}
 	return list, nil
 }

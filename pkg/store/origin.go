@@ -151,11 +151,11 @@ func publicHalf(key ed25519.PrivateKey) ed25519.PublicKey {
 func ParseWriters(texts []string) (list []ed25519.PublicKey, err error) {
 	for _, text := range texts {
 		if secret.In(text) {
-			return nil, fmt.Errorf("%w: trusted writer %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrKeys, secret.Hidden)
+			return nil, fmt.Errorf("%w %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrTrustedWriter, secret.Hidden)
 		}
 		more, err := parseWriter(strings.TrimSpace(text))
 		if err != nil {
-			return nil, fmt.Errorf("%w: trusted writer %q: %w", ErrKeys, text, err)
+			return nil, fmt.Errorf("%w %q: %w", ErrTrustedWriter, text, err)
 		}
 		list = append(list, more...)
 	}
@@ -193,11 +193,11 @@ func parseWriterKey(line string) (ed25519.PublicKey, error) {
 // have no passphrase, because no one can type it for a continuous backup. Errors are ErrKeys.
 func ReadSigner(path string) (ed25519.PrivateKey, error) {
 	if secret.In(path) {
-		return nil, fmt.Errorf("%w: writer's key %s: %w", ErrKeys, secret.Hidden, errNotFile)
+		return nil, fmt.Errorf("%w %s: %w", ErrSigner, secret.Hidden, errNotFile)
 	}
 	key, err := readSigner(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w: writer's key %s: %w", ErrKeys, path, err)
+		return nil, fmt.Errorf("%w %s: %w", ErrSigner, path, err)
 	}
 	return key, nil
 }

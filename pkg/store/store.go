@@ -32,6 +32,12 @@ var (
 	ErrLocation = errors.New("archive location")
 	// ErrKeys means that a recipient, an identity or a writer's key is invalid.
 	ErrKeys = errors.New("archive key")
+	// ErrIdentity is ErrKeys for a private key that decrypts.
+	ErrIdentity = fmt.Errorf("%w: identity", ErrKeys)
+	// ErrTrustedWriter is ErrKeys for a writer's public key.
+	ErrTrustedWriter = fmt.Errorf("%w: trusted writer", ErrKeys)
+	// ErrSigner is ErrKeys for a writer's private key.
+	ErrSigner = fmt.Errorf("%w: writer's key", ErrKeys)
 	// ErrOrigin means that no trusted writer has signed the object.
 	ErrOrigin = errors.New("no trusted writer signed it")
 )

@@ -18,6 +18,8 @@ var (
 	ErrCorrupt = errors.New("etcd has the alarm CORRUPT, so it is not known which node has the right data")
 	// ErrNodes means that the nodes are not those of one cluster.
 	ErrNodes = errors.New("these nodes can't be recovered together")
+	// ErrNotLost comes with ErrNodes if a node that is named as lost answers.
+	ErrNotLost = errors.New("named as lost, but is not switched off")
 )
 
 // MissingError means that some members were neither reached nor declared lost.
@@ -179,7 +181,7 @@ func Check(nodes []*Node, lost []string) error {
 		case n.Authority != nodes[0].Authority:
 			return fmt.Errorf("%w: %s and %s belong to different clusters", ErrNodes, nodes[0].Member, n.Member)
 		case slices.Contains(lost, n.Member):
-			return fmt.Errorf("%w: %s is named as lost, but is not switched off", ErrNodes, n.Member)
+			return fmt.Errorf("%w: %s is %w", ErrNodes, n.Member, ErrNotLost)
 		case has(nodes[:i], n.Member):
 			return fmt.Errorf("%w: %s is named twice", ErrNodes, n.Member)
 		}
