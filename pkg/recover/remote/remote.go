@@ -9,11 +9,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -105,8 +102,11 @@ func (n *Node) ask(ctx context.Context, r request, answer any) error {
 // call runs [Serve] on the node, and decodes its answer, unless answer is nil.
 func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
 	var out bounded
-	if err := n.shell(ctx, r.script(), stdin, &out); err != nil || answer == nil {
-		return err
+	if err := n.shell(ctx, r.script(), stdin, &out); err != nil {
+		return withCodes(err, out.lastLine())
+	}
+	if answer == nil {
+		return nil
 	}
 	if err := json.Unmarshal(out.lastLine(), answer); err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
@@ -132,14 +132,4 @@ func (b *bounded) Write(p []byte) (int, error) {
 func (b *bounded) lastLine() []byte {
 	text := bytes.TrimSpace(b.text)
 	return text[bytes.LastIndexByte(text, '\n')+1:]
-}
-
-// failure is an error on a node. Only its text arrives.
-type failure string
-
-func (f failure) Error() string { return string(f) }
-
-func (f failure) Is(target error) bool {
-	known := []error{recover.ErrReturned, recover.ErrRefused, recover.ErrLate, recover.ErrOther, recover.ErrQuorum, recover.ErrNoOldData}
-	return slices.ContainsFunc(known, func(err error) bool { return errors.Is(err, target) && strings.HasPrefix(string(f), err.Error()) })
 }

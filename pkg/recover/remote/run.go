@@ -60,7 +60,7 @@ func (n *Node) startLead(ctx context.Context, notice func(string)) (ended bool, 
 		err := n.call(ctx, request{Op: opStart, Job: n.job}, nil, &answer)
 		switch {
 		case err == nil && answer.Error != "":
-			return false, failure(answer.Error)
+			return false, answer.err()
 		case err == nil, ctx.Err() != nil:
 			return answer.Ended, err
 		case lost.IsZero():
@@ -130,7 +130,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 	following.Wait()
 	worst := slices.MaxFunc(results, func(a, b *result) int { return cmp.Or(a.weight()-b.weight(), len(a.Error)-len(b.Error)) })
 	if worst.Error != "" {
-		return nil, failure(worst.Error)
+		return nil, worst.err()
 	}
 	return proof, nil
 }
@@ -144,7 +144,7 @@ const (
 )
 
 func (r *result) weight() int {
-	switch err := failure(r.Error); {
+	switch err := r.err(); {
 	case r.Error == "":
 		return succeeded
 	case errors.Is(err, recover.ErrReturned):

@@ -60,11 +60,11 @@ const (
 // recovery.
 const remembered = time.Hour
 
-const errReplaced = "another command has taken over this recovery, and shows how it ends"
+var errReplaced = errors.New("another command has taken over this recovery, and shows how it ends")
 
 // result is how a job has ended.
 type result struct {
-	Error string
+	failure
 	Proof *recover.Proof
 }
 
@@ -79,6 +79,14 @@ type Work func(context.Context, recover.Options) (*recover.Proof, error)
 
 // Serve answers one request of a caller, on a node.
 func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Work) error {
+	err := serve(ctx, text, in, out, do)
+	if err != nil {
+		_ = json.NewEncoder(out).Encode(failed(err)) // the exit code reports the failure even without this
+	}
+	return err
+}
+
+func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Work) error {
 	var r request
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return fmt.Errorf("read the request: %w", err)
@@ -92,7 +100,7 @@ func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		}
 	case opFollow:
 		if err := start(ctx, r.Job); err != nil {
-			return json.NewEncoder(out).Encode(event{Result: &result{Error: err.Error()}})
+			return json.NewEncoder(out).Encode(event{Result: &result{failure: failed(err)}})
 		}
 		return follow(ctx, r.Skip, out)
 	case opForget:
@@ -163,8 +171,8 @@ func start(ctx context.Context, job *Job) error {
 
 // leadAnswer is the answer to opStart. It carries the error, so that the caller can tell it from a lost connection.
 type leadAnswer struct {
-	Error string // why the job doesn't run
-	Ended bool   // it has failed before it made a plan
+	failure      // why the job doesn't run
+	Ended   bool // it has failed before it made a plan
 }
 
 // lead starts the job that supplies the data, and returns when it has made the plan, or has ended.
@@ -180,7 +188,7 @@ func lead(ctx context.Context, job *Job) leadAnswer {
 		sleep(ctx, time.Second/10)
 	}
 	if err != nil {
-		return leadAnswer{Error: err.Error()}
+		return leadAnswer{failure: failed(err)}
 	}
 	return leadAnswer{}
 }
@@ -254,7 +262,7 @@ func work(ctx context.Context, do Work) error {
 		return ctx.Err()
 	}
 	if err != nil {
-		r.Error = err.Error()
+		r.failure = failed(err)
 	}
 	return save(resultFile, r)
 }
@@ -271,7 +279,7 @@ func follow(ctx context.Context, skip int, out io.Writer) error {
 		}
 		e := event{Result: load[result](resultFile)}
 		if now := load[Job](jobFile); now == nil || job == nil || now.ID != job.ID {
-			return json.NewEncoder(out).Encode(event{Result: &result{Error: errReplaced}})
+			return json.NewEncoder(out).Encode(event{Result: &result{failure: failed(errReplaced)}})
 		}
 		log, _ := os.ReadFile(logFile) // there is none at first
 		if lines := strings.Split(string(log), "\n"); len(lines)-1 > skip {

@@ -3,6 +3,7 @@ package remote
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"os/exec"
 	"strings"
@@ -29,7 +30,7 @@ func SSH(destination string) Shell {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case len(said) > 0:
-			return failure(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
+			return errors.New(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
 		}
 		return err
 	}
