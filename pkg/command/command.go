@@ -8,7 +8,6 @@ package command
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // A Command is a command line of this program.
@@ -36,21 +35,6 @@ const (
 // New returns a command, for example New(Cluster, "member", "remove", name).
 func New(needs Needs, args ...string) Command { return Command{Args: args, Needs: needs} }
 
-// Again returns the command line that the user typed, with these flags added, or with a new value.
-func Again(flags ...string) Command { return Command{Args: flags, again: true} }
-
-// Without leaves flags and arguments out of the line that the user typed.
-func (c Command) Without(words ...string) Command {
-	c.without = words
-	return c
-}
-
-// For replaces the arguments of the line that the user typed. They may contain "--".
-func (c Command) For(arguments ...string) Command {
-	c.arguments = arguments
-	return c
-}
-
 // A Line is the command line that the user typed.
 type Line struct {
 	Command   []string   // such as "member", "add"
@@ -58,7 +42,7 @@ type Line struct {
 	Flags     [][]string // each with its value
 }
 
-// Flags select the cluster and the archive that the user works with. Typed is for Again.
+// Flags select the cluster and the archive that the user works with. Typed is for hints that correct it.
 type Flags struct {
 	Cluster, Archive []string
 	Typed            Line
@@ -94,29 +78,6 @@ func throughKubernetes(flags []string) (kept []string) {
 	return kept
 }
 
-// change returns the words of a line with the changes of c. Without a line, these are only the flags to add.
-func (c Command) change(line Line) []string {
-	if len(line.Command) == 0 {
-		return c.Args
-	}
-	if c.arguments != nil {
-		line.Arguments = c.arguments
-	}
-	arguments := slices.DeleteFunc(slices.Clone(line.Arguments), func(word string) bool { return slices.Contains(c.without, word) })
-	var rest []string // our flags must not come after "--"
-	if i := slices.Index(arguments, "--"); i >= 0 {
-		arguments, rest = arguments[:i], arguments[i:]
-	}
-	argv := slices.Concat([]string{"kubectl", "etcd"}, line.Command, arguments)
-	for _, flag := range line.Flags {
-		name, _, _ := strings.Cut(flag[0], "=")
-		if !slices.Contains(c.without, name) && !slices.Contains(c.Args, name) {
-			argv = append(argv, flag...)
-		}
-	}
-	return slices.Concat(argv, c.Args, rest)
-}
-
 func (c Command) String() string { return c.With(Flags{}) }
 
 // Text is a message, or a part of one, that may contain commands.
@@ -146,7 +107,7 @@ func (t Text) Mark(mark func(line string) string) string {
 	values := slices.Clone(t.values)
 	for i, value := range values {
 		switch value := value.(type) {
-		case Command:
+		case interface{ With(Flags) string }: // a Command, or a corrected Line
 			values[i] = mark(value.With(t.flags))
 		case Text:
 			if value.flags.Cluster == nil && value.flags.Archive == nil { // don't overwrite its own flags
