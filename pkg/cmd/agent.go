@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -89,7 +90,7 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 		return againWithout(usagef("--agent-port %d is not a port: use 1 to 65535, or leave it out", port), "--agent-port", "--yes")
 	case proveEvery != 0 && proveEvery < minEvery:
 		return usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, minEvery).hint(
-			"run this: %s", command.Again("--prove-every", "TIME").Without("--yes"))
+			"run this: %s", rerun.Set("--prove-every", rerun.Duration))
 	}
 	return nil
 }
@@ -97,14 +98,14 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 // completeAgent checks the flags for the backup. Without a retention rule, it keeps 48 hours and 14 days.
 func (o *agentOptions) completeAgent() (err error) {
 	if o.take(o.getenv); o.location == "" {
-		return usagef("--archive is missing: say where to store the backups").hint("run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--yes"))
+		return usagef("--archive is missing: say where to store the backups").hint("run this: %s", rerun.Set("--archive", rerun.Location))
 	}
 	if o.place, err = store.ParseLocation(o.location); err != nil {
 		return err
 	}
 	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
 		return usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).hint(
-			"run this: %s", command.Again("--archive", "LOCATION").Without(o.location, "--yes"))
+			"run this: %s", rerun.Set("--archive", rerun.Location).Without(o.location))
 	}
 	if _, err := metricsPort(o.metrics); err != nil {
 		return err
@@ -126,7 +127,7 @@ func metricsPort(address string) (int, error) {
 	_, text, _ := net.SplitHostPort(address) // then text is empty
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || port == 0 {
-		return 0, usagef("--metrics %q is not an address with a port, such as :9979", address).hint("run this: %s", command.Again("--metrics", "ADDRESS").Without("--yes"))
+		return 0, usagef("--metrics %q is not an address with a port, such as :9979", address).hint("run this: %s", rerun.Set("--metrics", rerun.Address))
 	}
 	return int(port), nil
 }
@@ -148,7 +149,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	}
 	if nodes := agentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
 		return agent.Options{}, id, usagef("--node %s has no member of etcd %s", o.node, cluster.Name).hint(
-			"choose one of %s: %s", strings.Join(nodes, ", "), command.Again("--node", "NODE").Without("--yes"))
+			"choose one of %s: %s", strings.Join(nodes, ", "), rerun.Set("--node", rerun.Node))
 	}
 	ca, err := o.readCA()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/robfig/cron/v3"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -91,7 +92,7 @@ func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error
 // checkDefrag checks the schedule and the forwarded flags.
 func (d *agentDefrag) checkDefrag(flags *pflag.FlagSet) error {
 	if _, err := cron.ParseStandard(d.schedule); err != nil {
-		return usagef("--schedule %q is not a cron schedule: %w", d.schedule, err).hint("for example: %s", command.Again("--schedule", "0 3 * * *").Without("--yes"))
+		return usagef("--schedule %q is not a cron schedule: %w", d.schedule, err).hint("run this: %s", rerun.Set("--schedule", rerun.Schedule))
 	}
 	for _, f := range forwardedFlags {
 		if !flags.Changed(f.name) {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -65,7 +66,7 @@ func (o *installOptions) command() *cobra.Command {
 		},
 	}
 	o.flags = c.Flags()
-	o.flags.BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	addYes(o.flags, &o.yes)
 	o.flags.BoolVar(&o.dryRun, "dry-run", false, "try the store and show the plan, and change nothing")
 	o.flags.StringVar(&o.image, "image", relayImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
 	o.flags.StringArrayVar(&o.identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+identityEnv+")")
@@ -183,14 +184,14 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 
 // explainStore adds the hints that only install has to a failure of the store.
 func (o *installOptions) explainStore(err error) error {
-	hints := storeHints(err)
+	hints := storeRules.hints(failure{err: err})
 	switch {
 	case errors.Is(err, store.ErrUnreachable):
-		hints = append(hints, command.Textf("if only the nodes can reach it: %s", command.Again("--skip-store-check")))
+		hints = append(hints, command.Textf("if only the nodes can reach it: %s", rerun.Add("--skip-store-check")))
 	case errors.Is(err, store.ErrNoKeys), errors.Is(err, store.ErrNoStaticKeys):
 		hints = append(hints, otherCredentials...)
 	case hints != nil && o.envFrom != "" && !o.flags.Changed("env-from"):
-		hints = append(hints, command.Textf("these were the installed agent's keys; to replace them with yours: %s", command.Again("--copy-credentials")))
+		hints = append(hints, command.Textf("these were the installed agent's keys; to replace them with yours: %s", rerun.Add("--copy-credentials")))
 	case hints == nil:
 		return err
 	}
@@ -199,8 +200,8 @@ func (o *installOptions) explainStore(err error) error {
 
 // otherCredentials are the ways to give an agent credentials that are not the caller's.
 var otherCredentials = []command.Text{
-	command.Textf("to use keys in a Secret: %s", command.Again("--env-from", "SECRET").Without("--copy-credentials", "--yes")),
-	command.Textf("to use a workload identity: %s", command.Again("--service-account", "NAME").Without("--copy-credentials", "--yes")),
+	command.Textf("to use keys in a Secret: %s", rerun.Set("--env-from", rerun.Secret).Without("--copy-credentials")),
+	command.Textf("to use a workload identity: %s", rerun.Set("--service-account", rerun.Account).Without("--copy-credentials")),
 }
 
 func (o *installOptions) print(result *agent.Result) error {

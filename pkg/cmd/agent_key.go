@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -49,7 +49,7 @@ func (o *installOptions) chooseKey() (err error) {
 	}
 	if len(o.recipients) == 0 {
 		if o.recipients = recipientsOf(o.key.identities); len(o.recipients) == 0 {
-			return usagef("%s is an SSH key: name its public key too", o.key.file).hint("run this: %s", command.Again("--recipient", "KEY").Without("--yes"))
+			return usagef("%s is an SSH key: name its public key too", o.key.file).hint("run this: %s", rerun.Set("--recipient", rerun.Key))
 		}
 	}
 	recipients, err := store.ParseRecipients(o.recipients)
@@ -60,9 +60,9 @@ func (o *installOptions) chooseKey() (err error) {
 	case err != nil:
 		return badRecipient(fmt.Errorf("%w: %w", store.ErrKeys, err))
 	case !opens && needed:
-		public := append(recipientsOf(o.key.identities), "KEY")[0]
+		public := append(rerun.Each(recipientsOf(o.key.identities)), rerun.Key)[0]
 		return usagef("%s is not the private key of any recipient", o.key.file).hint(
-			"to encrypt with that key from now on, name its public key: %s", command.Again("--recipient", public).Without("--yes"))
+			"to encrypt with that key from now on, name its public key: %s", rerun.Set("--recipient", public))
 	case !opens:
 		o.key.identities = nil
 	}
@@ -102,7 +102,7 @@ func (k archiveKey) save(s *session) error {
 		return nil
 	}
 	if err := writeKey(k.file, keyFileText(k.fresh, time.Now())); err != nil {
-		return withHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", command.Again("--identity", "FILE"))
+		return withHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", rerun.Set("--identity", rerun.File))
 	}
 	s.notice("saved the private key in %s", k.file)
 	return nil

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -46,7 +47,7 @@ func newAgentManifestCommand(s *session) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.image == "" {
 				return usagef("--image is missing: build the image with make image in this program's source, and push it to your registry").hints(
-					command.Textf("run this: %s", command.Again("--image", "REGISTRY/kubectl-etcd:TAG")),
+					command.Textf("run this: %s", rerun.Set("--image", rerun.Image)),
 					command.Textf("or install the agent without an image: %s", installAgent))
 			}
 			if o.defrag {

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/daemon"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -54,7 +55,7 @@ func newAgentRunCommand(s *session) *cobra.Command {
 func (o *agentRunOptions) complete() (err error) {
 	o.follow, o.dryRun = true, false
 	if len(o.endpoints) == 0 {
-		return again(usagef("--endpoints is missing: name the member on this node"), "--endpoints", "URL")
+		return runThis(usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))
 	}
 	if err := errors.Join(o.backupOptions.complete(nil), checkDaemonFlags(o.port, o.proveEvery)); err != nil {
 		return err

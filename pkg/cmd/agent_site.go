@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -69,7 +70,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 		return nil, err
 	}
 	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
-		return nil, usagef("the agent %s/%s backs up another etcd", o.space, o.name).hint("choose another name: %s", command.Again("--agent-name", "NAME").Without("--yes"))
+		return nil, usagef("the agent %s/%s backs up another etcd", o.space, o.name).hint("choose another name: %s", rerun.Set("--agent-name", rerun.Agent))
 	}
 	taken := map[int]bool{}
 	for _, pod := range pods {
@@ -107,7 +108,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 		o.space, o.name = found[0][0], found[0][1]
 	default:
 		return usagef("etcd %q has %d agents: choose one", etcdName, len(found)).hints(
-			command.Textf("see their names: %s", seeAgents), command.Textf("then run this: %s", command.Again("--agent-name", "NAME").Without("--yes")))
+			command.Textf("see their names: %s", seeAgents), command.Textf("then run this: %s", rerun.Set("--agent-name", rerun.Agent)))
 	}
 	return nil
 }
@@ -169,7 +170,7 @@ func (s *agentSite) close(ctx context.Context) {
 func (s *agentSite) explain(err error) error {
 	switch {
 	case errors.Is(err, relay.ErrNotStarted):
-		return withHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", command.Again("--helper-image", "IMAGE"))
+		return withHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
 		return withHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),

@@ -36,7 +36,7 @@ func newAgentUninstallCommand(s *session) *cobra.Command {
 			return o.run(c.Context(), c.Flags())
 		},
 	}
-	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	addYes(c.Flags(), &o.yes)
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
 	o.addAgentName(c.Flags())
 	o.addFlags(c.Flags())

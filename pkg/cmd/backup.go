@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -125,16 +126,16 @@ func (o *backupOptions) complete(args []string) (err error) {
 		return err
 	}
 	if o.quotaShare, err = parseShare(o.abortAtQuota); err != nil {
-		return again(usagef("--abort-at-quota %w", err), "--abort-at-quota", "90%")
+		return runThis(usagef("--abort-at-quota %w", err), rerun.Set("--abort-at-quota", rerun.Percent))
 	}
 	if err := o.completeArchive(); err != nil {
 		return err
 	}
 	if o.toStdout() && o.format.Structured() {
-		return again(usagef("-f - and -o %s both write to standard output: write the snapshot to a file", o.output), "--file", "snapshot.db")
+		return runThis(usagef("-f - and -o %s both write to standard output: write the snapshot to a file", o.output), rerun.Set("--file", rerun.File))
 	}
 	if o.toStdout() && render.Detect(o.Out, o.getenv, o.colors).TTY {
-		return again(usagef("-f - would write the database to this terminal: write it to a file"), "--file", "snapshot.db")
+		return runThis(usagef("-f - would write the database to this terminal: write it to a file"), rerun.Set("--file", rerun.File))
 	}
 	return nil
 }
@@ -187,7 +188,7 @@ func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 		return err
 	}
 	if c.Node != nil {
-		hints := plainHints(err)
+		hints := plainRules.hints(failure{err: err})
 		if hints == nil {
 			hints = texts("find out why etcd does not run: crictl logs $(crictl ps -a --name etcd -q | head -1)")
 		}

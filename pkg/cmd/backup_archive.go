@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -74,7 +74,7 @@ func (o *backupOptions) completeArchive() (err error) {
 	}
 	if o.follow && o.keep.rules.IsZero() && !o.keep.all {
 		return usagef("--follow adds a full backup every %s, so it needs a retention rule", o.every).hint(
-			"run this, or use --keep-all to delete nothing: %s", command.Again("--keep-within", "48h", "--keep-daily", "14"))
+			"run this, or use --keep-all to delete nothing: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number))
 	}
 	o.writer, err = o.writerKeys(o.session)
 	return err
@@ -84,15 +84,15 @@ func (o *backupOptions) completeArchive() (err error) {
 func (o *backupOptions) completeSchedule() (err error) {
 	switch {
 	case o.every < minEvery:
-		return again(usagef("--every %s is too short, because a full backup reads the whole database; use at least %s", o.every, minEvery), "--every", "30m")
+		return runThis(usagef("--every %s is too short, because a full backup reads the whole database; use at least %s", o.every, minEvery), rerun.Set("--every", rerun.Duration))
 	case o.flush < time.Second:
-		return again(usagef("--flush %s is too short: use at least 1s", o.flush), "--flush", "10s")
+		return runThis(usagef("--flush %s is too short: use at least 1s", o.flush), rerun.Set("--flush", rerun.Duration))
 	}
 	if o.spoolBytes, err = parseBytes(o.spoolMax); err != nil {
-		return again(usagef("--spool-max: %w", err), "--spool-max", "1GiB")
+		return runThis(usagef("--spool-max: %w", err), rerun.Set("--spool-max", rerun.Size))
 	}
 	if o.rateBytes, err = parseBytes(o.rate); err != nil {
-		return again(usagef("--rate: %w", err), "--rate", "20MB")
+		return runThis(usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
 	}
 	if o.writes {
 		return o.keep.completeRunning(o.session)
@@ -102,7 +102,7 @@ func (o *backupOptions) completeSchedule() (err error) {
 
 // intoArchive adds to err the command line that backs up into an archive.
 func (o *backupOptions) intoArchive(m mistake) error {
-	return m.hint("run this: %s", command.Again("--archive", "s3://BUCKET/PREFIX").Without("--file", o.file))
+	return m.hint("run this: %s", rerun.Set("--archive", rerun.Location).Without("--file", o.file))
 }
 
 // parseBytes reads "1GiB", "500MB", "4096".
@@ -191,14 +191,14 @@ func (o *backupOptions) archiveIdentity(ctx context.Context, etcdName string, k 
 	}
 	if len(o.urls) > 0 || o.onNode {
 		if id.Name == "" {
-			return id, "", again(usagef("--archive-name is missing: without Kubernetes, the cluster's name is unknown"), "--archive-name", "NAME")
+			return id, "", runThis(usagef("--archive-name is missing: without Kubernetes, the cluster's name is unknown"), rerun.Set("--archive-name", rerun.ArchiveName))
 		}
 		return id, o.uid, nil
 	}
 	uid, err := k.UID(ctx)
 	switch {
 	case err != nil && id.Name == "":
-		return id, "", withHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err), "choose a name for the archive: %s", command.Again("--archive-name", "NAME"))
+		return id, "", withHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err), "choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 	case err != nil:
 		o.notice("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
 		return id, "", nil

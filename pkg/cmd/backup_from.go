@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -43,9 +44,9 @@ func matchFrom(members []etcd.MemberView, name string) (string, error) {
 	}
 	switch len(matches) {
 	case 0:
-		return "", again(usagef("--from: member %q not found; use one of %s", name, strings.Join(known, ", ")), "--from", "MEMBER")
+		return "", runThis(usagef("--from: member %q not found; use one of %s", name, strings.Join(known, ", ")), rerun.Set("--from", rerun.Member))
 	case 1:
 		return matches[0], nil
 	}
-	return "", again(usagef("--from: %q matches several members; use one of %s", name, strings.Join(matches, ", ")), "--from", matches[0])
+	return "", runThis(usagef("--from: %q matches several members; use one of %s", name, strings.Join(matches, ", ")), rerun.Set("--from", rerun.From(&matches[0])))
 }

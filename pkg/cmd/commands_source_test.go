@@ -63,7 +63,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 					}
 				case *ast.FuncDecl:
 					results := node.Type.Results
-					commands[node.Name.Name] = results != nil && types.ExprString(results.List[0].Type) == "command.Command"
+					commands[node.Name.Name] = results != nil && slices.Contains([]string{"command.Command", "rerun.Line"}, types.ExprString(results.List[0].Type))
 				}
 				return true
 			})
@@ -102,7 +102,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 func isCommand(value ast.Expr, names map[string]bool) bool {
 	text := types.ExprString(value)
 	name, _, _ := strings.Cut(text, "(")
-	return name == "command.New" || name == "command.Again" || names[name]
+	return name == "command.New" || name == "command.Again" || strings.HasPrefix(name, "rerun.") || names[name]
 }
 
 func parseFile(t *testing.T, file string) *ast.File {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -79,7 +80,7 @@ func installCompletion(dir string) (path string, err error) {
 	path, content := completionScript(filepath.Join(dir, completionName), runtime.GOOS)
 	switch old, err := os.ReadFile(path); {
 	case err == nil && !strings.Contains(string(old), binaryName+" __complete"):
-		return "", withHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", command.Again("--dir", "DIR"))
+		return "", withHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", rerun.Set("--dir", rerun.Dir))
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("write %s: %w", path, err)
 	}

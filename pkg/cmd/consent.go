@@ -7,11 +7,17 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
+
+// addYes adds --yes and -y to a command that asks before it acts.
+func addYes(flags *pflag.FlagSet, yes *bool) {
+	flags.BoolVarP(yes, "yes", "y", false, "don't ask for confirmation")
+}
 
 // atTerminal reports whether the user can be asked: questions go to stderr, answers come from stdin.
 func (s *session) atTerminal() bool {
@@ -46,7 +52,7 @@ func (s *session) agreed(ctx context.Context, question string, yes bool) error {
 		return nil
 	}
 	if !s.atTerminal() {
-		return usagef("this needs confirmation, and there is no terminal to ask").hint("preview it: %s; then run it: %s", command.Again("--dry-run"), command.Again("--yes"))
+		return usagef("this needs confirmation, and there is no terminal to ask").hint("preview it: %s; then run it: %s", rerun.Add("--dry-run"), rerun.Add("--yes"))
 	}
 	ok, err := s.confirm(ctx, question)
 	if err == nil && !ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -114,18 +115,18 @@ func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error
 		o.plan.ByRule = o.plan.ByRule || flags.Changed(name)
 	}
 	if o.plan.Rule.MinFree, err = parseBytes(o.minFree); err != nil {
-		return again(usagef("--min-free %w", err), "--min-free", "200MiB")
+		return runThis(usagef("--min-free %w", err), rerun.Set("--min-free", rerun.Size))
 	}
 	if o.plan.Rule.MinFragmentation, err = parseShare(o.minShare); err != nil {
-		return again(usagef("--min-fragmentation %w", err), "--min-fragmentation", "50%")
+		return runThis(usagef("--min-fragmentation %w", err), rerun.Set("--min-fragmentation", rerun.Percent))
 	}
 	if o.plan.Rule.MinQuotaUsage, err = parseShare(o.minQuota); err != nil {
-		return again(usagef("--min-quota-usage %w", err), "--min-quota-usage", "80%")
+		return runThis(usagef("--min-quota-usage %w", err), rerun.Set("--min-quota-usage", rerun.Percent))
 	}
 	if o.diskSpeed != "" {
 		speed, err := parseBytes(o.diskSpeed)
 		if err != nil || speed <= 0 {
-			return again(usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), "--disk-speed", "200MiB")
+			return runThis(usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), rerun.Set("--disk-speed", rerun.Size))
 		}
 		o.plan.Speed = float64(speed)
 	}

@@ -31,7 +31,7 @@ func TestConnectHints(t *testing.T) {
 			[]string{"kubectl auth can-i delete pods -n ns", "kubectl auth can-i get pods --subresource=log -n ns", "kubectl auth can-i get secrets/etcd -n ns"}},
 		{&connect.NoSecretError{Namespace: "a b", Err: errors.New("none")}, exitError, []string{"kubectl get secrets -n 'a b'"}},
 		{fmt.Errorf("etcd %q %w", "main", connect.ErrNeedsCertificate), exitError, []string{"--helper", "--key FILE", "healthcheck-client.key"}},
-		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, &connect.CertificateError{Err: errors.New("no such file")}), exitError, []string{"healthcheck-client.key"}},
+		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, &connect.CertificateError{Err: errors.New("no such file")}), exitError, []string{"--key FILE", "healthcheck-client.key"}},
 		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, etcd.ErrExpired), exitError, []string{"correct this machine's clock"}},
 	} {
 		s, _, _ := testSession(nil)

@@ -104,18 +104,18 @@ func TestCorrectedLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"status --interval 3s":                             "status --interval 3s --watch",
 		"status --fail-on x --context prod":                "status --context prod --fail-on warning",
-		"status --timeout 0s":                              "status --timeout 5s",
+		"status --timeout 0s":                              "status --timeout DURATION",
 		"status main --etcd prod":                          "status --etcd prod",
-		"status --cert a":                                  "status --cert a --key client.key",
+		"status --cert a":                                  "status --cert a --key FILE",
 		"status --on-node --endpoints a":                   "status --on-node",
-		"status --helper --endpoints a":                    "status --endpoints a --cacert ca.crt --cert client.crt --key client.key",
+		"status --helper --endpoints a":                    "status --endpoints a --cacert FILE --cert FILE --key FILE",
 		"status --helper --endpoints a --cacert b":         "status --cacert b --endpoints a",
-		"status --endpoints ftp://a --etcd-user a:b":       "status --etcd-user a --endpoints https://10.0.0.1:2379",
-		"status --endpoints= ":                             "status --endpoints URLS",
+		"status --endpoints ftp://a --etcd-user a:b":       "status --etcd-user a --endpoints URL",
+		"status --endpoints= ":                             "status --endpoints VALUE",
 		"health --set x --set y=1":                         "health --set fsync-p99=20ms",
-		"tune --simulate rtt=fast":                         "tune --simulate rtt=130ms,fsync=5ms,members=3",
+		"tune --simulate rtt=fast":                         "tune --simulate SETTINGS",
 		"compact --revision 0":                             "compact --keep 5m",
-		"defrag --min-free much --token x -v":              "defrag --min-free 200MiB",
+		"defrag --min-free much --token x -v":              "defrag --min-free SIZE",
 		"restore --archive a":                              "restore --archive a --latest",
 		"restore --archive a --latest --to-revision 5":     "restore --archive a --to-revision 5",
 		"restore --archive a --latest --to-time 1h":        "restore --archive a --to-time 1h",
@@ -123,7 +123,7 @@ func TestCorrectedLines(t *testing.T) {
 		"restore --from-file a --data-dir b":               "restore --data-dir b --from-file a --member NAME",
 		"backup a.db b.db":                                 "backup a.db",
 		"backup --archive a -f b":                          "backup --archive a",
-		"backup a.db --follow":                             "backup --follow --archive s3://BUCKET/PREFIX",
+		"backup a.db --follow":                             "backup --follow --archive LOCATION",
 		"prune --archive a --keep-last -1 --max-size 1G":   "prune --archive a --keep-within 48h --keep-daily 14",
 		"history shop":                                     "history namespace/shop",
 		"undelete a/b c/d":                                 "undelete a/b",
@@ -131,9 +131,9 @@ func TestCorrectedLines(t *testing.T) {
 		"at 1h kubectl --context prod":                     "at 1h --context prod -- kubectl",
 		"at yesterday":                                     "at 1h",
 		"diff configmap/a --at x":                          "diff configmap/a --at 1h",
-		"member add a=b --peer-urls https://a:2380":        "member add node3 --peer-urls https://a:2380",
+		"member add a=b --peer-urls https://a:2380":        "member add MEMBER --peer-urls https://a:2380",
 		"member add d --peer-urls https://a:1,https://a:1": "member add d --peer-urls https://a:1",
-		"member promote d --wait 0s":                       "member promote d --wait 10m",
+		"member promote d --wait 0s":                       "member promote d --wait DURATION",
 	} {
 		first := typeLine(t, strings.Fields(line+" "))
 		_, corrected, _ := strings.Cut(first, ": kubectl etcd ")
@@ -142,8 +142,15 @@ func TestCorrectedLines(t *testing.T) {
 			continue
 		}
 		wrong, _, _ := strings.Cut(first, "\n")
-		if second := typeLine(t, shellWords(strings.ReplaceAll(corrected, "s3://BUCKET/PREFIX", "archive"))); strings.Contains(second, wrong) {
+		second := typeLine(t, shellWords(corrected))
+		if strings.Contains(second, wrong) {
 			t.Errorf("%s\n%s", corrected, second)
+		}
+		for _, p := range placeholdersIn(corrected) {
+			refused := strings.Contains(second, " is a placeholder") || strings.Contains(second, `invalid argument "`+p.String())
+			if !refused || strings.Count(first, "\nhint: ") < 2 {
+				t.Errorf("%s is not explained, or not refused:\n%s%s", p, first, second)
+			}
 		}
 	}
 }
@@ -163,7 +170,7 @@ func TestHintsAreComplete(t *testing.T) {
 		"LOCATION is the folder or bucket":      store.ErrNoBase,
 		"agent install or keygen wrote":         store.ErrSealed,
 		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: texts("wait a moment")[0]}),
-		"a new key can't open an existing arch": errors.Join(store.ErrKeys, errors.New("archive key: identity key.txt: malformed")),
+		"a new key can't open an existing arch": store.ErrIdentity,
 	} {
 		s, _, _ := testSession(nil)
 		s.hintFlags.Archive = []string{"--archive", "LOCATION"}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -61,11 +62,14 @@ func unclear(text string) error {
 
 // parseWithin reads the value of --keep-within, and refuses one that restic reads differently.
 func parseWithin(text string) (time.Duration, error) {
-	with := func(value string) command.Command { return command.Again("--keep-within", value).Without("--yes") }
+	with := func(meant time.Duration) rerun.Line {
+		value := plainDuration(meant)
+		return rerun.Set("--keep-within", rerun.From(&value))
+	}
 	if minutes, months, differ := twoReadings(text); differ {
 		return 0, mistake{unclear(text)}.hints(
-			command.Textf("if you mean months: %s", with(plainDuration(months))),
-			command.Textf("if you mean minutes (the last day is always kept): %s", with(plainDuration(minutes))))
+			command.Textf("if you mean months: %s", with(months)),
+			command.Textf("if you mean minutes (the last day is always kept): %s", with(minutes)))
 	}
 	within, err := parseDays(text)
 	if err == nil {
@@ -73,9 +77,9 @@ func parseWithin(text string) (time.Duration, error) {
 	}
 	m := usagef("--keep-within %q is not a duration such as 48h or 14d", text)
 	if meant, ok := parseRestic(text, time.Minute); ok {
-		return 0, m.hint("write it in days or hours: %s", with(plainDuration(meant)))
+		return 0, m.hint("write it in days or hours: %s", with(meant))
 	}
-	return 0, m.hint("write TIME in days or hours: %s", with("TIME"))
+	return 0, runThis(m, rerun.Set("--keep-within", rerun.Retention))
 }
 
 // completeRunning is complete for a continuous backup, which must start with any manifest that started before. It takes

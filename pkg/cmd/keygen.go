@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -44,7 +45,7 @@ func newKeygenCommand(s *session) *cobra.Command {
 		GroupID: groupBackup, Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if path == "" {
-				return again(usagef("-f FILE is missing"), "-f", "archive-key.txt")
+				return runThis(usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
 			}
 			if signing {
 				return s.keygenSigning(path, time.Now())

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -99,7 +100,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{"none", nil, 0, nil},
 		{"plain", errors.New("boom"), 1, []string{"error: boom\n"}},
-		{"usage", wrap(again(usagef("no"), "--yes")), 2, []string{"error: do it: no\n", "hint: run this: kubectl etcd x --yes\n"}},
+		{"usage", wrap(runThis(usagef("no"), rerun.Add("--yes"))), 2, []string{"error: do it: no\n", "hint: run this: kubectl etcd x --yes\n"}},
 		{"findings", exitWith(exitFindings), 3, nil},
 		{"not found", &discover.NotFoundError{Reason: "it is managed", Instead: command.Textf("use a node's certificate")}, 4, []string{"no etcd found: it is managed", "hint: use a node's certificate"}},
 		{"damaged", wrap(snapshot.ErrDamaged), 5, []string{"snapshot is damaged"}},
@@ -124,7 +125,7 @@ func TestExitCodes(t *testing.T) {
 		{"read-only", &fs.PathError{Op: "open", Path: "x", Err: syscall.EROFS}, 1, []string{"read-only"}},
 		{"permission", &fs.PathError{Op: "open", Path: "x", Err: syscall.EACCES}, 1, []string{"as root"}},
 		{"login", wrap(etcd.ErrLogin), 1, []string{"--etcd-user NAME:PASSWORD"}},
-		{"roles", wrap(etcd.ErrPermission), 1, []string{"--etcd-user root:PASSWORD"}},
+		{"roles", wrap(etcd.ErrPermission), 1, []string{"role root", "--etcd-user NAME:PASSWORD"}},
 		{"file exists", fmt.Errorf("%w: x.db: %w", backup.ErrWrite, fs.ErrExist), 1, []string{"hint: choose another file, or replace this one: kubectl etcd x --overwrite\n"}},
 		{"untrusted and refused", errors.Join(tunnel.ErrRefused, etcd.ErrUntrusted), 1, []string{"--cacert must be"}},
 		{"expired and dropped", errors.Join(tunnel.ErrDropped, etcd.ErrExpired), 1, []string{"kubeadm certs renew all"}},

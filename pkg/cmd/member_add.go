@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -60,10 +60,10 @@ func newMemberAddCommand(s *session) *cobra.Command {
 
 func (o *memberAddOptions) complete(name string) (err error) {
 	if err := nameOfMember(name); err != nil {
-		return mistake{err}.hint("for example: %s", command.Again().For("node3"))
+		return runThis(mistake{err}, rerun.For(rerun.Member))
 	}
 	if len(o.peers) == 0 {
-		return again(usagef("--peer-urls is missing: add the URL of %s for the other members", name), "--peer-urls", "https://10.0.0.4:2380")
+		return runThis(usagef("--peer-urls is missing: add the URL of %s for the other members", name), rerun.Set("--peer-urls", rerun.PeerURL))
 	}
 	o.new.Name = name
 	o.new.PeerURLs, err = parsePeerURLs(o.peers)
@@ -83,11 +83,11 @@ func nameOfMember(name string) error {
 func parsePeerURLs(texts []string) ([]string, error) {
 	for i, text := range texts {
 		if slices.Contains(texts[:i], text) {
-			return nil, again(usagef("--peer-urls: leave out the second %q", text), "--peer-urls", strings.Join(slices.Delete(slices.Clone(texts), i, i+1), ","))
+			return nil, runThis(usagef("--peer-urls: leave out the second %q", text), rerun.Set("--peer-urls", rerun.List(slices.Delete(rerun.Each(texts), i, i+1)...)))
 		}
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" || u.Path != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-			return nil, again(usagef("--peer-urls: %q is not a peer URL such as https://10.0.0.4:2380", text), "--peer-urls", "https://10.0.0.4:2380")
+			return nil, runThis(usagef("--peer-urls: %q is not a peer URL such as https://10.0.0.4:2380", text), rerun.Set("--peer-urls", rerun.PeerURL))
 		}
 	}
 	return texts, nil

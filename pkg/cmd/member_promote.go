@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
@@ -31,7 +32,7 @@ func newMemberPromoteCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.wait <= 0 {
-				return again(usagef("--wait must be more than 0"), "--wait", "10m")
+				return runThis(usagef("--wait must be more than 0"), rerun.Set("--wait", rerun.Duration))
 			}
 			return o.change(c.Context(), "not promoted", planned(args[0], maintain.PlanPromote), nil)
 		},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
@@ -67,7 +68,7 @@ func (o *memberReplaceOptions) complete() (err error) {
 	}
 	if o.name != "" {
 		if err := nameOfMember(o.name); err != nil {
-			return again(mistake{err}, "--name", "node3")
+			return runThis(mistake{err}, rerun.Set("--name", rerun.Member))
 		}
 	}
 	_, err = parsePeerURLs(o.peers)

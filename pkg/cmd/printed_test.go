@@ -60,7 +60,7 @@ var printed = map[string]func(t *testing.T, value string) []string{
 		return []string{canI(connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value})}
 	},
 	"several clusters": func(_ *testing.T, value string) []string {
-		return after("choose one: ", connectHints(&connect.SeveralError{Clusters: []string{value, "b"}})[0].String())
+		return after("choose one: ", connectRules.hints(failure{err: &connect.SeveralError{Clusters: []string{value, "b"}}})[0].String())
 	},
 	"the flags that were given": func(_ *testing.T, value string) []string {
 		flags := command.Flags{Cluster: []string{"--context", value}, Archive: []string{"--archive", value}}

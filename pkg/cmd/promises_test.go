@@ -22,6 +22,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/daemon"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -99,7 +100,7 @@ func TestPromisedExitCodes(t *testing.T) {
 	add(interrupted, "interrupted", interrupted.Err())
 	add(t.Context(), "success", nil)
 	add(t.Context(), "any other error", errors.New("boom"))
-	add(t.Context(), "wrong usage", again(usagef("no")))
+	add(t.Context(), "wrong usage", runThis(usagef("no"), rerun.Same()))
 	add(t.Context(), "findings", exitWith(exitFindings))
 	add(t.Context(), "no etcd found", &discover.NotFoundError{})
 	promised(t, "exit-codes.txt", lines)

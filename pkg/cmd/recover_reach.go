@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -21,7 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-var bySSH = command.Textf("if Kubernetes is down, name the control plane nodes: %s", command.Again("--ssh", "root@NODE0,root@NODE1,root@NODE2"))
+var bySSH = command.Textf("if Kubernetes is down, name the control plane nodes: %s", rerun.Set("--ssh", rerun.Login))
 
 // newRecoverServeCommand builds the command that a recovery runs on the nodes.
 func newRecoverServeCommand(s *session) *cobra.Command {
@@ -80,7 +81,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		return withHint(err, "check that you can log in and become root: ssh %s sudo -n true", command.Quote(targets[0].Name))
 	case len(nodes) == 0:
 		return withHints(errors.Join(errors.New("no control plane node can be reached through a pod"), err), bySSH,
-			command.Textf("or choose another image that has nsenter: %s", command.Again("--image", "IMAGE")))
+			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--image", rerun.Image)))
 	}
 	for _, err := range failed {
 		o.tell("warning: " + err.Error())
@@ -156,7 +157,7 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 	}
 	for _, pod := range main.Pods {
 		if !pod.NodeReady {
-			o.notice("warning: node %s is not ready, so no pod can run there; use SSH instead: %s", pod.Node, command.Again("--ssh", "root@{node}").With(o.hintFlags))
+			o.notice("warning: node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s", pod.Node, rerun.Set("--ssh", rerun.Login).With(o.hintFlags))
 			continue
 		}
 		shell, err := k.Shell(ctx, pod, o.image)
@@ -168,7 +169,7 @@ func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, 
 	}
 	if !o.yes && !o.atTerminal() {
 		return nil, usagef("these pods need confirmation, and there is no terminal to ask").hints(
-			command.Textf("to allow them, and all that the command does: %s", command.Again("--yes")), bySSH)
+			command.Textf("to allow them, and all that the command does: %s", rerun.Add("--yes")), bySSH)
 	}
 	return shells, o.agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? That stops nothing.", main.Namespace), o.yes)
 }

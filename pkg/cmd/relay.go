@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
@@ -65,10 +66,10 @@ func newRelayCommand(s *session) *cobra.Command {
 
 func (o *relayServerOptions) complete() (err error) {
 	if o.pin, err = relay.ParsePin(o.caller); err != nil {
-		return again(usagef("--caller: %w", err), "--caller", "PIN")
+		return runThis(usagef("--caller: %w", err), rerun.Set("--caller", rerun.Any))
 	}
 	if o.files.CA == "" || o.files.Cert == "" || o.files.Key == "" {
-		return again(usagef("--cacert, --cert and --key are missing: add all three"), "--cacert", "FILE", "--cert", "FILE", "--key", "FILE")
+		return runThis(usagef("--cacert, --cert and --key are missing: add all three"), rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File))
 	}
 	return nil
 }

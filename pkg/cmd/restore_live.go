@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -22,9 +22,6 @@ type running struct {
 	highest int64            // revision
 	cluster discover.Cluster // as the pods, or the node's disk, show it
 }
-
-// ofMain is the command line that the user typed, for the main etcd.
-var ofMain = command.Again("--etcd", "main")
 
 // askRunning returns the voters of the running cluster, and the highest revision of any member. It returns an
 // error if no member answers.
@@ -39,7 +36,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 		for _, c := range reached {
 			names = append(names, c.Name)
 		}
-		return running{}, usagef("there are %d etcd clusters: %s", len(reached), strings.Join(names, ", ")).hint("choose the one that the snapshot is from: %s", ofMain)
+		return running{}, usagef("there are %d etcd clusters: %s", len(reached), strings.Join(names, ", ")).hint("choose the one that the snapshot is from: %s", rerun.Set("--etcd", rerun.From(&names[0])))
 	}
 	overview := etcd.Observe(ctx, reached[0].Sources(), o.timeout)
 	if err := ctx.Err(); err != nil {
@@ -49,7 +46,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 	found.cluster = reached[0].Cluster
 	if err := o.enough(overview, found); err != nil {
 		return running{}, withHint(fmt.Errorf("read the running cluster: %w", err),
-			"use the members in the snapshot instead: %s", command.Again().Without(append([]string{"--live"}, o.hintFlags.Cluster...)...))
+			"use the members in the snapshot instead: %s", rerun.Without(append([]string{"--live"}, o.hintFlags.Cluster...)...))
 	}
 	return found, nil
 }
@@ -75,10 +72,10 @@ func (r running) fits(contents etcd.Contents) error {
 		return nil
 	case main:
 		return withHint(errors.New("the snapshot contains no namespaces, so it is not from the main etcd"),
-			"choose the etcd that it came from, for example: %s", command.Again("--etcd", "events"))
+			"choose the etcd that it came from, such as events: %s", rerun.Set("--etcd", rerun.Etcd))
 	}
 	return withHint(fmt.Errorf("the snapshot contains a whole Kubernetes cluster and %s does not, so it is from the main etcd", r.cluster.Name),
-		"choose the etcd that it came from: %s", ofMain)
+		"choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
 }
 
 // layout returns the paths of etcd on the nodes, or nil if they are unknown or differ.

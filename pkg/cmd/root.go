@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 )
 
 // The groups of the root's help.
@@ -47,6 +48,9 @@ func newRootCommand(s *session) *cobra.Command {
 			s.hintFlags = s.hintFlagsOf(c.Flags())
 			s.hintFlags.Typed = typed(c)
 			if err := refuseEmpty(c); err != nil {
+				return err
+			}
+			if err := refusePlaceholders(c); err != nil {
 				return err
 			}
 			if err := s.complete(); err != nil {
@@ -121,8 +125,7 @@ func refuseEmpty(c *cobra.Command) error {
 			empty = len(list.GetSlice()) == 0
 		}
 		if empty && err == nil && own.Lookup(f.Name) != nil {
-			value, _ := pflag.UnquoteUsage(f)
-			err = again(usagef("--%s is empty: give it a value, or leave it out", f.Name), "--"+f.Name, value)
+			err = runThis(usagef("--%s is empty: give it a value, or leave it out", f.Name), rerun.Set("--"+f.Name, rerun.Any))
 		}
 	})
 	return err

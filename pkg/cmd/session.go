@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -70,10 +71,10 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 // complete parses the common flags.
 func (s *session) complete() (err error) {
 	if s.format, err = render.ParseFormat(s.output); err != nil {
-		return again(mistake{err}, "--output", "json")
+		return runThis(mistake{err}, rerun.Set("--output", rerun.Format))
 	}
 	if s.colors, err = render.ParseColor(s.color); err != nil {
-		return again(mistake{err}, "--color", "never")
+		return runThis(mistake{err}, rerun.Set("--color", rerun.Choice))
 	}
 	s.log = slog.New(slog.DiscardHandler)
 	if s.verbosity > 0 {
@@ -137,7 +138,7 @@ func (w logWriter) Write(line []byte) (int, error) {
 // linesOnly refuses formats other than text and JSON for a command that prints events until it is stopped.
 func (s *session) linesOnly(what string) error {
 	if s.format.Structured() && s.output != "json" {
-		return again(usagef("%s prints one line per event: use -o text or -o json", what), "--output", "json")
+		return runThis(usagef("%s prints one line per event: use -o text or -o json", what), rerun.Set("--output", rerun.Format))
 	}
 	return nil
 }
@@ -154,13 +155,13 @@ func (s *session) refuseNamespace(what string, way []string) error {
 	deleted := slices.Concat([]string{"tail"}, way, []string{"--deletes", "-n", *s.kube.Namespace})
 	return usagef("%s acts on the whole cluster, not on namespace %s: leave out -n", what, *s.kube.Namespace).hints(
 		command.Textf("to see what was deleted in that namespace: %s", command.New(command.Nothing, deleted...)),
-		command.Textf("to choose an etcd in that namespace: %s", command.Again("--etcd", *s.kube.Namespace+"/NAME").Without("--namespace")))
+		command.Textf("to choose an etcd in that namespace, write %s/NAME: %s", *s.kube.Namespace, rerun.Set("--etcd", rerun.Etcd).Without("--namespace")))
 }
 
 // refuseSpecial refuses an output format that only another command has.
 func (s *session) refuseSpecial(c *cobra.Command) error {
 	if s.format.Special != c.Annotations[specialFormat] && s.format.Special != "" {
-		return again(usagef("output format %q is not one of %s", s.output, render.Formats), "--output", "json")
+		return runThis(usagef("output format %q is not one of %s", s.output, render.Formats), rerun.Set("--output", rerun.Format))
 	}
 	return nil
 }
@@ -227,7 +228,7 @@ func (s *session) checkKubeconfig() error {
 		return noKubeconfig(fmt.Errorf("no kubeconfig: %s contains no cluster", s.kubeconfigPlace()))
 	case wanted == "" && *s.kube.ClusterName == "":
 		return withHint(fmt.Errorf("no context is chosen in %s", s.kubeconfigPlace()),
-			"choose one of %s: %s", strings.Join(names, ", "), command.Again("--context", names[0]))
+			"choose one of %s: %s", strings.Join(names, ", "), rerun.Set("--context", rerun.From(&names[0])))
 	case wanted != "" && !known:
 		return wrongContext(wanted, names)
 	}
@@ -256,16 +257,16 @@ var loadFailure = regexp.MustCompile(`error loading config file "([^"]*)": ([^\n
 
 func noKubeconfig(err error) error {
 	return withHints(err,
-		command.Textf("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", command.Again("--kubeconfig", "FILE")),
+		command.Textf("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File)),
 		onNodeHint, endpointsHint)
 }
 
 func wrongContext(wanted string, names []string) error {
 	err := fmt.Errorf("context %q does not exist", wanted)
 	if len(names) == 0 {
-		return withHint(err, "use a kubeconfig that has contexts: %s", command.Again("--kubeconfig", "FILE").Without("--context"))
+		return withHint(err, "use a kubeconfig that has contexts: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context"))
 	}
-	return withHint(err, "use one of %s: %s", strings.Join(names, ", "), command.Again("--context", names[0]))
+	return withHint(err, "use one of %s: %s", strings.Join(names, ", "), rerun.Set("--context", rerun.From(&names[0])))
 }
 
 // kubeconfigPlace returns the kubeconfig files that were read.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
@@ -93,7 +93,7 @@ func (t *target) complete(args []string) error {
 			return againWithout(usagef("both --etcd %s and the argument %s name a cluster: leave out one", t.name, args[0]), args[0])
 		}
 		if n, err := strconv.Atoi(args[0]); err == nil && t.verbosity > 0 {
-			return usagef("%d names a cluster here: write -v=%d", n, n).hint("run this: %s", command.Again(fmt.Sprintf("-v=%d", n)).Without(args[0]))
+			return usagef("%d names a cluster here: write -v=%d", n, n).hint("run this: %s", rerun.Set("--verbose", rerun.From(&n)).Without(args[0]))
 		}
 		if t.name == "" {
 			t.hintFlags.Cluster = append(t.hintFlags.Cluster, "--etcd", args[0])
@@ -101,10 +101,10 @@ func (t *target) complete(args []string) error {
 		t.name = args[0]
 	}
 	if t.timeout <= 0 {
-		return again(usagef("--timeout must be more than 0"), "--timeout", "5s")
+		return runThis(usagef("--timeout must be more than 0"), rerun.Set("--timeout", rerun.Duration))
 	}
 	if t.certSecret != "" && strings.Count(strings.Trim(t.certSecret, "/"), "/") != 1 {
-		return again(usagef("--cert-secret %q is not NAMESPACE/NAME, such as kube-system/etcd-client", t.certSecret), "--cert-secret", "kube-system/etcd-client")
+		return runThis(usagef("--cert-secret %q is not NAMESPACE/NAME, such as kube-system/etcd-client", t.certSecret), rerun.Set("--cert-secret", rerun.CertSecret))
 	}
 	if t.certSecret != "" && t.files.Cert != "" {
 		return againWithout(usagef("--cert-secret and --cert can't be combined: leave out --cert-secret"), "--cert-secret")
@@ -118,9 +118,9 @@ func (t *target) complete(args []string) error {
 	if (t.files.Cert == "") != (t.files.Key == "") {
 		m := usagef("--cert and --key are needed together: add the missing one")
 		if t.files.Cert == "" {
-			return again(m, "--cert", "client.crt")
+			return runThis(m, rerun.Set("--cert", rerun.File))
 		}
-		return again(m, "--key", "client.key")
+		return runThis(m, rerun.Set("--key", rerun.File))
 	}
 	if err := t.checkOnNode(); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (t *target) complete(args []string) error {
 func (t *target) checkOnNode() error {
 	switch {
 	case !t.onNode && t.nodeRoot != "" && t.nodeRoot != "/":
-		return again(usagef("--node-root works only with --on-node: add --on-node"), "--on-node")
+		return runThis(usagef("--node-root works only with --on-node: add --on-node"), rerun.Add("--on-node"))
 	case !t.onNode:
 		return nil
 	case len(t.endpoints) > 0:
@@ -175,7 +175,7 @@ func (t *target) withFiles(m mistake, instead string) error {
 	if t.files != (connect.Files{}) {
 		return againWithout(m, instead)
 	}
-	return m.hint("run this: %s", command.Again("--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key").Without(instead))
+	return m.hint("run this: %s", rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without(instead))
 }
 
 // parseEndpoints accepts what etcdctl accepts: URLs, host:port, and host for port 2379. Without a scheme, the URL
@@ -185,7 +185,7 @@ func (t *target) parseEndpoints() error {
 	for _, text := range t.endpoints {
 		u, err := parseEndpoint(strings.TrimSpace(text), t.certificateFiles() != connect.Files{})
 		if err != nil {
-			return again(usagef("--endpoints %q: %w", withoutPassword(text), err), "--endpoints", "https://10.0.0.1:2379")
+			return runThis(usagef("--endpoints %q: %w", withoutPassword(text), err), rerun.Set("--endpoints", rerun.URL))
 		}
 		t.urls = append(t.urls, u)
 	}
@@ -256,7 +256,7 @@ func (t *target) login() (user, password string, err error) {
 		password = t.getenv("ETCDCTL_PASSWORD")
 	}
 	if user == "" || password == "" {
-		return "", "", again(usagef("--etcd-user needs a password, too"), "--etcd-user", "NAME:PASSWORD")
+		return "", "", runThis(usagef("--etcd-user needs a password, too"), rerun.Set("--etcd-user", rerun.User))
 	}
 	return user, password, nil
 }

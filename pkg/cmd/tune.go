@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -85,12 +86,12 @@ func (o *tuneOptions) complete(args []string) error {
 		return err
 	}
 	if o.sample < 0 {
-		return again(usagef("--sample can't be negative"), "--sample", "10s")
+		return runThis(usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
 	}
 	if o.forVersion != "" {
 		version, err := tune.ParseMinor(o.forVersion)
 		if err != nil {
-			return again(usagef("--for-version: %w", err), "--for-version", "3.8")
+			return runThis(usagef("--for-version: %w", err), rerun.Set("--for-version", rerun.Version))
 		}
 		o.version = &version
 	}
@@ -104,7 +105,7 @@ func (o *tuneOptions) run(ctx context.Context) (err error) {
 	if o.simulate != "" {
 		sim, err := parseSimulation(o.simulate)
 		if err != nil {
-			return again(usagef("--simulate %s: %w", o.simulate, err), "--simulate", "rtt=130ms,fsync=5ms,members=3")
+			return runThis(usagef("--simulate %s: %w", o.simulate, err), rerun.Set("--simulate", rerun.Simulation))
 		}
 		o.suggest = true
 		return o.print([]tuneReport{newSimulatedReport(sim)})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -25,7 +26,7 @@ type upkeepFlags struct {
 
 func (f *upkeepFlags) addConsent(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.dryRun, "dry-run", false, "show the plan, and change nothing")
-	flags.BoolVar(&f.yes, "yes", false, "don't ask for confirmation")
+	addYes(flags, &f.yes)
 	addOverrideOwner(flags, &f.overrideOwner)
 }
 
@@ -55,7 +56,7 @@ func managedBy(c discover.Cluster, what string) error {
 	return fmt.Errorf("%s manages etcd %q: use its own procedure to %s it", c.Owner.Kind, c.Name, what)
 }
 
-var overrideHint = command.Textf("to do it anyway: %s", command.Again("--override-owner"))
+var overrideHint = command.Textf("to do it anyway: %s", rerun.Add("--override-owner"))
 
 // observeEach observes the members of every selected cluster.
 func (t *target) observeEach(ctx context.Context, seen func(*connect.Cluster, etcd.Overview)) (err error) {

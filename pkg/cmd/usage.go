@@ -5,11 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // mistake says what is wrong with flags or arguments. It is not an error, so a command can't return it before it has
-// a next step: from its methods, from again or from againWithout.
+// a next step: from its methods, from runThis or from againWithout.
 type mistake struct{ cause error }
 
 func usagef(format string, args ...any) mistake { return mistake{fmt.Errorf(format, args...)} }
@@ -34,9 +35,12 @@ func again(m mistake, flags ...string) error {
 	return m.hint("run this: %s", command.Again(flags...))
 }
 
-// againWithout is like again, for flags that must be left out.
+// runThis returns the usage error with the corrected command line.
+func runThis(m mistake, line rerun.Line) error { return m.hint("run this: %s", line) }
+
+// againWithout is runThis for flags that must be left out.
 func againWithout(m mistake, flags ...string) error {
-	return m.hint("run this: %s", command.Again().Without(flags...))
+	return runThis(m, rerun.Without(flags...))
 }
 
 // usageError reports invalid flags or arguments, and the next step.

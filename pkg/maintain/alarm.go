@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -67,7 +68,7 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 func keepCorrupt() Refusal {
 	return Refusal{
 		"CORRUPT means that a member has different data, and disarming it repairs nothing",
-		command.Textf("find the damaged member: %s; once it is replaced: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"), command.Again("--disarm-corrupt")),
+		command.Textf("find the damaged member: %s; once it is replaced: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"), rerun.Add("--disarm-corrupt")),
 	}
 }
 
@@ -96,7 +97,7 @@ func quotaRefusal(overview etcd.Overview) *Refusal {
 		case view.Status == nil:
 			return &Refusal{nameOf(view) + " does not answer, so the size of its database is unknown", seeHealth}
 		case view.Quota == 0:
-			return &Refusal{"the quota of " + nameOf(view) + " is not known", command.Textf("if you have freed space, disarm anyway: %s", command.Again("--force"))}
+			return &Refusal{"the quota of " + nameOf(view) + " is not known", command.Textf("if you have freed space, disarm anyway: %s", rerun.Add("--force"))}
 		case float64(view.Status.DBSize) >= disarmBelow*float64(view.Quota):
 			return &Refusal{fmt.Sprintf("the database of %s is at %.0f%% of its quota, and must be below %.0f%%",
 				nameOf(view), 100*float64(view.Status.DBSize)/float64(view.Quota), 100*disarmBelow), instead}

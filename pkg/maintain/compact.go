@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -43,7 +44,7 @@ type CompactPlan struct {
 }
 
 // keepMinutes keeps as much history as the API servers do.
-var keepMinutes = command.Textf("run this: %s", command.Again("--keep", "5m").Without("--revision"))
+var keepMinutes = command.Textf("say how much history to keep, such as 5m: %s", rerun.Set("--keep", rerun.Duration).Without("--revision"))
 
 // PlanCompact checks whether the history before revision can be deleted.
 func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan {

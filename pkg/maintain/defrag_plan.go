@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -52,7 +53,7 @@ func PlanDefrag(facts DefragFacts, options DefragOptions) DefragPlan {
 
 func (p *planner) locked() {
 	if left := p.facts.Locked; left > 0 {
-		p.refuse(command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", command.Again()), "%s (its lock lasts %s)", ErrLocked, left.Round(time.Second))
+		p.refuse(command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", rerun.Same()), "%s (its lock lasts %s)", ErrLocked, left.Round(time.Second))
 	}
 }
 
@@ -161,7 +162,7 @@ func (p *planner) step(view etcd.MemberView) DefragStep {
 }
 
 // acceptOutage is the advice if etcd does not answer during the defragmentation.
-var acceptOutage = command.Textf("if you can accept that outage: %s", command.Again("--force"))
+var acceptOutage = command.Textf("if you can accept that outage: %s", rerun.Add("--force"))
 
 // margin refuses if etcd would have no quorum while a member pauses.
 func (p *planner) margin() {
@@ -194,14 +195,14 @@ func (p *planner) judge(step DefragStep) {
 			"%s runs etcd %s: before 3.5.6 an interrupted defragmentation can damage the database", step.Member, view.Status.Version)
 	}
 	if step.Limit > 0 && step.Pause > step.Limit {
-		p.refuse(command.Textf("%s; or, if its disk is fast: %s", allowPause, command.Again("--disk-speed", "200MiB")),
+		p.refuse(command.Textf("%s; or, if its disk is fast, say what it writes in a second, such as 200MiB: %s", allowPause, rerun.Set("--disk-speed", rerun.Size)),
 			"%s would pause for about %s (%s), and at most %s is allowed (%s)", step.Member, humanPause(step.Pause), step.PauseFrom, humanPause(step.Limit), limitFrom)
 	}
 	if around.DiskFree != nil && *around.DiskFree < step.DBSizeInUse {
-		p.refuse(command.Textf("free some disk space on its node, then run this again: %s", command.Again()), "the disk of %s has %s free, and defragmentation needs %s", step.Member, etcd.Size(*around.DiskFree), etcd.Size(step.DBSizeInUse))
+		p.refuse(command.Textf("free some disk space on its node, then run this again: %s", rerun.Same()), "the disk of %s has %s free, and defragmentation needs %s", step.Member, etcd.Size(*around.DiskFree), etcd.Size(step.DBSizeInUse))
 	}
 	for _, busy := range around.Busy {
-		p.refuse(command.Textf("wait a minute, then run this again: %s", command.Again()), "%s %s", step.Member, busy)
+		p.refuse(command.Textf("wait a minute, then run this again: %s", rerun.Same()), "%s %s", step.Member, busy)
 	}
 	if around.Unseen != "" {
 		p.warn("it is unknown whether %s is sending a snapshot: %s; if it is, its pause lasts until that has ended", step.Member, around.Unseen)

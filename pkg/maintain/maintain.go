@@ -14,6 +14,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -49,12 +50,12 @@ var (
 	statusCommand = command.New(command.Cluster, "status")
 	seeHealth     = command.Textf("see the cause, and how to fix it: %s", command.New(command.Cluster, "health"))
 	seeCorrupt    = command.Textf("find the damaged member: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep"))
-	waitMinutes   = command.Textf("wait a few minutes, then run this again: %s", command.Again())
-	planAgain     = command.Textf("run this again, for a new plan: %s", command.Again())
-	awaitElection = command.Textf("the members may be electing one; run this again: %s", command.Again())
+	waitMinutes   = command.Textf("wait a few minutes, then run this again: %s", rerun.Same())
+	planAgain     = command.Textf("run this again, for a new plan: %s", rerun.Same())
+	awaitElection = command.Textf("the members may be electing one; run this again: %s", rerun.Same())
 	seeDown       = command.Textf("see which members are down, and how to fix that: %s", statusCommand)
 	seeMembers    = command.Textf("see the current members: %s", command.New(command.Cluster, "member", "list"))
-	allowPause    = command.Textf("on its node, double failureThreshold of the livenessProbe in /etc/kubernetes/manifests/etcd.yaml (or raise --max-pause, if you set it); then run this again: %s", command.Again())
+	allowPause    = command.Textf("on its node, double failureThreshold of the livenessProbe in /etc/kubernetes/manifests/etcd.yaml (or raise --max-pause, if you set it); then run this again: %s", rerun.Same())
 )
 
 // Refusal is a reason not to run a plan.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -22,9 +23,9 @@ func (p *memberPlanner) add(member NewMember) {
 	if member.Voter {
 		p.after(1, 0, 0) // it counts toward the quorum even before it runs
 		if left := p.plan.After; left.CanLose < 0 {
-			p.refuse(command.Textf("let it join as a learner, which is safe, and promote it later: %s", command.Again().Without("--voter")), "until %s runs there would be no quorum: %s", member.Name, left)
+			p.refuse(command.Textf("let it join as a learner, which is safe, and promote it later: %s", rerun.Without("--voter")), "until %s runs there would be no quorum: %s", member.Name, left)
 		}
-		p.warn("%s counts for the quorum at once, even before it runs; it is safer to add it as a learner: %s", member.Name, command.Again().Without("--voter"))
+		p.warn("%s counts for the quorum at once, even before it runs; it is safer to add it as a learner: %s", member.Name, rerun.Without("--voter"))
 		p.warnOfNumber()
 	} else {
 		p.after(0, 0, 1)

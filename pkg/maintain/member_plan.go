@@ -7,6 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -77,7 +78,7 @@ type NewMember struct {
 var othersFirst = command.Textf("start the members that are down first; see which: %s", statusCommand)
 
 // replaceAnyway is the advice for a member that is not lost.
-var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", command.Again("--force"))
+var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", rerun.Add("--force"))
 
 // PlanAdd plans to add a member.
 func PlanAdd(overview etcd.Overview, member NewMember) MemberPlan {
@@ -159,7 +160,7 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 			"%s answers: it is not lost", listName(view))
 	}
 	if options.With.Name == "" && len(options.With.PeerURLs) > 0 {
-		p.refuse(command.Textf("choose a name for the new member: %s", command.Again("--name", "NAME")), "%s never started, so its name is unknown", listName(view))
+		p.refuse(command.Textf("choose a name for the new member: %s", rerun.Set("--name", rerun.Member)), "%s never started, so its name is unknown", listName(view))
 	}
 	p.remove(view)
 	if last := len(p.plan.Steps) - 1; last >= 0 {

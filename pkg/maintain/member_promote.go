@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -16,7 +17,7 @@ import (
 // etcdserver, readyPercentThreshold).
 const readyShare = 0.9
 
-var waitLonger = command.Textf("make sure that etcd runs on its node, then run this again: %s", command.Again())
+var waitLonger = command.Textf("make sure that etcd runs on its node, then run this again: %s", rerun.Same())
 
 // promote waits until the learner has started and caught up, promotes it, and waits until it is
 // healthy.

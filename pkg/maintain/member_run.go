@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -103,7 +104,7 @@ func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
 		return err
 	}
 	if locked { // a defragmentation may pause a voter that the quorum needs after this step
-		return withNext(fmt.Errorf("%w: a defragmentation is running", ErrUnready), command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", command.Again()))
+		return withNext(fmt.Errorf("%w: a defragmentation is running", ErrUnready), command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", rerun.Same()))
 	}
 	c.known = listOf(overview)
 	c.notify(i, false, "")

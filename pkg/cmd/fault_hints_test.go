@@ -1,0 +1,132 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// reworded is an error with another text.
+type reworded struct {
+	err  error
+	text string
+}
+
+func (e reworded) Error() string { return e.text }
+func (e reworded) Unwrap() error { return e.err }
+
+// Rewording a message changes no advice, even if it then has the words of all other errors.
+func TestHintsIgnoreTheText(t *testing.T) {
+	s, _, _ := testSession(nil)
+	everything := "database space exceeded; --give-up-after; base of revision"
+	for _, err := range sentinels {
+		everything += ": " + err.Error() + " "
+	}
+	for name, err := range sentinels {
+		want := s.explain(err, "kubectl etcd restore")
+		for _, text := range []string{"x", everything} {
+			if got := s.explain(reworded{err, text}, "kubectl etcd restore"); got.code != want.code || !slices.Equal(got.hints, want.hints) {
+				t.Errorf("%s: code %d and %q, want %d and %q", name, got.code, got.hints, want.code, want.hints)
+			}
+		}
+	}
+}
+
+// A cause gets its own hint, and the exit code of the sentinel that it comes with.
+func TestHintsOfCauses(t *testing.T) {
+	gzipped := filepath.Join(t.TempDir(), "a.gz")
+	if err := os.WriteFile(gzipped, []byte("\x1f\x8bxx"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, gzip := snapshot.Open(t.Context(), gzipped)
+	_, identity := store.ReadIdentities([]string{gzipped}, nil)
+	_, writer := store.ParseWriters([]string{gzipped})
+	_, signer := store.ReadSigner(gzipped)
+	_, noList := maintain.FindMember(etcd.Overview{}, "a")
+	_, sameName := maintain.FindMember(overviewOf(etcd.Member{ID: 1, Name: "a"}, etcd.Member{ID: 2, Name: "a"}), "a")
+	node := &remote.Node{}
+	node.Member = "a"
+	for _, test := range []struct {
+		err  error
+		code int
+		want string
+	}{
+		{gzip, exitError, "gunzip"},
+		{identity, exitError, "a new key can't open"},
+		{writer, exitError, "ssh-keygen -y"},
+		{signer, exitError, "keygen --signing"},
+		{noList, exitError, "which members are down"},
+		{sameName, exitError, "which ID"},
+		{remote.Check([]*remote.Node{node}, []string{"a"}), exitError, "to keep that node"},
+		{restore.CheckBaseSpace(store.Base{Info: store.Info{Size: 1 << 62}}, t.TempDir()), exitError, "--scratch-dir DIR"},
+		{restore.CheckFree("base of revision 1", 1<<62, t.TempDir()), exitError, "--out-dir DIR"},
+		{errors.Join(recover.ErrRefused, restore.ErrNoScratchSpace), exitGivenUp, "remove the cause"},
+		{errors.Join(store.ErrNoBase, restore.ErrAfterLatest), exitError, "--latest"},
+		{registry.ErrKMS, exitError, "only the API server"},
+		{recover.ErrNotReady, exitGivenUp, "--give-up-after DURATION"},
+		{recover.ErrAlone, exitGivenUp, "open that port"},
+		{recover.ErrNotAllBack, exitGivenUp, "start all control plane nodes"},
+		{errors.Join(recover.ErrRefused, recover.ErrKubelet), exitGivenUp, "systemctl start kubelet"},
+		{apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded")), exitError, "etcd is full"},
+		{&fs.PathError{Op: "open", Path: "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQ", Err: fs.ErrNotExist}, exitError, "save it in a file"},
+	} {
+		s, _, _ := testSession(nil)
+		if f := s.explain(fmt.Errorf("do it: %w", test.err), "kubectl etcd x"); f.code != test.code || len(f.hints) == 0 || !strings.Contains(f.hints[0], test.want) {
+			t.Errorf("%v: code %d and %q, want %d and %q", test.err, f.code, f.hints, test.code, test.want)
+		}
+	}
+}
+
+// The name may be the mistake, but the location is known.
+func TestNotFoundListsTheUsersLocation(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--archive /a --archive-name n --ca-file c --etcd e": "kubectl etcd backups --archive /a --ca-file c",
+		"--archive-name n": "kubectl etcd backups", // the location is in the environment
+	} {
+		s, _, _ := testSession(nil)
+		s.hintFlags.Archive = strings.Fields(flags)
+		if hints := s.explain(store.ErrNotFound, "kubectl etcd x").hints; len(hints) != 1 || !strings.HasSuffix(hints[0], want) {
+			t.Errorf("%s: %q", flags, hints)
+		}
+	}
+}
+
+func TestPastedPlaceholdersAreRefused(t *testing.T) {
+	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("DIR", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for line, refused := range map[string]bool{
+		"keygen -f FILE":                     true,
+		"backup --archive LOCATION":          true,
+		"backup --archive-name ARCHIVE-NAME": true,
+		"status --etcd-user NAME:PASSWORD":   true,
+		"status --endpoints 127.0.0.1:1,URL": true,
+		"member add MEMBER":                  true,
+		"backups --archive DIR":              false, // it exists
+		"backups --archive ./LOCATION":       false,
+		"backups --archive-name NAME":        false,
+		"at 1h -- echo FILE":                 false,
+	} {
+		if said := typeLine(t, strings.Fields(line)); strings.Contains(said, " is a placeholder") != refused {
+			t.Errorf("%s\n%s", line, said)
+		}
+	}
+}
