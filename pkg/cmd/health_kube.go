@@ -34,7 +34,7 @@ func (k *kubeHealth) look(whole context.Context) *health.Kubernetes {
 	ctx, cancel := context.WithTimeout(whole, connect.APITimeout)
 	defer cancel()
 	found := &health.Kubernetes{
-		Serves: k.serves(), Again: k.metrics, Uncounted: k.Uncounted,
+		Serves: k.serves(), Again: k.metrics, Uncounted: k.Uncounted, Podless: k.Podless,
 		Encryption: health.Unknown[health.Encryption]("values are looked at with --deep"),
 		Large:      health.Unknown[[]health.Object]("sizes are looked at with --deep"),
 	}

@@ -3,6 +3,7 @@ package cmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -184,7 +185,29 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 			return err
 		})
 	}
-	return clusters, group.Wait()
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if k := reached[0].Kubernetes; k != nil && o.name == "" {
+		return withPodless(clusters, k.Podless), nil
+	}
+	return clusters, nil
+}
+
+// withPodless adds the etcds that the API servers use and that could not be asked: a missing one as a cluster without
+// members, an external one as a note.
+func withPodless(clusters []clusterStatus, podless []discover.Podless) []clusterStatus {
+	for _, p := range podless {
+		if !p.Missing {
+			clusters[0].Notes = append(slices.Clip(clusters[0].Notes), fmt.Sprintf("%s; %s", p, p.Fix()))
+			continue
+		}
+		clusters = append(clusters, clusterStatus{Cluster: p.Name, Namespace: clusters[0].Namespace, Way: clusters[0].Way, Overview: etcd.Overview{
+			At: clusters[0].At, Members: []etcd.MemberView{},
+			Verdict: etcd.Verdict{Level: etcd.LevelCritical, State: etcd.Unknown, Summary: p.String(), Fix: p.Fix()},
+		}})
+	}
+	return clusters
 }
 
 // backupsOf returns the state of the continuous backups of the control plane's own etcd.

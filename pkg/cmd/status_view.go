@@ -54,11 +54,13 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 	for _, m := range c.Members {
 		table.Rows = append(table.Rows, memberRow(s, m))
 	}
-	hidden := s.Table(table)
-	for _, note := range statusNotes(c, hidden, s.Wide) {
-		s.Text(0, "note: "+note, render.Dim)
+	if len(table.Rows) > 0 {
+		hidden := s.Table(table)
+		for _, note := range statusNotes(c, hidden, s.Wide) {
+			s.Text(0, "note: "+note, render.Dim)
+		}
+		s.Line()
 	}
-	s.Line()
 	for _, b := range c.Backups {
 		viewBackupLine(s, b)
 	}

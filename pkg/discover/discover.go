@@ -34,6 +34,8 @@ type Found struct {
 	// Uncounted has the notes on pods that look like etcd but were not added to a cluster. Each may be
 	// a member.
 	Uncounted []string `json:",omitempty"`
+	// Podless are the control plane's other etcds. It is empty if Options.Namespace is set.
+	Podless []Podless `json:",omitempty"`
 }
 
 // Cluster is an etcd cluster. Its pods were grouped by their settings and labels, and not by etcd's own
@@ -154,6 +156,9 @@ func Find(ctx context.Context, client Client, options Options) (*Found, error) {
 	found := &Found{Clusters: groupClusters(describeAll(candidates, nodes), servers, nodes), APIServers: servers}
 	if len(found.Clusters) == 0 {
 		return nil, notFound(ctx, client, options, listings, servers, unprovenError(unproven, options, nodesErr))
+	}
+	if options.Namespace == "" && slices.ContainsFunc(found.Clusters, func(c Cluster) bool { return c.ControlPlane }) {
+		found.Podless = podless(found.Clusters, servers)
 	}
 	found.Uncounted = nodes.unprovenNotes(recogniseAll(rows, unproven, options))
 	found.Notes = append(slices.Clip(found.Uncounted),

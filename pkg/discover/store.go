@@ -44,11 +44,7 @@ func (s stores) add(name, node string, urls []string) {
 // countPorts fills byPort.
 func (s stores) countPorts(servers []APIServer) {
 	for _, server := range servers {
-		urls := slices.Clone(server.EtcdServers)
-		for _, override := range server.EtcdOverrides {
-			urls = append(urls, override...)
-		}
-		for _, url := range urls {
+		for _, url := range server.etcdURLs() {
 			for _, a := range parseAddresses(url) {
 				name := s.byAddress[addressKey(a, server.Node)]
 				if known, ok := s.byPort[a.port]; ok && known != name {

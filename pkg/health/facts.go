@@ -105,6 +105,7 @@ type Kubernetes struct {
 	// Uncounted has a text for each pod that looks like etcd but doesn't count as a member, with
 	// the reason.
 	Uncounted []string
+	Podless   []discover.Podless // the API servers' other etcds that no pod runs
 	// Metrics are the metrics of the API server that the kubeconfig leads to. Again reads them
 	// again for a sample, and Before then has the first ones.
 	Before, Metrics Fact[*etcd.Metrics]

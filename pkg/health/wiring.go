@@ -18,7 +18,7 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H51", Title: "etcd for single resources", Category: Wiring, judge: judgeOverrides, Limits: []string{"events-share", "events-nodes"},
-			Measures: "--etcd-servers-overrides as kube-apiserver reads it; events among all keys, and nodes",
+			Measures: "--etcd-servers-overrides as kube-apiserver reads it; whether each etcd has pods; events among all keys, and nodes",
 			Source:   "kube-apiserver --help (servers are separated by semicolons); kubernetes #18819 (50 nodes); kubespray #2385 (the same disk gains nothing)",
 			Remedy:   command.Textf("in /etc/kubernetes/manifests/kube-apiserver.yaml, write it like this, with the address of each member of that etcd, and with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379"),
 		},

@@ -103,6 +103,14 @@ func judgeOverrides(f *Facts, limits Limits, o *outcome) {
 			judgeApart(server, resource, o)
 		}
 	}
+	for _, p := range f.Kubernetes.Podless {
+		if p.Missing {
+			o.critical("%s", p)
+			o.fix("%s", p.Fix())
+		} else {
+			o.info("%s, so it was not checked", p)
+		}
+	}
 	if !slices.ContainsFunc(servers, hasEventsApart) {
 		f.adviseEvents(limits, o)
 	}

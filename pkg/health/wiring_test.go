@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -219,6 +220,14 @@ func overridesCases() []checkCase {
 	return []checkCase{
 		{id: "H51", name: "none", change: resize(3), level: OK, says: "events are 38% of 800 keys, on 20 nodes"},
 		{id: "H51", name: "events apart", change: eventsApart, level: OK, says: "kube-apiserver-node2 has /events at https://127.0.0.1:4002"},
+		{id: "H51", name: "its pods are gone", level: Critical, says: "etcd events at https://127.0.0.1:4002, which no pod runs", fix: "put its manifest back", change: func(f *Facts) {
+			eventsApart(f)
+			f.Kubernetes.Podless = []discover.Podless{{Name: "events", URLs: []string{"https://127.0.0.1:4002"}, Missing: true}}
+		}},
+		{id: "H51", name: "external", level: Info, says: "so it was not checked", change: func(f *Facts) {
+			eventsApart(f)
+			f.Kubernetes.Podless = []discover.Podless{{Name: "events", URLs: []string{"https://far:2379"}}}
+		}},
 		{id: "H51", name: "two resources apart", level: OK, says: "all resources", change: raw("/events#https://a:1;https://b:1,coordination.k8s.io/leases#https://a:2")},
 		{id: "H51", name: "commas between servers", level: Critical, says: "kube-apiserver-node1 can't start", fix: "--etcd-servers-overrides=/events#https://a:2379;https://b:2379,/pods#https://c:2379",
 			change: raw("/events#https://a:2379,https://b:2379,/pods#https://c:2379")},

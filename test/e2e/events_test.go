@@ -250,6 +250,8 @@ func restoreEventsInPlace(t *testing.T) {
 
 func oneOfTwoDown(t *testing.T) {
 	stop(t, cluster.EventsEtcd, node(t, "node0"))
+	// A stopped static pod stays in the API for a while. The hard case begins when it is gone.
+	kubectl(t, "delete", "pod", "-n", "kube-system", "etcd-events-node0", "--ignore-not-found", "--force")
 	var list statusList
 	eventually(t, time.Minute, "status sees it", func() error {
 		got := run(t, "status", "-o", "json", "--timeout", "3s")
@@ -262,4 +264,7 @@ func oneOfTwoDown(t *testing.T) {
 	if main := list.Items[0]; main.Cluster != "main" || main.Verdict.Level != "ok" {
 		t.Errorf("main is not well: %+v", main)
 	}
+	checked := run(t, "health", "--sample", "0")
+	checked.wantExit(t, 3)
+	checked.wantStdout(t, "H51", "which no pod runs")
 }
