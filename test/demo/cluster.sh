@@ -25,6 +25,8 @@ run() {
   printf '\n$ %s\n' "$*"
   eval "$*"
 }
+# Slows down the network between two nodes. The first call builds a program from this module.
+line() { (cd "$bin/.." && bin/testcluster line "$@" --cluster "$name"); }
 trap finish EXIT
 trap 'exit 130' INT TERM
 
@@ -52,12 +54,12 @@ run kubectl get secrets -n shop
 test "$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')" = "$uid"
 
 say "Move node2 away by 120 ms, and ask which timeouts fit"
-"$bin/testcluster" line node0 node2 --rtt 120ms --cluster "$name"
-"$bin/testcluster" line node1 node2 --rtt 120ms --cluster "$name"
+line node0 node2 --rtt 120ms
+line node1 node2 --rtt 120ms
 run kubectl etcd tune --suggest --helper | tee advice
 grep -Eq 'heartbeat-interval[^0-9]+100[^0-9]+1[2-9][0-9]\b' advice
-"$bin/testcluster" line node0 node2 --cluster "$name"
-"$bin/testcluster" line node1 node2 --cluster "$name"
+line node0 node2
+line node1 node2
 
 say "Back up continuously, into a folder that all nodes share"
 run kubectl etcd agent install "$work/archive" --yes
