@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -150,9 +151,9 @@ func (o *recoverOptions) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if question := o.question(journal); question != "" {
+	if question := recovery.QuestionOnNode(journal, o.Options); question != recovery.NoQuestion {
 		if err = o.review(ctx); err == nil {
-			err = o.agreed(ctx, question, o.yes)
+			err = o.agreed(ctx, o.questionText(question), o.yes)
 		}
 		if err != nil {
 			if o.Snapshot == o.Node.SnapshotPath() && !journal.UnderWay() {
@@ -231,12 +232,8 @@ func (o *recoverOptions) review(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
 	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
-	if left.Revision < review.Revision {
-		o.noticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
-			strings.Join(review.Members, ", "))
-	}
-	if left.Revision <= review.Revision {
-		o.warnOfMovedPods(review)
+	for _, warning := range recovery.WarningsOnNode(left.Revision, review) {
+		o.warn(warning, review)
 	}
 	screen := o.planScreen()
 	viewReview(screen, review, o.hintFlags)
@@ -244,10 +241,7 @@ func (o *recoverOptions) review(ctx context.Context) error {
 }
 
 func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
-	if owner == nil || !owner.Managed || o.OverrideOwner {
-		return nil
-	}
-	return ownersWay(&recover.ManagedError{Owner: *owner}, overrideHint)
+	return ownersWay(recovery.CheckOwner(owner, o.OverrideOwner), overrideHint)
 }
 
 // fetch writes the state to restore into a snapshot file, and shows which changes
@@ -300,30 +294,22 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 	return err
 }
 
-// question returns the text that the user must confirm. It is empty if the node only takes part in a
-// recovery or resumes one, which the user has already asked for.
-func (o *recoverOptions) question(journal *recover.Journal) (text string) {
-	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == recover.Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
-	resumes := journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != recover.Joined) // until then, another snapshot replaces the plan
-	switch {
-	case resumes && len(journal.State.Plan.Among(o.Lost)) > 0:
-		text = lostMeanwhile
-	case resumes && !o.Back:
-		return ""
-	case o.Back && finished:
-		text = "Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost."
-	case o.Survivor:
-		text = "Kubernetes stops, and starts again with what this node's etcd has stored."
-	case o.Snapshot != "":
-		text = "Kubernetes stops, and starts again as it was when the snapshot was taken. Everything written since then is lost."
-	default:
-		return ""
+// questionText returns the text that the user must confirm.
+func (o *recoverOptions) questionText(question recovery.Question) string {
+	switch question {
+	case recovery.AskFinishOther:
+		return "Finish the recovery that is under way? It stops Kubernetes, and replaces its data."
+	case recovery.AskLostMeanwhile:
+		return o.withLost("The other nodes finish the recovery that is under way if they can, or else go back to the old data.")
+	case recovery.AskUndo:
+		return o.withLost("Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost.")
+	case recovery.AskOwnData:
+		return o.withLost("Kubernetes stops, and starts again with what this node's etcd has stored.")
+	case recovery.AskSnapshot:
+		return o.withLost("Kubernetes stops, and starts again as it was when the snapshot was taken. Everything written since then is lost.")
 	}
-	return o.withLost(text)
+	return ""
 }
-
-// lostMeanwhile is what --lost does to a recovery that has begun with that node.
-const lostMeanwhile = "The other nodes finish the recovery that is under way if they can, or else go back to the old data."
 
 func (o *recoverOptions) withLost(text string) string {
 	if len(o.Lost) > 0 {

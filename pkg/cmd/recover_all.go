@@ -1,19 +1,17 @@
 package cmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // recoverPlan is what a recovery of all nodes is going to do.
@@ -23,7 +21,6 @@ type recoverPlan struct {
 	Backup  *recover.Review `json:"backup,omitempty"`
 
 	archive *archiveSource
-	jobs    []remote.Job
 }
 
 // recoverAll resumes the nodes' recovery, or plans a new one, asks for confirmation,
@@ -35,98 +32,106 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if err := screen.Flush(); err != nil {
 		return err
 	}
-	if err := remote.Check(nodes, o.Lost); err != nil {
+	request := o.request()
+	earlier, err := recovery.Next(nodes, request)
+	switch {
+	case errors.Is(err, recover.ErrOther):
+		return withHints(err, command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
+	case err != nil:
 		return err
-	}
-	job := remote.Job{Options: o.Options, Request: o.request()}
-	job.Snapshot = "" // that file is on this machine
-	if busy := remote.UnderWay(nodes); busy != nil {
-		return o.resume(ctx, nodes, busy, job)
-	}
-	unseen := slices.DeleteFunc(slices.Clone(nodes), func(n *remote.Node) bool { return n.Request != job.Request })
-	if len(unseen) > 0 && remote.Quorum(nodes) && !o.dryRun {
-		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
-		proof, err := remote.Follow(ctx, unseen, o.GiveUpAfter, o.tell)
-		return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, unseen[0].State.Plan, o.Lost)))
+	case earlier != nil:
+		return o.resume(ctx, earlier)
 	}
 
-	plan, started := &recoverPlan{Nodes: nodes}, false
-	defer func() {
-		if plan.Backup != nil && !started {
-			err = errors.Join(err, nodes[0].Discard(ctx))
-		}
-	}()
+	shown := &recoverPlan{Nodes: nodes}
+	var archive *recovery.Archive
 	if o.source.location != "" {
-		if plan.archive, err = o.source.openSource(ctx, o.session, "", o.source.when); err != nil {
+		if shown.archive, err = o.source.openSource(ctx, o.session, "", o.source.when); err != nil {
 			return err
 		}
-		defer plan.archive.close() //nolint:errcheck // only read
+		defer shown.archive.close() //nolint:errcheck // only read
+		archive = &recovery.Archive{Plan: shown.archive.plan, Highest: shown.archive.highest}
 	}
-	err = o.choose(ctx, plan, job)
-	if missing := new(remote.MissingError); errors.As(err, &missing) {
-		return withHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", sameAgain),
-			command.Textf("if you did not name it, add it to the nodes: %s", command.Again("--ssh", strings.Join(append(slices.Clone(o.ssh), "root@NODE"), ","))),
-			command.Textf("if it is gone for good, switch it off, and leave it out: %s", command.Again("--lost", strings.Join(slices.Concat(o.Lost, missing.Members), ","))))
-	}
+	plan, err := recovery.Prepare(ctx, nodes, request, archive, recovery.Callbacks{
+		Send: func(ctx context.Context, to *remote.Node) (*recover.Review, error) {
+			return o.send(ctx, to, shown.archive)
+		},
+		Warn: o.warn,
+	})
+	defer func() {
+		if closeErr := plan.Close(ctx); closeErr != nil {
+			err = errors.Join(err, closeErr)
+		}
+	}()
 	if err != nil {
+		return o.explainRefusal(err)
+	}
+	shown.Backup = plan.Backup
+	for _, source := range plan.Sources {
+		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})
+	}
+	if err := o.printRecoverPlan(ctx, shown); err != nil || o.dryRun {
 		return err
 	}
-	if err := o.printRecoverPlan(ctx, plan); err != nil || o.dryRun {
+	if err := o.agreed(ctx, o.withLost("Kubernetes stops, and starts again with "+o.sourceName(plan.Chosen())+". All later changes are lost."), o.yes); err != nil {
 		return err
 	}
-	chosen := plan.Sources[slices.IndexFunc(plan.Sources, func(s recoverSource) bool { return s.Chosen })]
-	if err := o.agreed(ctx, o.withLost("Kubernetes stops, and starts again with "+chosen.Name+". All later changes are lost."), o.yes); err != nil {
-		return err
-	}
-	started, o.allLost = true, !remote.Quorum(nodes) && !slices.ContainsFunc(nodes, (*remote.Node).HasData)
-	return o.finish(remote.Run(ctx, plan.jobs, o.tell))
+	o.allLost = !plan.CanUndo()
+	return o.finish(plan.Run(ctx, o.tell))
 }
 
-// request identifies what the user asks for, so that the same command is recognized after an interruption.
-func (o *recoverOptions) request() string {
-	switch {
-	case o.Back:
-		return "undo"
-	case o.file != nil:
-		return fmt.Sprintf("snapshot %s at %d", o.file.SHA256, o.source.toRevision)
-	case o.source.location != "":
-		location, _, _ := strings.Cut(o.source.location, "?")
-		return fmt.Sprintf("archive %s %s at %d %s", location, o.source.timeline, o.source.toRevision, o.source.toTime)
+// request returns what the flags ask for.
+func (o *recoverOptions) request() recovery.Request {
+	r := recovery.Request{
+		Options: o.Options, Archive: o.source.location, IfNewer: o.newest, DryRun: o.dryRun, Confirmed: o.yes,
+		Timeline: o.source.timeline, Revision: o.source.toRevision, Time: o.source.toTime,
 	}
-	return "newest data"
+	if o.file != nil {
+		r.FileSHA256 = o.file.SHA256
+	}
+	return r
 }
 
-// resume continues or abandons the unfinished recovery on the node given by busy.
-func (o *recoverOptions) resume(ctx context.Context, nodes []*remote.Node, busy *remote.Node, job remote.Job) error {
-	if o.source.hasSource() && busy.Request != job.Request {
-		return withHints(fmt.Errorf("%w, to revision %d", recover.ErrOther, busy.State.Plan.Revision),
-			command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
+// resume continues or abandons an earlier recovery, or only shows its result.
+func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) error {
+	if !earlier.UnderWay {
+		o.notice("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
+		return o.finish(earlier.Finish(ctx, o.tell))
 	}
-	o.notice("a recovery to revision %d is under way", busy.State.Plan.Revision)
+	o.notice("a recovery to revision %d is under way", earlier.Revision)
 	if o.dryRun {
 		return nil
 	}
-	question := ""
-	if !o.Back && busy.Request != job.Request { // somebody else may have started this recovery
-		question, job.Request = "Finish the recovery that is under way? It stops Kubernetes, and replaces its data.", busy.Request
-	}
-	if len(busy.State.Plan.Among(o.Lost)) > 0 {
-		question = o.withLost(lostMeanwhile)
-	}
-	if err := o.agreed(ctx, question, o.yes || question == ""); err != nil {
+	if err := o.agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == recovery.NoQuestion); err != nil {
 		return err
 	}
-	proof, err := remote.Run(ctx, remote.Resume(nodes, job), o.tell)
-	return o.finish(proof, cmp.Or(err, remote.Unreached(nodes, busy.State.Plan, o.Lost)))
+	return o.finish(earlier.Finish(ctx, o.tell))
 }
 
-// knowsPods reports whether a node has data that says where the pods run now.
-func (plan *recoverPlan) knowsPods() bool {
-	needed := plan.Backup.Revision
-	if plan.archive != nil && remote.Quorum(plan.Nodes) { // the archive was read after the nodes
-		needed = min(needed, int64(plan.archive.plan.Chain.Base.Info.Last))
+// sourceName returns what the plan and the question call a source.
+func (o *recoverOptions) sourceName(source recovery.Source) string {
+	return map[recovery.Kind]string{
+		recovery.NodeData:     "the data of " + source.Member,
+		recovery.DamagedData:  "the damaged data of " + source.Member,
+		recovery.RunningEtcd:  "the running etcd",
+		recovery.SnapshotFile: o.source.fromFile,
+		recovery.ArchiveState: "the archive",
+		recovery.OldData:      "the data from before the recovery",
+		recovery.OlderData:    "the data from before an earlier recovery",
+	}[source.Kind]
+}
+
+// warn prints a warning about a recovery. backup is nil if none is restored.
+func (o *recoverOptions) warn(warning recovery.Warning, backup *recover.Review) {
+	switch warning {
+	case recovery.WarnAlreadyUndone:
+		o.noticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
+	case recovery.WarnBackupMembers:
+		o.noticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
+			strings.Join(backup.Members, ", "))
+	case recovery.WarnMovedPods:
+		o.warnOfMovedPods(backup)
 	}
-	return slices.ContainsFunc(plan.Nodes, func(n *remote.Node) bool { return n.Revision > needed })
 }
 
 // warnOfMovedPods says what may happen to pods if no node has newer data than the backup.
@@ -140,68 +145,25 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 	o.noticeWrapped("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
 }
 
-// choose completes a plan with the source that the user has named, or else with the one that loses the
-// least data.
-func (o *recoverOptions) choose(ctx context.Context, plan *recoverPlan, job remote.Job) (err error) {
-	nodes, first := plan.Nodes, plan.Nodes[0]
-	for _, n := range nodes {
-		if n.HasData() {
-			plan.Sources = append(plan.Sources, recoverSource{Name: "the data of " + n.Member, Revision: n.Revision})
-		} else if n.Revision > 1 {
-			plan.Sources = append(plan.Sources, recoverSource{Name: "the damaged data of " + n.Member, Revision: n.Revision})
-		}
-	}
-	if remote.Quorum(nodes) {
-		plan.Sources = []recoverSource{{Name: "the running etcd", Revision: first.Revision}}
-	}
-	name, named := o.source.fromFile, o.source.hasSource()
-	if a := plan.archive; a != nil {
-		name, job.Highest = "the archive", a.highest
-		// With a quorum, the archive may only seem newer, because it was read later.
-		if o.newest && (remote.Quorum(nodes) || first.HasData() && first.Revision >= int64(a.plan.Revision)) {
-			named = false
-			plan.Sources = append(plan.Sources, recoverSource{Name: name, Revision: int64(a.plan.Revision)})
-		}
-	}
+// explainRefusal adds the next steps to an error of recovery.Prepare.
+func (o *recoverOptions) explainRefusal(err error) error {
+	missing, managed := new(remote.MissingError), new(recover.ManagedError)
 	switch {
-	case o.Back:
-		old := slices.MaxFunc(nodes, func(a, b *remote.Node) int { return cmp.Compare(a.Old, b.Old) })
-		name = "the data from before the recovery"
-		if last := old.State; old.Old > 1 && last.Phase == recover.Returned && last.Plan.Undoes == "" {
-			if o.yes && !o.dryRun {
-				return withHint(recover.ErrUndone,
-					"nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
-			}
-			o.noticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
-			name = "the data from before an earlier recovery"
-		}
-		plan.Sources = append(plan.Sources, recoverSource{name, old.Old, true})
-		plan.jobs, err = remote.Undo(nodes, job)
-	case named:
-		if plan.Backup, err = o.send(ctx, first, plan.archive); err != nil {
-			return err
-		}
-		if err := o.refuseOwner(plan.Backup.Owner); err != nil {
-			return err
-		}
-		if !plan.knowsPods() {
-			o.warnOfMovedPods(plan.Backup)
-		}
-		plan.Sources = append(plan.Sources, recoverSource{name, plan.Backup.Revision, true})
-		plan.jobs, err = remote.Restore(nodes, job, plan.Backup)
-	default:
-		if plan.jobs, err = remote.Rescue(nodes, job); err == nil {
-			plan.Sources[0].Chosen = true
-		}
-	}
-	if errors.Is(err, recover.ErrQuorum) {
+	case errors.As(err, &missing):
+		return withHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", sameAgain),
+			command.Textf("if you did not name it, add it to the nodes: %s", command.Again("--ssh", strings.Join(append(slices.Clone(o.ssh), "root@NODE"), ","))),
+			command.Textf("if it is gone for good, switch it off, and leave it out: %s", command.Again("--lost", strings.Join(slices.Concat(o.Lost, missing.Members), ","))))
+	case errors.As(err, &managed):
+		return ownersWay(err, overrideHint)
+	case errors.Is(err, recovery.ErrGivenUp):
+		return withHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
+	case errors.Is(err, recover.ErrQuorum):
 		earlier := command.Again("--from-file", "snapshot.db")
-		if plan.archive != nil {
+		if o.source.location != "" {
 			earlier = command.Again("--to-time", "1h")
 		}
 		return withHints(err, undeleteInstead, command.Textf("to take the whole cluster back: %s", earlier))
 	}
-	slices.SortStableFunc(plan.Sources, func(a, b recoverSource) int { return cmp.Compare(b.Revision, a.Revision) })
 	return err
 }
 
@@ -211,35 +173,14 @@ var undeleteInstead = command.Textf("to bring back only what was deleted: %s", c
 func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *archiveSource) (*recover.Review, error) {
 	o.notice("sending the backup to %s, and checking it there", to.Member)
 	if archive == nil {
-		file, err := os.Open(o.file.Path)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close() //nolint:errcheck // only read
-		return to.Send(ctx, remote.Backup{Snapshot: file, Size: o.file.Size, Revision: o.source.toRevision})
+		return recovery.SendFile(ctx, to, o.file, o.source.toRevision)
 	}
 	var review *recover.Review
-	err := archive.withBase(ctx, func() (err error) { // the node keeps nothing of a backup that broke off
-		review, err = sendArchive(ctx, to, archive)
+	err := archive.withBase(ctx, func() (err error) {
+		review, err = recovery.SendArchive(ctx, to, archive.archive, archive.plan)
 		return err
 	})
 	return review, err
-}
-
-// sendArchive gives a node the base and the changes of the archive's plan.
-func sendArchive(ctx context.Context, to *remote.Node, archive *archiveSource) (*recover.Review, error) {
-	p := archive.plan
-	base, err := archive.archive.OpenBase(ctx, p.Timeline.ID, p.Chain.Base)
-	if err != nil {
-		return nil, err
-	}
-	defer base.Close() //nolint:errcheck // reading it to its end has checked it
-	changes := restore.ReadChain(ctx, archive.archive, p.Timeline.ID, p.Chain)
-	info := p.Chain.Base.Info
-	review, err := to.Send(ctx, remote.Backup{
-		Snapshot: base, Size: info.Size, Changes: changes.Next, Revision: int64(p.Revision), Voters: len(info.Identity.Members),
-	})
-	return review, errors.Join(err, changes.Close())
 }
 
 func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan) error {

@@ -10,16 +10,17 @@ import (
 
 // TestUndoAfterGivingUp: --yes must not undo an earlier recovery, which may be months old.
 func TestUndoAfterGivingUp(t *testing.T) {
-	s, _, errOut := testSession(nil)
+	s, out, errOut := testSession(nil)
 	node := &remote.Node{}
 	node.Old, node.State = 100, recover.State{Phase: recover.Returned, Plan: &recover.Plan{}}
 	o := &recoverOptions{session: s, Options: recover.Options{Back: true}, yes: true}
-	plan := &recoverPlan{Nodes: []*remote.Node{node}}
-	if err := o.choose(t.Context(), plan, remote.Job{}); err == nil || !strings.Contains(err.Error(), "already undone") || plan.jobs != nil {
-		t.Errorf("with --yes: %v, jobs %v", err, plan.jobs)
+	_, stderr := runError(t.Context(), o.recoverAll(t.Context(), []*remote.Node{node}))
+	if !strings.Contains(stderr, "already undone") || !strings.Contains(stderr, "confirm that at a terminal") {
+		t.Errorf("with --yes: %s", stderr)
 	}
-	o.yes = false
-	if err := o.choose(t.Context(), plan, remote.Job{}); err != nil || !strings.Contains(errOut.String(), "answer no") || !strings.Contains(plan.Sources[0].Name, "earlier") {
-		t.Errorf("without: %v, %v, %s", err, plan.Sources, errOut)
+	o.yes, o.dryRun = false, true
+	err := o.recoverAll(t.Context(), []*remote.Node{node})
+	if said := out.String() + errOut.String(); err != nil || !strings.Contains(said, "answer no") || !strings.Contains(said, "an earlier recovery") {
+		t.Errorf("without: %v, %s", err, said)
 	}
 }
