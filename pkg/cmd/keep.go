@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/pruning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -21,8 +21,7 @@ type keepFlags struct {
 	maxSize string
 	all     bool
 	rules   store.Keep
-	pruner  store.Pruner
-	seen    map[string]bool // what has been reported already
+	pruner  pruning.Pruner
 }
 
 // keepNames are the flags that say what to keep, except --keep-all.
@@ -98,27 +97,17 @@ func parseDays(text string) (time.Duration, error) {
 // ones are deleted.
 var errSigned = errors.New("this archive is signed: use --trusted-writer with prune, and --sign-key with backup --follow")
 
-// plan returns what would be deleted from each timeline, and what is left alone. If the only errors are damaged
-// timelines (store.OnlyDamaged), it also returns the plans of the others.
-func (f *keepFlags) plan(ctx context.Context, a *store.Archive, now time.Time) ([]*store.Pruning, error) {
-	plans, err := f.pruner.Plan(ctx, a, f.rules, now)
+// withSignedHint turns the refusal to prune a signed archive into a usage error.
+func withSignedHint(err error) error {
 	if signed, ok := errors.AsType[*store.SignedError](err); ok {
-		return nil, usagef("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned).hints(signPublicHint)
+		return usagef("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned).hints(signPublicHint)
 	}
-	return plans, err
+	return err
 }
 
-// apply deletes old backups from every timeline, even if another timeline is damaged. It reports each warning and each
-// object that is left alone only once.
+// apply deletes old backups without asking, after a full backup.
 func (f *keepFlags) apply(ctx context.Context, a *store.Archive, now time.Time, done func(*store.Pruning)) error {
-	plans, damage := f.plan(ctx, a, now)
-	return errors.Join(damage, f.pruner.Apply(ctx, a, plans, func(p *store.Pruning) {
-		p.Ignored = slices.DeleteFunc(p.Ignored, func(i store.Ignored) bool { return f.once(p.Timeline, i.Name) })
-		p.Warnings = slices.DeleteFunc(p.Warnings, func(text string) bool { return f.once(p.Timeline, text) })
-		if !p.Empty() || len(p.Ignored)+len(p.Warnings) > 0 {
-			done(p)
-		}
-	}))
+	return withSignedHint(f.pruner.Prune(ctx, a, f.rules, now, done))
 }
 
 // leftAlone returns the objects that are left alone, one line for each reason.
@@ -139,14 +128,4 @@ func leftAlone(p *store.Pruning) (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s in timeline %s: %s", text, p.Timeline, reason))
 	}
 	return lines
-}
-
-// once reports whether it has been called for the same object before.
-func (f *keepFlags) once(timeline store.TimelineID, object string) (before bool) {
-	if f.seen == nil {
-		f.seen = map[string]bool{}
-	}
-	key := string(timeline) + "/" + object
-	before, f.seen[key] = f.seen[key], true
-	return before
 }

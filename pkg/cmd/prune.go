@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/pruning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -77,19 +77,18 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeArchive()) }()
-	plans, damage := o.keep.plan(ctx, a, o.now())
-	if damage != nil && !store.OnlyDamaged(damage) {
-		return damage
+	plan, err := o.keep.pruner.Plan(ctx, a, o.keep.rules, o.now())
+	if err != nil {
+		return withSignedHint(err)
 	}
-	defer func() { err = errors.Join(err, withDamageHint(damage)) }()
-	goes := slices.ContainsFunc(plans, func(p *store.Pruning) bool { return !p.Empty() })
-	if err := o.print(plans, goes); err != nil || o.dryRun || !goes {
+	defer func() { err = errors.Join(err, withDamageHint(plan.Damage)) }()
+	if err := o.print(plan); err != nil || o.dryRun || !plan.Deletes() {
 		return err
 	}
 	if err := o.agreed(ctx, fmt.Sprintf("delete these old backups from %s?", a.Location()), o.yes); err != nil {
 		return err
 	}
-	err = o.keep.pruner.Apply(ctx, a, plans, func(p *store.Pruning) {
+	err = o.keep.pruner.Apply(ctx, a, plan, func(p *store.Pruning) {
 		if !p.Empty() {
 			o.notice("deleted %d objects, %s", len(p.Names), render.Bytes(p.Bytes))
 		}
@@ -105,19 +104,19 @@ func withDamageHint(err error) error {
 	return withHint(err, "see what is damaged: %s", seeDamage)
 }
 
-func (o *pruneOptions) print(plans []*store.Pruning, goes bool) error {
+func (o *pruneOptions) print(plan pruning.Plan) error {
 	if o.format.Structured() {
 		items := render.List{Kind: "ArchivePruningList"}
-		for _, p := range plans {
+		for _, p := range plan.Timelines {
 			items.Items = append(items.Items, render.Object{Kind: "ArchivePruning", Name: string(p.Timeline), Value: p})
 		}
 		return o.format.Print(o.Out, items)
 	}
 	s := o.screen()
-	if !goes {
+	if !plan.Deletes() {
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": nothing to prune", Tone: render.Strong})
 	}
-	for _, p := range plans {
+	for _, p := range plan.Timelines {
 		if !p.Empty() {
 			s.Say(2, render.Cell{Text: fmt.Sprintf("timeline %s: %s, %s and %s go, %s", p.Timeline, etcd.Count(len(p.Bases), "base"),
 				etcd.Count(len(p.Segments), "segment"), etcd.Count(len(p.Idle)+len(p.Data), "other object"), render.Bytes(p.Bytes)), Tone: render.Strong})
