@@ -3,9 +3,11 @@ package cmd
 import (
 	"fmt"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
@@ -59,4 +61,21 @@ func (o *objectOptions) api() (undelete.API, error) {
 		return undelete.API{}, fmt.Errorf("ask for the API's resources: %w", err)
 	}
 	return undelete.API{Client: client, Mapper: restmapper.NewDeferredDiscoveryRESTMapper(types)}, nil
+}
+
+// metadataAPI returns a client that lists the names of objects of any type.
+func (o *objectOptions) metadataAPI() (metadata.Interface, meta.RESTMapper, error) {
+	config, err := o.restConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	client, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, nil, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	mapper, err := o.kube.ToRESTMapper()
+	if err != nil {
+		return nil, nil, fmt.Errorf("ask for the API's resources: %w", err)
+	}
+	return client, mapper, nil
 }

@@ -1,17 +1,21 @@
 package cmd
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -22,44 +26,54 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// What the garbage collector deletes during the check comes back, even if etcd was compacted since the plan
-// was made.
-func TestUndeleteCollectedAfterCompaction(t *testing.T) {
+// The check after the write ends with a result for each answer of the API server.
+func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 	t.Parallel()
-	cluster, _ := upkeepCluster(t, etcdtest.Options{})
-	live := past.Live{Client: cluster.Open(cluster.Leader())}
-	raw, ctx := live.Raw(), t.Context()
-	must := func(_ any, err error) {
-		t.Helper()
+	live := past.Live{Client: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)}
+	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	etcdtest.Put(t, live.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
+	const list = `{"apiVersion":"meta.k8s.io/v1","kind":"PartialObjectMetadataList","items":[%s]}`
+	for _, test := range []struct {
+		status       int
+		answer, want string
+	}{
+		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: all 1 objects are still there\n"},
+		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: bring them back through the API server"},
+		{http.StatusForbidden, "{}", "note: this can't check that they stay: list namespaces"},
+	} {
+		answers := map[string]string{
+			"/api": `{"versions":["v1"]}`, "/apis": "{}", "/api/v1/namespaces": test.answer,
+			"/api/v1": `{"groupVersion":"v1","resources":[{"name":"namespaces","kind":"Namespace"}]}`,
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/api/v1/namespaces" {
+				w.WriteHeader(test.status)
+			}
+			_, _ = fmt.Fprint(w, answers[r.URL.Path])
+		}))
+		defer server.Close()
+		kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+		_, err := live.Raw().Delete(t.Context(), target.Key())
+		if err = errors.Join(err, os.WriteFile(kubeconfig, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		s, out, errOut := testSession(nil)
+		s.kube.KubeConfig, s.kube.APIServer, s.kube.CacheDir = &kubeconfig, &server.URL, new(t.TempDir())
+		client := fake.NewClientset() // its garbage collector deletes at once
+		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
+		u := &undeleter{
+			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
+			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target,
+		}
+		plan, err := u.firstPlan(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	const shop = "/registry/configmaps/shop/"
-	must(raw.Put(ctx, "/registry/namespaces/shop", string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}}))))
-	for name, owners := range map[string][]metav1.OwnerReference{
-		"owner": nil, "lost-by-hand": nil, "lost-to-collector": {{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "owner"}},
-	} {
-		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: types.UID(name), OwnerReferences: owners}}
-		must(raw.Put(ctx, shop+name, string(registrytest.Stored(t, object))))
-	}
-	must(raw.Delete(ctx, "/registry/", clientv3.WithPrefix()))
-	s, _, _ := testSession(nil)
-	u := &undeleter{
-		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, client: live, then: live,
-		target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}),
-	}
-	plan, err := u.plan(ctx, 0)
-	must(plan, err)
-	must(raw.Compact(ctx, plan.Revision+1, clientv3.WithCompactPhysical()))
-	must(plan.Run(ctx, live, nil))
-	must(raw.Delete(ctx, shop+"lost", clientv3.WithPrefix()))
-
-	missing := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return o.Name == "shop" || o.Name == "owner" })
-	must(u.bringBackCollected(ctx, plan, missing))
-	back, err := raw.Get(ctx, shop+"lost", clientv3.WithPrefix(), clientv3.WithKeysOnly())
-	if err != nil || len(back.Kvs) != 1 || string(back.Kvs[0].Key) != shop+"lost-to-collector" {
-		t.Errorf("got %v, %v", back, err)
+		_, failure := runError(t.Context(), u.bringBack(t.Context(), plan))
+		if !strings.Contains(out.String(), "namespace shop is back") || !strings.Contains(errOut.String()+failure, test.want) {
+			t.Errorf("want %q:\n%s%s%s", test.want, out, errOut, failure)
+		}
 	}
 }
 

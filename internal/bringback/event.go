@@ -1,0 +1,31 @@
+package bringback
+
+import "github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+
+// Event is something that a user should hear of while a [Run] goes on.
+type Event struct {
+	Kind    Kind
+	Err     error
+	Objects []undelete.Object
+}
+
+// Kind is the kind of an [Event].
+type Kind int
+
+// The kinds of events.
+const (
+	// Forgetting: the run waits until the garbage collector has forgotten the deleted owners.
+	Forgetting Kind = iota + 1
+	// CollectorUnsafe: because of Err, the garbage collector may delete the objects again, until it is restarted.
+	CollectorUnsafe
+	// Checking: the check begins.
+	Checking
+	// CollectorBusy: the check takes longer than it was asked to.
+	CollectorBusy
+	// Collected: the garbage collector has deleted Objects, and they are written again.
+	Collected
+	// Unchecked: the check has ended, because the right to list the objects is missing. Err says which.
+	Unchecked
+	// Stayed: the check has ended, and all Objects are still there.
+	Stayed
+)

@@ -1,0 +1,154 @@
+package bringback
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// Mode is how the objects come back.
+type Mode int
+
+// The modes.
+const (
+	// EtcdOnly writes to etcd, and knows no API server.
+	EtcdOnly Mode = iota
+	// Direct writes to etcd while its API servers and controllers run.
+	Direct
+	// ThroughAPI creates copies through the API server, with new UIDs.
+	ThroughAPI
+)
+
+// Run brings back the objects of a plan. Call Write, and then Check.
+type Run struct {
+	Planner // that has made Plan
+	Plan    *undelete.Plan
+	Mode    Mode
+
+	Core    coreclient.CoreV1Interface   // needed only for Direct
+	API     func() (undelete.API, error) // called only if an object needs a new UID
+	Servers undelete.Servers
+
+	Report func(Event)
+	Log    *slog.Logger
+
+	conflicts []undelete.Left
+	garbage   *undelete.Garbage // gone once the collector has checked all objects; nil if unknown
+}
+
+// WriteError means that only some of the objects may be back. Another run brings back the rest.
+type WriteError struct{ Err error }
+
+func (e *WriteError) Error() string { return e.Err.Error() }
+func (e *WriteError) Unwrap() error { return e.Err }
+
+// Write brings the objects back, and gives protected volumes their reclaim policy again.
+func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
+	if r.Mode == Direct && r.Plan.Checked > 0 {
+		r.Report(Event{Kind: Forgetting})
+		if err := undelete.Retry(ctx, r.Plan.Say, func() error { return r.forget(ctx) }); err != nil {
+			return undelete.Outcome{}, err
+		}
+	}
+	done, err := r.write(ctx, orderOf(r.Plan, r.Mode))
+	if err != nil {
+		return done, &WriteError{err}
+	}
+	r.conflicts = done.Conflict
+	if r.Mode == Direct {
+		r.Plan.Record(ctx, r.Core, r.Log)
+		r.garbage, err = undelete.CatchUp(ctx, r.Core, len(r.Plan.Objects))
+		if err == nil && r.Plan.Checked == 0 { // the collector may check the objects later, for example when a Pod is relabeled
+			_, err = undelete.Forget(ctx, r.Core)
+		}
+		if err != nil {
+			r.Report(Event{Kind: CollectorUnsafe, Err: err})
+		}
+	}
+	if r.Waited != nil {
+		return done, r.Waited.Release(ctx)
+	}
+	return done, nil
+}
+
+// forget waits until the garbage collector has forgotten the deleted owners, or reports that this is impossible.
+func (r *Run) forget(ctx context.Context) error {
+	garbage, err := undelete.Forget(ctx, r.Core)
+	if err == nil {
+		err = garbage.Wait(ctx)
+	}
+	if apierrors.IsForbidden(err) || errors.Is(err, undelete.ErrCollector) { // trying again doesn't help
+		r.Report(Event{Kind: CollectorUnsafe, Err: err})
+		return nil
+	}
+	return err
+}
+
+// order is the order of the writes.
+type order struct {
+	before  []undelete.Object // are created through the API server
+	toEtcd  bool              // then the plan's Objects are written to etcd
+	after   []undelete.Object // are created through the API server
+	skipped []undelete.Left   // need an API server, and there is none
+}
+
+// orderOf returns the order of a plan's writes. Of the objects that need a new UID, namespaces and definitions come
+// first, because the others can't exist without them.
+func orderOf(plan *undelete.Plan, mode Mode) order {
+	var first, last []undelete.Object
+	for _, left := range plan.NewUID {
+		if left.HoldsOthers() {
+			first = append(first, left.Object)
+		} else {
+			last = append(last, left.Object)
+		}
+	}
+	switch mode {
+	case ThroughAPI: // all at once, so that dependents get the new UIDs of their owners
+		return order{before: slices.Concat(first, plan.Objects, last)}
+	case EtcdOnly:
+		return order{toEtcd: true, skipped: slices.Clone(plan.NewUID)}
+	}
+	return order{before: first, toEtcd: true, after: last}
+}
+
+func (r *Run) write(ctx context.Context, o order) (undelete.Outcome, error) {
+	done := undelete.Outcome{Conflict: o.skipped}
+	add := func(part undelete.Outcome, err error) error {
+		done.Written += part.Written
+		done.Conflict = append(done.Conflict, part.Conflict...)
+		done.Took += part.Took
+		return err
+	}
+	err := add(r.create(ctx, o.before))
+	if err == nil && o.toEtcd {
+		err = add(r.Plan.Run(ctx, r.Etcd, r.Servers))
+	}
+	if err == nil {
+		err = add(r.create(ctx, o.after))
+	}
+	return done, err
+}
+
+// create creates objects through the API server.
+func (r *Run) create(ctx context.Context, objects []undelete.Object) (done undelete.Outcome, err error) {
+	if len(objects) == 0 {
+		return done, nil
+	}
+	api, err := r.API()
+	if err != nil {
+		return done, err
+	}
+	api.Servers = r.Servers
+	err = undelete.Retry(ctx, r.Plan.Say, func() (err error) {
+		done, err = api.Create(ctx, objects)
+		return err
+	})
+	return done, err
+}
