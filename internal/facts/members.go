@@ -1,0 +1,59 @@
+package facts
+
+import (
+	"context"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// Members returns the members' clients, and what is known about their pods.
+func Members(c *connect.Cluster) []health.Source {
+	list := make([]health.Source, len(c.Members))
+	for i, m := range c.Members {
+		list[i] = health.Source{
+			Source: m.Source, Flags: discover.EtcdFlags, Pages: m.MetricsPage,
+			Spec: health.Unknown[map[string]string]("its pod is not known"),
+			PeerCertificates: func(ctx context.Context) health.Fact[[]etcd.Certificate] {
+				shown, err := c.PeerCertificates(ctx, m)
+				if err != nil {
+					return health.Unknown[[]etcd.Certificate](etcd.Shorten(err))
+				}
+				return health.Known(shown)
+			},
+		}
+		if m.Pod == nil {
+			continue
+		}
+		list[i].Spec, list[i].Written = specOf(m.Pod.Settings), writtenIn(m.Pod.Settings)
+		if c.Kubernetes != nil { // a manifest has no pod status
+			list[i].Pod = m.Pod
+		}
+	}
+	return list
+}
+
+// specOf returns the settings in a pod's specification. Settings in a file on the node are unknown.
+func specOf(settings discover.Settings) health.Fact[map[string]string] {
+	values := map[string]string{}
+	for name, setting := range settings {
+		values[name] = setting.Value
+	}
+	if file, ok := settings["config-file"]; ok && len(settings) == 1 {
+		return health.Unknown[map[string]string]("they are in " + file.Value + " on its node")
+	}
+	return health.Known(values)
+}
+
+// writtenIn returns the settings that are etcd's own flags in the pod's specification, not in a script.
+func writtenIn(settings discover.Settings) map[string]string {
+	flags := map[string]string{}
+	for name, setting := range settings {
+		if setting.From == discover.FromFlag {
+			flags[name] = setting.Value
+		}
+	}
+	return flags
+}
