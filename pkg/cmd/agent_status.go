@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -99,7 +100,7 @@ func askAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Clus
 	pods, err := e.Pods(listing, k.Client.CoreV1())
 	switch pods = e.Own(pods); {
 	case err != nil:
-		return []agent.Backup{{State: agent.Unknown, Reasons: []string{whyNot("the pods of all namespaces", errors.Unwrap(err))}}}
+		return []agent.Backup{{State: agent.Unknown, Reasons: []string{facts.WhyNot("the pods of all namespaces", errors.Unwrap(err))}}}
 	case len(pods) == 0:
 		return e.WithoutPods(listing, k.Apps)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 
@@ -149,7 +150,7 @@ func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings 
 		if step.Action != maintain.ActionRemove || at < 0 {
 			continue
 		}
-		names, ours := dependents(c.Kubernetes.APIServers, c.Pods[at], c.Kubernetes.Host)
+		names, ours := facts.Dependents(c.Kubernetes.APIServers, c.Pods[at], c.Kubernetes.Host)
 		if len(names) == 0 {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -138,15 +139,15 @@ const readTime = time.Minute
 // measure collects the same facts as health, and nothing else.
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
 	collected := health.Collect(ctx, health.Sources{
-		Members: memberSources(c), Timeout: o.timeout, ReadTime: readTime, Sample: o.sample, Now: time.Now,
+		Members: facts.Members(c), Timeout: o.timeout, ReadTime: readTime, Sample: o.sample, Now: time.Now,
 		Archive: func(context.Context) health.Fact[health.Archive] { return health.Unknown[health.Archive]("not asked") },
 	})
-	facts := tuneFacts(collected, c, o.connects(ctx, c, collected), o.startLogs(ctx, c))
-	report := newTuneReport(facts)
-	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &facts
+	found := facts.Tune(ctx, c, collected, o.timeout, o.log)
+	report := newTuneReport(found)
+	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &found
 	report.Notes = slices.Concat(unlistedSilence(collected), report.Notes)
 	if o.version != nil {
-		report.ForVersion, report.Removed = o.forVersion, removedFlags(facts, *o.version)
+		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
 	return report
 }

@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
@@ -186,29 +185,6 @@ func TestRemovedFlags(t *testing.T) {
 		viewTune(screen, tuneReport{ForVersion: "3.8", Removed: removed, Facts: &tune.Facts{}}, false, command.Flags{})
 		if err := screen.Flush(); err != nil || strings.Contains(out.String(), "has every flag") {
 			t.Errorf("%+v, %v:\n%s", removed, err, out.String())
-		}
-	}
-}
-
-// TestCompactionOf: each API server's compaction counts for all.
-func TestCompactionOf(t *testing.T) {
-	server := func(interval string) discover.APIServer {
-		return discover.APIServer{Flags: map[string]string{"etcd-compaction-interval": interval}}
-	}
-	for _, c := range []struct {
-		servers []discover.APIServer
-		want    time.Duration // less than 0: not known
-	}{
-		{[]discover.APIServer{{}}, 5 * time.Minute},
-		{[]discover.APIServer{server("0"), {}}, 5 * time.Minute},
-		{[]discover.APIServer{server("0"), server("0s")}, 0},
-		{[]discover.APIServer{server("10m"), server("2m")}, 2 * time.Minute},
-		{[]discover.APIServer{server("0"), server("soon")}, -1},
-		{nil, -1},
-	} {
-		got := compactionOf(c.servers)
-		if (got.Value == nil) != (c.want < 0) || got.Value != nil && *got.Value != c.want {
-			t.Errorf("%+v: %+v, want %s", c.servers, got, c.want)
 		}
 	}
 }
