@@ -33,7 +33,7 @@ func (k *Kubernetes) Collect(whole context.Context) *health.Kubernetes {
 	ctx, cancel := context.WithTimeout(whole, connect.APITimeout)
 	defer cancel()
 	found := &health.Kubernetes{
-		Serves: k.serves(), Again: k.metrics, Uncounted: k.Cluster.Kubernetes.Uncounted,
+		Serves: k.serves(), Again: k.metrics, Uncounted: k.Cluster.Kubernetes.Uncounted, Podless: k.Cluster.Kubernetes.Podless,
 		Encryption: health.Unknown[health.Encryption]("values are looked at with --deep"),
 		Large:      health.Unknown[[]health.Object]("sizes are looked at with --deep"),
 	}

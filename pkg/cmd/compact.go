@@ -1,21 +1,19 @@
 package cmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -138,33 +136,20 @@ func (o *compactOptions) run(ctx context.Context) (err error) {
 
 func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compaction, error) {
 	done := compaction{Cluster: c.Name, Namespace: c.Namespace}
-	facts := maintain.CompactFacts{Overview: etcd.Observe(ctx, c.Sources(), o.timeout)}
+	overview := etcd.Observe(ctx, c.Sources(), o.timeout)
 	client := c.Reader(ctx, o.timeout)
 	if client == nil {
-		return done, errors.Join(ctx.Err(), c.Refused(ctx), silentError(facts.Overview))
+		return done, errors.Join(ctx.Err(), c.Refused(ctx), silentError(overview))
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	status, err := client.Status(ctx)
+	found, err := facts.Compact{Cluster: c, Client: client, Keep: o.keep, Now: o.now}.Collect(ctx, overview)
 	if err != nil {
-		return done, err
-	}
-	facts.Head = status.Revision
-	if facts.Compacted, err = client.CompactRevision(ctx); err != nil {
-		return done, err
-	}
-	prefix := keyPrefix(c)
-	if facts.Kubernetes, err = containsKubernetes(ctx, client, prefix); err != nil {
 		return done, err
 	}
 	revision := o.revision
 	if o.keep > 0 {
-		if facts.Moment, err = o.moment(ctx, client, prefix, facts); err != nil {
-			return done, err
-		}
-		revision = facts.Moment.Revision
+		revision = found.Moment.Revision
 	}
-	done.Kubernetes, done.Plan = facts.Kubernetes, maintain.PlanCompact(facts, revision, o.physical)
+	done.Kubernetes, done.Plan = found.Kubernetes, maintain.PlanCompact(found, revision, o.physical)
 	return done, nil
 }
 
@@ -181,48 +166,8 @@ func silentError(overview etcd.Overview) error {
 	return errors.Join(errs...)
 }
 
-// keyPrefix returns the prefix of the API servers' keys, without the slash at its end.
-func keyPrefix(c *connect.Cluster) string { return cmp.Or(keyPrefixFlag(c), "/registry") }
-
-// keyPrefixFlag is keyPrefix, or empty if no API server is known.
-func keyPrefixFlag(c *connect.Cluster) string {
-	if c.Kubernetes != nil && len(c.Kubernetes.APIServers) > 0 {
-		return "/" + strings.Trim(c.Kubernetes.APIServers[0].EtcdPrefix, "/")
-	}
-	return ""
-}
-
-// containsKubernetes reports whether API servers use this etcd: they record their compactions in it
-// (k8s.io/apiserver storage/etcd3/compact.go), or store their objects there.
-func containsKubernetes(ctx context.Context, client *etcd.Client, prefix string) (found bool, err error) {
-	value, _, err := client.ValueAt(ctx, "compact_rev_key", 0)
-	if err != nil || value != nil {
-		return value != nil, err
-	}
-	err = client.Scan(ctx, prefix+"/", 1, 1, func(etcd.KeyValue) bool { found = true; return false })
-	return found, err
-}
-
-// moment returns the newest revision that is older than --keep. It counts back from the last renewal of a Lease if
-// this machine's clock is later: a wrong clock would delete history that must stay.
-func (o *compactOptions) moment(ctx context.Context, client *etcd.Client, prefix string, facts maintain.CompactFacts) (*maintain.Moment, error) {
-	lease, err := past.FindClock(ctx, past.Live{Client: client}, prefix+"/")
-	if errors.Is(err, past.ErrNoClock) {
-		return nil, fmt.Errorf("%w: %s", maintain.ErrNoClock, err.Error())
-	}
-	if err != nil {
-		return nil, err
-	}
-	now := o.now()
-	if lease.Now.Before(now) {
-		now = lease.Now
-	}
-	// Not beyond what the other Leases allow: this one's clock may have been set since then.
-	if facts.Head, _, err = lease.RevisionAgo(ctx, o.keep); err != nil && !errors.Is(err, past.ErrForgotten) {
-		return nil, err
-	}
-	return maintain.Clock{Key: lease.Key, TimeOf: past.RenewedAt}.RevisionAt(ctx, client, facts, now.Add(-o.keep))
-}
+// keyPrefixFlag returns the prefix of the API servers' keys, or "" if no API server is known.
+func keyPrefixFlag(c *connect.Cluster) string { return facts.KeyPrefix(c) }
 
 func (o *compactOptions) print(done compaction) error {
 	if o.format.Structured() {

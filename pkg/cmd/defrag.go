@@ -141,7 +141,7 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	facts, err := o.facts(ctx, c)
+	facts, err := o.collector(c).Collect(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts 
 	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
 		Timeout: o.timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
 		Busy: func(ctx context.Context, id etcd.ID) []string {
-			return o.busy(ctx, c, id, facts.Around[id].Unseen == "")
+			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
 		},
 	})
 	done.Report = &report

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -161,20 +160,5 @@ func TestShortIsForFindings(t *testing.T) {
 	root.SetArgs([]string{"status", "-o", "short", "--endpoints", "127.0.0.1:1"})
 	if err := root.Execute(); err == nil || !strings.Contains(err.Error(), `output format "short"`) {
 		t.Errorf("status -o short: %v", err)
-	}
-}
-
-// TestSpecOf: a pod shows its settings, except those in a config file.
-func TestSpecOf(t *testing.T) {
-	settings := discover.Settings{"name": {Value: "a", From: discover.FromFlag}, "pre-vote": {Value: "false", From: discover.FromEnv}}
-	spec := specOf(settings)
-	if !spec.Known() || spec.Value["name"] != "a" || spec.Value["pre-vote"] != "false" {
-		t.Errorf("%+v", spec)
-	}
-	if written := writtenIn(settings); len(written) != 1 || written["name"] != "a" {
-		t.Errorf("on the command line are %v", written)
-	}
-	if file := specOf(discover.Settings{"config-file": {Value: "/etc/etcd.yaml", From: discover.FromFile}}); file.Known() || !strings.Contains(file.Reason, "/etc/etcd.yaml") {
-		t.Errorf("%+v", file)
 	}
 }
