@@ -10,8 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
@@ -49,5 +51,26 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	}
 	if got, err := raw.Get(t.Context(), key); err != nil || len(got.Kvs) != 0 {
 		t.Errorf("it was written back, though the second answer was no: %v", err)
+	}
+}
+
+func TestUndeleteWrapsItsNotes(t *testing.T) {
+	inner, outer := openTerminal(t)
+	s, _, _ := testSession(map[string]string{"COLUMNS": "60"})
+	s.ErrOut = inner
+	u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}, cluster: &connect.Cluster{}}
+	if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1), DeletedAt: new(time.Now())}); err != nil {
+		t.Fatal(err)
+	}
+	s.notice("end")
+	notes := 0
+	for lines := bufio.NewScanner(outer); lines.Scan() && lines.Text() != "end"; {
+		notes += strings.Count(lines.Text(), "note:")
+		if len(lines.Text()) > 60 {
+			t.Errorf("too long: %s", lines.Text())
+		}
+	}
+	if notes != 2 {
+		t.Errorf("%d notes, want 2", notes)
 	}
 }

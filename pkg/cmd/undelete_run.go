@@ -64,7 +64,7 @@ func (u *undeleter) nameRetained() {
 		return
 	}
 	if retained := u.waited.Retained(); len(retained) > 0 {
-		u.notice("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
+		u.noticeWrapped("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
 	}
 }
 
@@ -79,13 +79,13 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 		u.notice("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", etcd.Count(plan.Checked, "object"))
 	}
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
-		u.notice("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
+		u.noticeWrapped("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
 	}
 	if !u.throughAPI && len(plan.Objects) > 0 {
-		u.notice("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
+		u.noticeWrapped("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
 	}
 	if at := plan.DeletedAt; at != nil && u.file == "" && u.location == "" {
-		u.notice("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
+		u.noticeWrapped("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(compactionInterval)))
 	}
 	return u.agreed(ctx, "Bring the deleted objects back?", u.yes)
 }
