@@ -158,11 +158,11 @@ func (o *recoverOptions) explainRefusal(err error) error {
 	case errors.Is(err, recovery.ErrGivenUp):
 		return withHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
 	case errors.Is(err, recover.ErrQuorum):
-		earlier := command.Again("--from-file", "snapshot.db")
+		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", command.Again("--from-file", "FILE").Without("--yes"))
 		if o.source.location != "" {
-			earlier = command.Again("--to-time", "1h")
+			earlier = command.Textf("to take the whole cluster back, write TIME as an age, a time of today, or a date and time: %s", command.Again("--to-time", "TIME").Without("--yes"))
 		}
-		return withHints(err, undeleteInstead, command.Textf("to take the whole cluster back: %s", earlier))
+		return withHints(err, undeleteInstead, earlier)
 	}
 	return err
 }

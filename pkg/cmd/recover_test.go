@@ -77,6 +77,19 @@ func TestOwnersWay(t *testing.T) {
 	}
 }
 
+// A pasted hint must not take a working cluster back to a state that the user didn't choose.
+func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
+	for location, want := range map[string]string{"": "recover --from-file FILE", "archive": "recover --to-time TIME"} {
+		s, _, _ := testSession(nil)
+		s.hintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
+		o := &recoverOptions{session: s}
+		o.source.location = location
+		if hints := s.explain(o.explainRefusal(recover.ErrQuorum), "kubectl etcd recover").hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
+			t.Errorf("%q, want %q", hints, want)
+		}
+	}
+}
+
 func TestRecoveredViews(t *testing.T) {
 	golden(t, "recovered.txt", drawRestore(t, func(s *render.Screen) {
 		viewRecovered(s, &recover.Proof{Members: []string{"node0", "node1"}, Revision: 1000000380, Node: "worker0"})
