@@ -1,4 +1,4 @@
-package cmd
+package facts
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 func TestConnects(t *testing.T) {
 	facts := &health.Facts{}
 	// As many milliseconds as the last digit of the peer's address, and 1 at first.
-	connects := func(_ context.Context, peer string, count int) ([]time.Duration, error) {
+	dial := func(_ context.Context, peer string, count int) ([]time.Duration, error) {
 		host, _, err := net.SplitHostPort(peer)
 		if err != nil || strings.HasSuffix(host, "9") {
 			return nil, relay.ErrMember
@@ -29,7 +29,7 @@ func TestConnects(t *testing.T) {
 		last, err := strconv.Atoi(host[len(host)-1:])
 		return slices.Repeat([]time.Duration{time.Duration(1+last) * time.Millisecond}, count), err
 	}
-	c := &connect.Cluster{Members: []*connect.Member{{Connects: connects}, {}, {Connects: connects}}}
+	c := &connect.Cluster{Members: []*connect.Member{{Connects: dial}, {}, {Connects: dial}}}
 	for i, host := range []string{"10.0.0.10", "10.0.0.11", "10.0.0.19"} {
 		name := fmt.Sprintf("node%d", i)
 		c.Members[i].Name = "etcd-" + name
@@ -40,7 +40,7 @@ func TestConnects(t *testing.T) {
 	}
 	facts.Members = append(facts.Members, health.Member{View: etcd.MemberView{Name: "stray"}}) // no member
 	got := map[string]string{}
-	for _, rtt := range (&tuneOptions{}).connects(t.Context(), c, facts) {
+	for _, rtt := range connects(t.Context(), c, facts) {
 		text := rtt.P50.Missing
 		if rtt.P50.Value != nil {
 			text = fmt.Sprint(*rtt.P50.Value, " ", *rtt.P99.Value, " ", rtt.Samples)

@@ -1,4 +1,4 @@
-package cmd
+package facts
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
@@ -43,6 +44,29 @@ func TestDiskTime(t *testing.T) {
 		switch {
 		case test.most == 0 && got.Value != nil, test.most > 0 && (got.Value == nil || *got.Value < test.least || *got.Value > test.most):
 			t.Errorf("%s: %v %s, want %s to %s", test.name, got.Value, got.Missing, test.least, test.most)
+		}
+	}
+}
+
+// TestCompactionOf: each API server's compaction counts for all.
+func TestCompactionOf(t *testing.T) {
+	server := func(interval string) discover.APIServer {
+		return discover.APIServer{Flags: map[string]string{"etcd-compaction-interval": interval}}
+	}
+	for _, c := range []struct {
+		servers []discover.APIServer
+		want    time.Duration // less than 0: not known
+	}{
+		{[]discover.APIServer{{}}, 5 * time.Minute},
+		{[]discover.APIServer{server("0"), {}}, 5 * time.Minute},
+		{[]discover.APIServer{server("0"), server("0s")}, 0},
+		{[]discover.APIServer{server("10m"), server("2m")}, 2 * time.Minute},
+		{[]discover.APIServer{server("0"), server("soon")}, -1},
+		{nil, -1},
+	} {
+		got := compactionOf(c.servers)
+		if (got.Value == nil) != (c.want < 0) || got.Value != nil && *got.Value != c.want {
+			t.Errorf("%+v: %+v, want %s", c.servers, got, c.want)
 		}
 	}
 }
