@@ -77,7 +77,15 @@ func (t *target) hintFlagsFor(c discover.Cluster) command.Flags {
 // LOCATION is used as a placeholder.
 func (s *session) hintFlagsOf(flags *pflag.FlagSet) command.Flags {
 	found := command.Flags{Cluster: reaching(flags), Archive: archived(flags)}
-	if !slices.Contains(found.Archive, "--archive") && s.getenv(archiveEnv) == "" {
+	own := flags.Args()
+	if dash := flags.ArgsLenAtDash(); dash >= 0 {
+		own = own[:dash]
+	}
+	switch at := slices.IndexFunc(own, isLocation); {
+	case slices.Contains(found.Archive, "--archive"):
+	case at >= 0:
+		found.Archive = append([]string{"--archive", userinfo.ReplaceAllString(own[at], "://")}, found.Archive...)
+	case s.getenv(archiveEnv) == "":
 		found.Archive = append([]string{"--archive", "LOCATION"}, found.Archive...)
 	}
 	return found

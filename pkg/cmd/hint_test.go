@@ -40,6 +40,8 @@ func TestHintsNameTheArchive(t *testing.T) {
 		{"--archive-name n", "/a", "--archive-name n"},
 		{"", "/a", ""},
 		{"--archive /b", "/a", "--archive /b"},
+		{"s3://key:secret@b --archive-name n", "/a", "--archive s3://b --archive-name n"},
+		{"-- curl https://b", "", "--archive LOCATION"},
 		{"--archive /b --etcd events", "", "--archive /b --etcd events"},
 		{"--archive s3://key:secret@bucket/a@b", "", "--archive s3://bucket/a@b"},
 	} {
