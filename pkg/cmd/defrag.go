@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -114,18 +115,18 @@ func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error
 		o.plan.ByRule = o.plan.ByRule || flags.Changed(name)
 	}
 	if o.plan.Rule.MinFree, err = parseBytes(o.minFree); err != nil {
-		return again(usagef("--min-free %w", err), "--min-free", "200MiB")
+		return runThis(usagef("--min-free %w", err), rerun.Set("--min-free", rerun.Size))
 	}
 	if o.plan.Rule.MinFragmentation, err = parseShare(o.minShare); err != nil {
-		return again(usagef("--min-fragmentation %w", err), "--min-fragmentation", "50%")
+		return runThis(usagef("--min-fragmentation %w", err), rerun.Set("--min-fragmentation", rerun.Percent))
 	}
 	if o.plan.Rule.MinQuotaUsage, err = parseShare(o.minQuota); err != nil {
-		return again(usagef("--min-quota-usage %w", err), "--min-quota-usage", "80%")
+		return runThis(usagef("--min-quota-usage %w", err), rerun.Set("--min-quota-usage", rerun.Percent))
 	}
 	if o.diskSpeed != "" {
 		speed, err := parseBytes(o.diskSpeed)
 		if err != nil || speed <= 0 {
-			return again(usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), "--disk-speed", "200MiB")
+			return runThis(usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), rerun.Set("--disk-speed", rerun.Size))
 		}
 		o.plan.Speed = float64(speed)
 	}
@@ -141,7 +142,7 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	facts, err := o.facts(ctx, c)
+	facts, err := o.collector(c).Collect(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,7 @@ func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts 
 	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
 		Timeout: o.timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
 		Busy: func(ctx context.Context, id etcd.ID) []string {
-			return o.busy(ctx, c, id, facts.Around[id].Unseen == "")
+			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
 		},
 	})
 	done.Report = &report

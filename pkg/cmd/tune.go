@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -85,12 +87,12 @@ func (o *tuneOptions) complete(args []string) error {
 		return err
 	}
 	if o.sample < 0 {
-		return again(usagef("--sample can't be negative"), "--sample", "10s")
+		return runThis(usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
 	}
 	if o.forVersion != "" {
 		version, err := tune.ParseMinor(o.forVersion)
 		if err != nil {
-			return again(usagef("--for-version: %w", err), "--for-version", "3.8")
+			return runThis(usagef("--for-version: %w", err), rerun.Set("--for-version", rerun.Version))
 		}
 		o.version = &version
 	}
@@ -104,7 +106,7 @@ func (o *tuneOptions) run(ctx context.Context) (err error) {
 	if o.simulate != "" {
 		sim, err := parseSimulation(o.simulate)
 		if err != nil {
-			return again(usagef("--simulate %s: %w", o.simulate, err), "--simulate", "rtt=130ms,fsync=5ms,members=3")
+			return runThis(usagef("--simulate %s: %w", o.simulate, err), rerun.Set("--simulate", rerun.Simulation))
 		}
 		o.suggest = true
 		return o.print([]tuneReport{newSimulatedReport(sim)})
@@ -138,15 +140,15 @@ const readTime = time.Minute
 // measure collects the same facts as health, and nothing else.
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
 	collected := health.Collect(ctx, health.Sources{
-		Members: memberSources(c), Timeout: o.timeout, ReadTime: readTime, Sample: o.sample, Now: time.Now,
+		Members: facts.Members(c), Timeout: o.timeout, ReadTime: readTime, Sample: o.sample, Now: time.Now,
 		Archive: func(context.Context) health.Fact[health.Archive] { return health.Unknown[health.Archive]("not asked") },
 	})
-	facts := tuneFacts(collected, c, o.connects(ctx, c, collected), o.startLogs(ctx, c))
-	report := newTuneReport(facts)
-	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &facts
+	found := facts.Tune(ctx, c, collected, o.timeout, o.log)
+	report := newTuneReport(found)
+	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &found
 	report.Notes = slices.Concat(unlistedSilence(collected), report.Notes)
 	if o.version != nil {
-		report.ForVersion, report.Removed = o.forVersion, removedFlags(facts, *o.version)
+		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
 	return report
 }

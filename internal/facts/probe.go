@@ -1,8 +1,9 @@
-package cmd
+package facts
 
 import (
 	"context"
 	"io"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -28,7 +29,7 @@ const (
 
 // connects measures the connection time from each member in which we can run a command to every other member.
 // Pairs from one member are measured one after the other, because load on its node would change the result.
-func (o *tuneOptions) connects(ctx context.Context, c *connect.Cluster, f *health.Facts) []tune.RTT {
+func connects(ctx context.Context, c *connect.Cluster, f *health.Facts) []tune.RTT {
 	rows := make([][]tune.RTT, len(c.Members))
 	var measuring sync.WaitGroup
 	for i, member := range c.Members {
@@ -81,11 +82,11 @@ const startLog = 256 << 10
 
 // startLogs returns the settings that each member's process logged when it started, by pod. Logs that can't be
 // read are left out, because there are other sources.
-func (o *tuneOptions) startLogs(ctx context.Context, c *connect.Cluster) map[string]tune.Settings {
+func startLogs(ctx context.Context, c *connect.Cluster, timeout time.Duration, log *slog.Logger) map[string]tune.Settings {
 	if c.Kubernetes == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	logged := make([]tune.Settings, len(c.Pods))
 	var reading sync.WaitGroup
@@ -95,13 +96,13 @@ func (o *tuneOptions) startLogs(ctx context.Context, c *connect.Cluster) map[str
 				Container: pod.Container, LimitBytes: new(int64(startLog)),
 			}).Stream(ctx)
 			if err != nil {
-				o.log.Info("log not read", "pod", pod.Name, "because", err)
+				log.Info("log not read", "pod", pod.Name, "because", err)
 				return
 			}
 			defer stream.Close() //nolint:errcheck // it was only read
 			settings, err := tune.ParseStarted(io.LimitReader(stream, startLog))
 			if err != nil {
-				o.log.Info("the log does not show the settings", "pod", pod.Name, "because", err)
+				log.Info("the log does not show the settings", "pod", pod.Name, "because", err)
 			}
 			logged[i] = settings
 		})

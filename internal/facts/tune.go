@@ -1,7 +1,9 @@
-package cmd
+package facts
 
 import (
 	"cmp"
+	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +15,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
-// tuneFacts returns the facts for tune. logged has the settings that each pod logged.
+// Tune measures the connections between the members, reads their logs, and returns the facts for tune. measured is what
+// health has collected.
+func Tune(ctx context.Context, c *connect.Cluster, measured *health.Facts, timeout time.Duration, log *slog.Logger) tune.Facts {
+	return tuneFacts(measured, c, connects(ctx, c, measured), startLogs(ctx, c, timeout, log))
+}
+
+// tuneFacts combines the measurements. logged has the settings that each pod logged.
 func tuneFacts(f *health.Facts, c *connect.Cluster, connects []tune.RTT, logged map[string]tune.Settings) tune.Facts {
 	facts := tune.Facts{Kubernetes: tune.Unknown[bool]("without Kubernetes, it is not known what uses this etcd")}
 	facts.Compaction = tune.Unknown[time.Duration]("no API server was checked")

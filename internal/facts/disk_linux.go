@@ -1,4 +1,4 @@
-package cmd
+package facts
 
 import "golang.org/x/sys/unix"
 
