@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
 	"filippo.io/age"
@@ -122,7 +123,7 @@ func (s *session) writerRecipients(f archiveFlags) ([]age.Recipient, error) {
 	if len(f.recipients) == 0 {
 		return nil, usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)").hints(
 			command.Textf("create a key, and keep the file away from the archive: %s", createKey),
-			command.Textf("then pass the public key that it prints: %s", command.Again("--recipient", "KEY")))
+			command.Textf("then pass the public key that it prints: %s", rerun.Set("--recipient", rerun.Key)))
 	}
 	recipients, err := store.ParseRecipients(f.recipients)
 	if err != nil {
@@ -137,12 +138,12 @@ func (s *session) writerRecipients(f archiveFlags) ([]age.Recipient, error) {
 
 // badRecipient returns the usage error for a value of --recipient that can't be used.
 func badRecipient(err error) error {
-	return mistake{err}.hint("pass a public key (age1…), or a file that contains one: %s", command.Again("--recipient", "KEY").Without("--yes"))
+	return mistake{err}.hint("pass a public key (age1…), or a file that contains one: %s", rerun.Set("--recipient", rerun.Key))
 }
 
 // badArchiveName returns the usage error for a name that no new archive can have.
 func badArchiveName(err error) error {
-	return mistake{err}.hint("choose another name: %s", command.Again("--archive-name", "NAME").Without("--yes"))
+	return mistake{err}.hint("choose another name: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 }
 
 // askPassphrase prompts for a passphrase at a terminal, without echoing it.
@@ -158,12 +159,12 @@ func (s *session) askPassphrase(file string) (string, error) {
 }
 
 // archiveAgain is the command line that the user typed, for one archive.
-func archiveAgain(id store.ArchiveID) command.Command {
-	return command.Again("--archive-name", id.Name, "--etcd", id.Etcd)
+func archiveAgain(id store.ArchiveID) rerun.Line {
+	return rerun.Set("--archive-name", rerun.From(&id.Name)).Set("--etcd", rerun.From(&id.Etcd))
 }
 
 // seeDamage lists what is damaged in an archive.
 var seeDamage = command.New(command.Archive, "verify")
 
 // signPublicHint is for a signed archive that is read without a trusted writer.
-var signPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", command.Again("--trusted-writer", "KEY"))
+var signPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -80,31 +81,31 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	o.command = args[1:]
 	switch {
 	case dash == 0:
-		return usagef("the time is missing: put it before --").hint("write TIME as %s: %s", source.Forms(), command.Again().For(append([]string{"TIME", "--"}, args...)...))
+		return runThis(usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
 	case len(o.command) > 0 && dash != 1:
-		return usagef("-- is missing between the time and the command").hint("run this: %s", command.Again().For(append([]string{args[0], "--"}, o.command...)...))
+		return runThis(usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command))
 	case o.file != "" && o.location != "":
 		return againWithout(usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	case len(o.command) > 0 && o.serve:
-		return usagef("--serve runs no command: leave out %s", command.Join(o.command)).hint("run this: %s", command.Again().For(args[0]))
+		return runThis(usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
 	}
 	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
 		err = o.moment.CheckPast()
 	}
 	if err != nil {
-		return mistake{err}.hint("write TIME as %s: %s", source.Forms(), command.Again().For(append([]string{"TIME"}, afterDash(o.command)...)...))
+		return runThis(mistake{err}, atLine(rerun.Moment, o.command))
 	}
 	o.spec = o.sourceSpec(o.archiveFlags, o.name)
 	o.spec.Path = o.file
 	return o.target.complete(nil)
 }
 
-// afterDash returns a command with the -- before it, or nothing for no command.
-func afterDash(argv []string) []string {
+// atLine returns the user's command line with a moment, and with the command to run then, which may be empty.
+func atLine(moment rerun.Value, argv []string) rerun.Line {
 	if len(argv) == 0 {
-		return nil
+		return rerun.For(moment)
 	}
-	return append([]string{"--"}, argv...)
+	return rerun.For(append([]rerun.Value{moment, rerun.Dash}, rerun.Each(argv)...)...)
 }
 
 // timeAfterAt removes the minus from the time in "at -1h", because it would be parsed as a flag.
@@ -145,7 +146,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		return err
 	})
 	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
-		return withHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", command.Again("--archive", "LOCATION"))
+		return withHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -47,7 +48,7 @@ func newExportCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.file == "" {
-				return again(usagef("-f FILE is missing"), "-f", "snapshot.db")
+				return runThis(usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
 			}
 			moment, err := o.parseMoment(o.now())
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -93,8 +94,8 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 	}
 	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
 	if errors.Is(err, past.ErrForgotten) && !o.moment.IsZero() && !o.spec.NamesArchive() {
-		return withHints(err, command.Textf("to see the changes that are left: %s", command.Again().Without("--from")),
-			command.Textf("an archive reaches further back: %s", command.Again("--archive", "LOCATION").Without("--from-file")))
+		return withHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--from")),
+			command.Textf("an archive reaches further back: %s", rerun.Set("--archive", rerun.Location).Without("--from-file")))
 	}
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 	screen := o.screen()
 	viewHistory(screen, found)
 	if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
-		o.notice("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", command.Again("--encryption-config", "FILE").With(o.hintFlags))
+		o.notice("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.hintFlags))
 	}
 	return screen.Flush()
 }

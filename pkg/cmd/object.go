@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -86,7 +87,7 @@ func (o *objectOptions) complete(args []string) error {
 		return againWithout(usagef("%q and %q: name one object at a time", args[0], args[1]), args[1])
 	}
 	if !both || kind == "" || name == "" || strings.Contains(name, "/") {
-		return usagef("%q is not TYPE/NAME, such as namespace/shop", args[0]).hint("for example: %s", command.Again().For("namespace/shop"))
+		return usagef("%q is not TYPE/NAME, such as namespace/shop", args[0]).hint("run this: %s", rerun.For(rerun.Object))
 	}
 	o.named = name
 	return o.completeType(kind)

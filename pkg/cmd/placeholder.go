@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -52,10 +53,18 @@ func explainPlaceholders(hints []command.Text, flags command.Flags) (more []comm
 	}
 	for _, p := range placeholdersIn(commands) {
 		if !slices.Contains(explained, p) {
-			explained, more = append(explained, p), append(more, command.Textf("%s", p.Forms()))
+			explained, more = append(explained, p), append(more, command.Textf("%s", formsOf(p)))
 		}
 	}
 	return more
+}
+
+// formsOf says what to write for a placeholder. The forms of a moment come from its parser.
+func formsOf(p rerun.Placeholder) string {
+	if p == rerun.Moment {
+		return p.String() + " is " + source.Forms()
+	}
+	return p.Forms()
 }
 
 func placeholdersIn(commands string) (found []rerun.Placeholder) {
@@ -82,7 +91,7 @@ func refusePlaceholders(c *cobra.Command) error {
 	for _, value := range values {
 		if found := rerun.PlaceholdersIn(value); found != nil {
 			if _, err := os.Lstat(value); err != nil {
-				return usagef("%s is a placeholder: write your own value in its place", found[0]).hint("%s", found[0].Forms())
+				return usagef("%s is a placeholder: write your own value in its place", found[0]).hint("%s", formsOf(found[0]))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
@@ -133,7 +134,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 	}
 	if !o.hasSource() {
 		if o.dataDir != "" || o.outDir != "" || o.member != "" || o.dryRun {
-			return again(usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), "--from-file", "snapshot.db")
+			return runThis(usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), rerun.Set("--from-file", rerun.File))
 		}
 		return nil
 	}
@@ -144,11 +145,11 @@ func (o *restoreOptions) complete(args []string) (err error) {
 	case o.dataDir != "" && o.outDir != "":
 		return againWithout(usagef("--data-dir and --out-dir can't be combined: use --data-dir for one member, --out-dir for all"), "--data-dir")
 	case o.dataDir != "" && o.member == "":
-		return again(usagef("--data-dir is for one member: add its name with --member NAME"), "--member", "NAME")
+		return runThis(usagef("--data-dir is for one member: add its name with --member NAME"), rerun.Set("--member", rerun.Member))
 	case o.bumpGiven && o.bump < 0:
 		return againWithout(usagef("--bump-revision can't be negative: a revision never goes back"), "--bump-revision")
 	case o.targetVersion != "" && !minorVersion.MatchString(o.targetVersion):
-		return again(usagef("--target-version %q is not a minor version such as 3.6", o.targetVersion), "--target-version", "3.6")
+		return runThis(usagef("--target-version %q is not a minor version such as 3.6", o.targetVersion), rerun.Set("--target-version", rerun.Version))
 	}
 	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || !o.spec.NamesArchive()) {
 		return againWithout(usagef("leave out --%s: restore contacts no running cluster without --live", o.targetFlag), "--"+o.targetFlag)
@@ -159,7 +160,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 		}
 	}
 	if o.members, err = parseInitialCluster(o.initialCluster); err != nil {
-		return again(usagef("--initial-cluster: %w", err), "--initial-cluster", "node0=https://10.0.0.1:2380")
+		return runThis(usagef("--initial-cluster: %w", err), rerun.Set("--initial-cluster", rerun.Members))
 	}
 	return nil
 }

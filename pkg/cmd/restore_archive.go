@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 
@@ -59,7 +60,7 @@ func (f *momentFlags) parseMoment(now time.Time) (source.Moment, error) {
 
 // noMoment returns the usage error for an archive without a moment.
 func noMoment() error {
-	return again(usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), "--latest")
+	return runThis(usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), rerun.Add("--latest"))
 }
 
 func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Revision) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -46,7 +47,7 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	o.spec.Path, o.spec.DataDir = o.fromFile, o.fromDataDir
 	switch o.spec = o.spec.For(o.moment); {
 	case !o.hasSource() && !o.moment.IsZero():
-		return again(usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE"), "--archive", "s3://BUCKET/PREFIX")
+		return runThis(usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE"), rerun.Set("--archive", rerun.Location))
 	case o.spec.NamesArchive() && o.moment.IsZero():
 		return noMoment()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -97,5 +98,5 @@ func earlierFlag(flag, text string, now time.Time) (source.Moment, error) {
 
 // badMoment returns the usage error for a flag without a usable moment.
 func badMoment(err error, flag string) error {
-	return mistake{err}.hint("write TIME as %s: %s", source.Forms(), command.Again(flag, "TIME").Without("--yes"))
+	return runThis(mistake{err}, rerun.Set(flag, rerun.Moment))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -40,13 +41,13 @@ func withSourceHint(err error) error {
 		return withHints(err, command.Textf("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
 			command.Textf("then choose one of them: %s", toRevision))
 	case errors.As(err, &folder):
-		return withHint(err, "copy or mount that folder here, then run this: %s", command.Again("--archive", "DIR"))
+		return withHint(err, "copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir))
 	case errors.Is(err, source.ErrNoScratch):
-		return withHint(err, "choose a folder with free space: %s", command.Again("--scratch-dir", "DIR"))
+		return withHint(err, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir))
 	case errors.Is(err, source.ErrNoLocation):
-		return again(mistake{err}, "--archive", "s3://BUCKET/PREFIX")
+		return runThis(mistake{err}, rerun.Set("--archive", rerun.Location))
 	case errors.Is(err, source.ErrNoChanges):
-		return withHint(err, "run this: %s", command.Again().Without("--from"))
+		return withHint(err, "run this: %s", rerun.Without("--from"))
 	case errors.Is(err, source.ErrSigned), errors.As(err, &writer):
 		return mistake{err}.hints(signPublicHint)
 	case errors.As(err, &name):
@@ -60,14 +61,14 @@ func withSourceHint(err error) error {
 	case errors.As(err, &noTimeline):
 		return withHint(err, "choose one from this list: %s", seeBackups)
 	case errors.As(err, &timelines):
-		return mistake{err}.hint("this restores the newest: %s", command.Again("--timeline", string(timelines.Newest)))
+		return mistake{err}.hint("this restores the newest: %s", rerun.Set("--timeline", rerun.From(&timelines.Newest)))
 	case errors.As(err, &damaged):
-		return withHint(err, "choose another timeline from this list: %s; then run this: %s", seeBackups, command.Again("--timeline", "ID"))
+		return withHint(err, "choose another timeline from this list: %s; then run this: %s", seeBackups, rerun.Set("--timeline", rerun.Timeline))
 	case errors.As(err, &lostTimeline):
-		return withHint(err, "see what is damaged: %s; or use the older timeline: %s", seeDamage, command.Again("--timeline", string(lostTimeline.Older)).Without("--yes"))
+		return withHint(err, "see what is damaged: %s; or use the older timeline: %s", seeDamage, rerun.Set("--timeline", rerun.From(&lostTimeline.Older)))
 	case errors.As(err, &lostState):
 		return withHint(err, "see what is damaged: %s; or use that older state: %s", seeDamage,
-			command.Again("--to-revision", fmt.Sprint(int64(lostState.Readable))).Without("--latest", "--yes"))
+			rerun.Set("--to-revision", rerun.From(&lostState.Readable)).Without("--latest"))
 	case errors.As(err, &noBase) && noBase.Damage != nil:
 		return withHint(err, "see what is damaged: %s", seeDamage)
 	case errors.As(err, &noBase):

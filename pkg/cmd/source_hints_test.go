@@ -18,7 +18,7 @@ func TestSourceErrorsHaveHints(t *testing.T) {
 		code int
 		hint string
 	}{
-		{&source.MomentError{Text: "noon"}, exitUsage, source.Forms() + ": kubectl etcd x --to-time TIME"},
+		{&source.MomentError{Text: "noon"}, exitUsage, "kubectl etcd x --to-time TIME\nhint: TIME is " + source.Forms()},
 		{&source.UnclearTimeError{Text: "2m", Time: noon}, exitError, "write the date and time instead of 2m"},
 		{&source.ClocksError{Err: restore.ErrClocks, Archive: source.Archive{Location: "a"}, First: 3, Last: 17}, exitError, "tail --archive a --from 3 --to 17"},
 		{&source.AgentFolderError{}, exitError, "copy or mount that folder"},
@@ -33,7 +33,7 @@ func TestSourceErrorsHaveHints(t *testing.T) {
 		{&source.SeveralArchivesError{Matching: ids, All: ids}, exitUsage, "choose one: kubectl etcd x --archive-name "},
 		{&source.NoTimelineError{}, exitError, "choose one from this list"},
 		{&source.SeveralTimelinesError{Newest: "new"}, exitUsage, "--timeline new"},
-		{&source.DamagedTimelineError{Err: store.ErrDamaged}, exitDamaged, "--timeline ID"},
+		{&source.DamagedTimelineError{Err: store.ErrDamaged}, exitDamaged, "--timeline TIMELINE"},
 		{&source.LostTimelineError{Older: "old"}, exitDamaged, "--timeline old"},
 		{&source.LostStateError{Readable: 17}, exitDamaged, "--to-revision 17"},
 		{&source.NoBaseError{Damage: store.ErrDamaged}, exitDamaged, "see what is damaged"},

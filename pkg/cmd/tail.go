@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -112,13 +113,13 @@ func (o *tailOptions) complete(args []string) (err error) {
 	case o.into != "" && (o.namespace != "" || o.object != "" || o.deletes || len(o.resources) > 0):
 		return againWithout(usagef("--into puts every change into the archive: leave out -n, --name, --resource and --deletes"), "--namespace", "--name", "--resource", "--deletes")
 	case !given && (o.from != "" || o.to != ""):
-		return again(usagef("--from and --to work only with --archive: add --archive LOCATION, or leave them out to see new changes"), "--archive", "s3://BUCKET/PREFIX")
+		return runThis(usagef("--from and --to work only with --archive: add --archive LOCATION, or leave them out to see new changes"), rerun.Set("--archive", rerun.Location))
 	}
 	if err := o.linesOnly("tail"); err != nil {
 		return err
 	}
 	if _, err := path.Match(o.object, ""); err != nil {
-		return again(usagef("--name %q is not a valid pattern", o.object), "--name", "web-*")
+		return runThis(usagef("--name %q is not a valid pattern", o.object), rerun.Set("--name", rerun.Pattern))
 	}
 	if given {
 		return nil

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -97,17 +98,17 @@ func (o *undeleteOptions) complete(args []string) error {
 	kind, name, named := strings.Cut(args[0], "/")
 	if o.labels != "" {
 		if named || len(args) > 1 {
-			return usagef("--selector chooses the objects: name only their type").hint("for example: %s", command.Again().For("deployments"))
+			return usagef("--selector chooses the objects: name only their type").hint("run this: %s", rerun.For(rerun.Type))
 		}
 		selector, err := labels.Parse(o.labels)
 		if err != nil {
-			return again(usagef("--selector %q: %v", o.labels, err), "--selector", "app=web")
+			return runThis(usagef("--selector %q: %v", o.labels, err), rerun.Set("--selector", rerun.Selector))
 		}
 		o.selector.Labels = selector
 		return o.completeType(kind)
 	}
 	if o.everywhere {
-		return again(usagef("--all-namespaces needs --selector, such as -l app=web"), "--selector", "app=web")
+		return runThis(usagef("--all-namespaces needs --selector, such as -l app=web"), rerun.Set("--selector", rerun.Selector))
 	}
 	if len(args) == 1 || len(args) == 2 && !named {
 		return o.objectOptions.complete(args)
@@ -125,7 +126,7 @@ func (o *undeleteOptions) complete(args []string) error {
 		o.selector.Names = append(o.selector.Names, arg)
 	}
 	if slices.ContainsFunc(o.selector.Names, func(name string) bool { return name == "" || strings.Contains(name, "/") }) {
-		return usagef("%q is not TYPE/NAME, such as namespace/shop", strings.Join(args, " ")).hint("for example: %s", command.Again().For("namespace/shop"))
+		return usagef("%q is not TYPE/NAME, such as namespace/shop", strings.Join(args, " ")).hint("run this: %s", rerun.For(rerun.Object))
 	}
 	return o.completeType(kind)
 }
@@ -221,7 +222,7 @@ func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster
 		err = api.Owns(ctx, client, target, 0)
 		switch other := errors.Is(err, undelete.ErrOtherCluster); {
 		case other && o.throughAPI:
-			return withHint(err, "run this: %s", command.Again().Without("--through-api"))
+			return withHint(err, "run this: %s", rerun.Without("--through-api"))
 		case other:
 			o.notice("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
 			cluster.Kubernetes = nil

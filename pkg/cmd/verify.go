@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -97,7 +98,7 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	}
 	sealed := !hasKey && encrypted(c)
 	if sealed && o.deep {
-		return nil, again(usagef("--deep needs the private key: add --identity FILE"), "--identity", "archive-key.txt")
+		return nil, runThis(usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
 	}
 	v, err := restore.Verify(ctx, a, c, restore.VerifyOptions{
 		Sealed: sealed, Deep: o.deep, ScratchDir: o.scratch, OnStep: func(step string) { o.log.Info(step) },
