@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
 	"github.com/go-logr/logr"
@@ -76,12 +77,20 @@ func (s *session) complete() (err error) {
 	}
 	s.log = slog.New(slog.DiscardHandler)
 	if s.verbosity > 0 {
-		s.log = slog.New(slog.NewTextHandler(s.ErrOut, &slog.HandlerOptions{Level: logLevel(s.verbosity)}))
+		s.log = slog.New(slog.NewTextHandler(withoutKeys{s.ErrOut}, &slog.HandlerOptions{Level: logLevel(s.verbosity)}))
 	}
 	if s.bridge != nil {
 		s.bridge(s.log, s.verbosity)
 	}
 	return nil
+}
+
+// withoutKeys hides private keys in the lines of a log.
+type withoutKeys struct{ io.Writer }
+
+func (w withoutKeys) Write(line []byte) (int, error) {
+	_, err := io.WriteString(w.Writer, secret.Hide(strings.TrimSuffix(string(line), "\n"))+"\n")
+	return len(line), err
 }
 
 // logLevel returns info for -v and debug for -vv; klog's levels count down from there.
@@ -173,7 +182,7 @@ func (s *session) notice(format string, args ...any) {
 // noticeWrapped prints a notice that is wrapped between words on a narrow terminal. So it must not contain a command.
 func (s *session) noticeWrapped(format string, args ...any) {
 	screen := s.screenOn(s.ErrOut)
-	screen.Say(2, render.Cell{Text: fmt.Sprintf(format, args...)})
+	screen.Say(2, render.Cell{Text: secret.Hide(fmt.Sprintf(format, args...))})
 	_ = screen.Flush() // like notice
 }
 

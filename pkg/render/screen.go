@@ -8,6 +8,8 @@ import (
 	"unicode"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 )
 
 // Screen collects the output of a command, and writes it when Flush is called. It removes control
@@ -166,9 +168,9 @@ func Clean(text string) string {
 }
 
 // Message is like Clean, and also indents all lines after the first. So a message from a server can't
-// imitate a line of ours that begins with "hint:".
+// imitate a line of ours that begins with "hint:". It hides private keys.
 func Message(text string) string {
-	lines := strings.Split(Clean(text), "\n")
+	lines := strings.Split(Clean(secret.Hide(text)), "\n")
 	for i, line := range lines {
 		if i > 0 && !strings.HasPrefix(line, " ") {
 			lines[i] = "  " + line

@@ -12,6 +12,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 )
 
 // Keys are for encryption and signatures. To encrypt, a writer needs only recipients, which are
@@ -66,6 +68,9 @@ func (k Keys) unseal(r io.Reader, sealed bool) (io.Reader, error) {
 // one key per line. Errors are ErrKeys.
 func ParseRecipients(texts []string) (list []age.Recipient, err error) {
 	for _, text := range texts {
+		if secret.In(text) {
+			return nil, fmt.Errorf("%w: recipient: that is a secret key: a recipient is the public one, age1…", ErrKeys)
+		}
 		more, err := parseRecipient(strings.TrimSpace(text))
 		if err != nil {
 			return nil, fmt.Errorf("%w: recipient %q: %w", ErrKeys, text, err)
@@ -79,7 +84,7 @@ func parseRecipient(text string) ([]age.Recipient, error) {
 	switch {
 	case text == "":
 		return nil, errors.New("it is empty")
-	case strings.HasPrefix(text, "AGE-SECRET-KEY-"):
+	case strings.HasPrefix(text, "AGE-SECRET-KEY-"): // too short to be a whole one
 		return nil, errors.New("that is a secret key: a recipient is the public one, age1…")
 	case strings.HasPrefix(text, "age1"), strings.HasPrefix(text, "ssh-"):
 		one, err := parsePublicKey(text)
@@ -118,7 +123,7 @@ func parsePublicKey(text string) (age.Recipient, error) {
 	if strings.HasPrefix(text, "ssh-") {
 		return agessh.ParseRecipient(text)
 	}
-	if strings.HasPrefix(text, "AGE-SECRET-KEY-") {
+	if strings.HasPrefix(text, "AGE-SECRET-KEY-") || secret.In(text) {
 		return nil, errors.New("there is a secret key: a recipient is the public one, age1…")
 	}
 	if strings.HasPrefix(text, "age1pq1") {
@@ -127,11 +132,16 @@ func parsePublicKey(text string) (age.Recipient, error) {
 	return age.ParseX25519Recipient(text)
 }
 
+var errNotFile = errors.New("that is the secret key itself: save it in a file, and pass the file's name")
+
 // ReadIdentities reads files with age's secret keys or ssh's private keys. passphrase is called for
 // a file of age keys that is itself encrypted; if it is nil, such a file is an error. Errors are
 // ErrKeys.
 func ReadIdentities(paths []string, passphrase func(file string) (string, error)) (list []age.Identity, err error) {
 	for _, path := range paths {
+		if secret.In(path) {
+			return nil, fmt.Errorf("%w: identity %s: %w", ErrKeys, secret.Hidden, errNotFile)
+		}
 		content, err := os.ReadFile(path)
 		if err == nil {
 			var more []age.Identity

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -149,6 +150,9 @@ func publicHalf(key ed25519.PrivateKey) ed25519.PublicKey {
 // per line. Errors are ErrKeys.
 func ParseWriters(texts []string) (list []ed25519.PublicKey, err error) {
 	for _, text := range texts {
+		if secret.In(text) {
+			return nil, fmt.Errorf("%w: trusted writer %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrKeys, secret.Hidden)
+		}
 		more, err := parseWriter(strings.TrimSpace(text))
 		if err != nil {
 			return nil, fmt.Errorf("%w: trusted writer %q: %w", ErrKeys, text, err)
@@ -188,6 +192,9 @@ func parseWriterKey(line string) (ed25519.PublicKey, error) {
 // ReadSigner reads a writer's private key: ed25519, in the format of ssh-keygen or PKCS #8. It must
 // have no passphrase, because no one can type it for a continuous backup. Errors are ErrKeys.
 func ReadSigner(path string) (ed25519.PrivateKey, error) {
+	if secret.In(path) {
+		return nil, fmt.Errorf("%w: writer's key %s: %w", ErrKeys, secret.Hidden, errNotFile)
+	}
 	key, err := readSigner(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w: writer's key %s: %w", ErrKeys, path, err)
