@@ -56,7 +56,7 @@ test "$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')" = "$
 say "Move node2 away by 120 ms, and ask which timeouts fit"
 line node0 node2 --rtt 120ms
 line node1 node2 --rtt 120ms
-run kubectl etcd tune --suggest --helper | tee advice
+run kubectl etcd tune --suggest --relay | tee advice
 grep -Eq 'heartbeat-interval[^0-9]+100[^0-9]+1[2-9][0-9]\b' advice
 line node0 node2
 line node1 node2
