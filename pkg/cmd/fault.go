@@ -31,7 +31,6 @@ type fault struct {
 
 // explain returns the message, the hints and the exit code of an error. path is the command that ran.
 func (s *session) explain(err error, path string) fault {
-	err = withSourceHint(err)
 	if exit, ok := errors.AsType[exitWith](err); ok {
 		return fault{code: int(exit)}
 	}
@@ -54,9 +53,9 @@ func exitCode(err error) int {
 	f := failure{err: err}
 	stopped, _ := errors.AsType[*maintain.StoppedError](err)
 	switch {
-	case errors.As(err, new(*usageError)), errors.As(err, new(*connect.SeveralError)), errors.As(err, new(*connect.UnknownError)):
+	case has[*usageError](err), has[*connect.SeveralError](err), has[*connect.UnknownError](err), unclearSource(f):
 		return exitUsage
-	case errors.As(err, new(*discover.NotFoundError)):
+	case has[*discover.NotFoundError](err):
 		return exitNotFound
 	case stopped != nil && !stopped.Next.IsZero():
 		return exitError
@@ -88,6 +87,9 @@ func (f failure) is(sentinels ...error) bool {
 
 func (f failure) inRestore() bool { return strings.HasSuffix(f.path, " restore") }
 
+// has reports whether err is of this type, or wraps an error that is.
+func has[E error](err error) bool { return errors.As(err, new(E)) }
+
 // A rule returns the next steps for a failure, or nil if it is about another one.
 type rule func(failure) []command.Text
 
@@ -114,7 +116,12 @@ func is(sentinel error, format string, values ...any) rule {
 	}
 }
 
-// as returns the rule for a type of error.
+// ofType returns the rule for a type of error.
+func ofType[E error](format string, values ...any) rule {
+	return as(func(E) []command.Text { return texts(format, values...) })
+}
+
+// as is ofType for hints that need the error's fields.
 func as[E error](hints func(E) []command.Text) rule {
 	return func(f failure) []command.Text {
 		if err, ok := errors.AsType[E](f.err); ok {

@@ -32,7 +32,7 @@ var connectRules = rules{
 	is(connect.ErrHelperImage, "choose an image that contains cat, such as busybox: %s", rerun.Set("--helper-image", rerun.Image)),
 	whyNodeCertificatesFail,
 	is(connect.ErrNodeCertificates, "%s", certFilesHint),
-	as(func(*connect.CertificateError) []command.Text { return []command.Text{certFilesHint} }),
+	ofType[*connect.CertificateError]("%s", certFilesHint),
 }
 
 // whyNodeCertificatesFail is for their cause, which is usually that one has expired.

@@ -63,7 +63,7 @@ var (
 )
 
 // hintRules are all rules, in the order in which they are tried.
-var hintRules = slices.Concat(rules{as(ownHints)}, causeRules, connectRules, accessRules, storeRules, dataRules, plainRules, fileRules)
+var hintRules = slices.Concat(rules{as(ownHints)}, sourceRules, causeRules, connectRules, accessRules, storeRules, dataRules, plainRules, fileRules)
 
 func ownHints(err *hintedError) []command.Text { return err.hints }
 
@@ -267,18 +267,22 @@ func noMemberAnswers(f failure) []command.Text {
 		command.Textf("or log in to a control plane node, and back up from there, as root: %s", command.New(command.Nothing, "backup", "--on-node", "-f", "snapshot.db")))
 }
 
-// notInLocation lists the user's location, without the name that may be the mistake.
 func notInLocation(f failure) []command.Text {
 	if !f.is(store.ErrNotFound) {
 		return nil
 	}
-	place := command.Flags{Archive: append([]string{}, f.flags.Archive...)} // not nil, so that the text keeps these flags
+	return texts("correct the location or the name; to see what the location contains: %s", seeLocation(f.flags))
+}
+
+// seeLocation returns the command that lists the user's location, without the name that may be the mistake.
+func seeLocation(flags command.Flags) command.Text {
+	place := append([]string{}, flags.Archive...) // not nil, so that the text keeps these flags
 	for _, flag := range []string{"--archive-name", "--etcd"} {
-		if i := slices.Index(place.Archive, flag); i >= 0 {
-			place.Archive = slices.Delete(place.Archive, i, i+2)
+		if i := slices.Index(place, flag); i >= 0 {
+			place = slices.Delete(place, i, i+2)
 		}
 	}
-	return texts("correct the location or the name; to see what the location contains: %s", command.Textf("%s", seeBackups).With(place))
+	return command.Textf("%s", seeBackups).With(command.Flags{Archive: place})
 }
 
 func missingPath(f failure) []command.Text {

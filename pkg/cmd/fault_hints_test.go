@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -101,8 +102,10 @@ func TestNotFoundListsTheUsersLocation(t *testing.T) {
 	} {
 		s, _, _ := testSession(nil)
 		s.hintFlags.Archive = strings.Fields(flags)
-		if hints := s.explain(store.ErrNotFound, "kubectl etcd x").hints; len(hints) != 1 || !strings.HasSuffix(hints[0], want) {
-			t.Errorf("%s: %q", flags, hints)
+		for _, err := range []error{store.ErrNotFound, &source.NameError{Err: errors.New("bad name")}} {
+			if hints := s.explain(err, "kubectl etcd x").hints; len(hints) != 1 || !strings.HasSuffix(hints[0], want) {
+				t.Errorf("%s: %v: %q", flags, err, hints)
+			}
 		}
 	}
 }

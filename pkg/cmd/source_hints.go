@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,68 +10,63 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-// withSourceHint adds the next step to an error of package source. It returns other errors as they are.
-func withSourceHint(err error) error {
-	var (
-		hinted       *hintedError
-		moment       *source.MomentError
-		unclear      *source.UnclearTimeError
-		clocks       *source.ClocksError
-		folder       *source.AgentFolderError
-		writer       *source.WriterError
-		name         *source.NameError
-		noArchive    *source.NoArchiveError
-		archives     *source.SeveralArchivesError
-		noTimeline   *source.NoTimelineError
-		timelines    *source.SeveralTimelinesError
-		damaged      *source.DamagedTimelineError
-		lostTimeline *source.LostTimelineError
-		lostState    *source.LostStateError
-		noBase       *source.NoBaseError
-	)
-	switch {
-	case errors.As(err, &hinted):
-	case errors.As(err, &moment): // only a restore finds that out after it has read its flags
-		return badMoment(err, "--to-time")
-	case errors.As(err, &unclear):
-		return withHint(err, "write the date and time instead of %s; by this machine's clock it is %s", unclear.Text, render.Time(unclear.Time))
-	case errors.As(err, &clocks):
-		changed := slices.Concat([]string{"tail"}, archiveArgs(clocks.Archive), []string{"--from", fmt.Sprint(clocks.First), "--to", fmt.Sprint(clocks.Last)})
-		return withHints(err, command.Textf("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
+// sourceRules are for the errors of package source.
+var sourceRules = rules{
+	as(func(*source.MomentError) []command.Text { // only a restore finds that out after it has read its flags
+		return texts("run this: %s", rerun.Set("--to-time", rerun.Moment))
+	}),
+	as(func(err *source.UnclearTimeError) []command.Text {
+		return texts("write the date and time instead of %s; by this machine's clock it is %s", err.Text, render.Time(err.Time))
+	}),
+	as(func(err *source.ClocksError) []command.Text {
+		changed := slices.Concat([]string{"tail"}, archiveArgs(err.Archive), []string{"--from", fmt.Sprint(err.First), "--to", fmt.Sprint(err.Last)})
+		return append(texts("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
 			command.Textf("then choose one of them: %s", toRevision))
-	case errors.As(err, &folder):
-		return withHint(err, "copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir))
-	case errors.Is(err, source.ErrNoScratch):
-		return withHint(err, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir))
-	case errors.Is(err, source.ErrNoLocation):
-		return runThis(mistake{err}, rerun.Set("--archive", rerun.Location))
-	case errors.Is(err, source.ErrNoChanges):
-		return withHint(err, "run this: %s", rerun.Without("--from"))
-	case errors.Is(err, source.ErrSigned), errors.As(err, &writer):
-		return mistake{err}.hints(signPublicHint)
-	case errors.As(err, &name):
-		return mistake{err}.hint("see which archives there are: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
-	case errors.As(err, &noArchive) && len(noArchive.Others) == 0:
-		return withHint(err, "correct the location, or take a first backup there: %s", takeBase)
-	case errors.As(err, &noArchive):
-		return withHint(err, "choose one of %s: %s", noArchive.Names(), archiveAgain(noArchive.Others[0]))
-	case errors.As(err, &archives):
-		return mistake{err}.hint("choose one: %s", archiveAgain(archives.Matching[0]))
-	case errors.As(err, &noTimeline):
-		return withHint(err, "choose one from this list: %s", seeBackups)
-	case errors.As(err, &timelines):
-		return mistake{err}.hint("this restores the newest: %s", rerun.Set("--timeline", rerun.From(&timelines.Newest)))
-	case errors.As(err, &damaged):
-		return withHint(err, "choose another timeline from this list: %s; then run this: %s", seeBackups, rerun.Set("--timeline", rerun.Timeline))
-	case errors.As(err, &lostTimeline):
-		return withHint(err, "see what is damaged: %s; or use the older timeline: %s", seeDamage, rerun.Set("--timeline", rerun.From(&lostTimeline.Older)))
-	case errors.As(err, &lostState):
-		return withHint(err, "see what is damaged: %s; or use that older state: %s", seeDamage,
-			rerun.Set("--to-revision", rerun.From(&lostState.Readable)).Without("--latest"))
-	case errors.As(err, &noBase) && noBase.Damage != nil:
-		return withHint(err, "see what is damaged: %s", seeDamage)
-	case errors.As(err, &noBase):
-		return withHint(err, "use another archive or a snapshot file; or, if etcd still runs, take one: %s", takeBase)
+	}),
+	ofType[*source.AgentFolderError]("copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir)),
+	is(source.ErrNoScratch, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)),
+	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
+	is(source.ErrNoChanges, "run this: %s", rerun.Without("--from")),
+	is(source.ErrSigned, "%s", signPublicHint),
+	ofType[*source.WriterError]("%s", signPublicHint),
+	badNameToRead,
+	as(func(err *source.NoArchiveError) []command.Text {
+		if len(err.Others) == 0 {
+			return texts("correct the location, or take a first backup there: %s", takeBase)
+		}
+		return texts("choose one of %s: %s", err.Names(), archiveAgain(err.Others[0]))
+	}),
+	as(func(err *source.SeveralArchivesError) []command.Text {
+		return texts("choose one: %s", archiveAgain(err.Matching[0]))
+	}),
+	ofType[*source.NoTimelineError]("choose one from this list: %s", seeBackups),
+	as(func(err *source.SeveralTimelinesError) []command.Text {
+		return texts("this restores the newest: %s", rerun.Set("--timeline", rerun.From(&err.Newest)))
+	}),
+	ofType[*source.DamagedTimelineError]("choose another timeline from this list: %s; then run this: %s", seeBackups, rerun.Set("--timeline", rerun.Timeline)),
+	as(func(err *source.LostTimelineError) []command.Text {
+		return texts("see what is damaged: %s; or use the older timeline: %s", seeDamage, rerun.Set("--timeline", rerun.From(&err.Older)))
+	}),
+	as(func(err *source.LostStateError) []command.Text {
+		return texts("see what is damaged: %s; or use that older state: %s", seeDamage, rerun.Set("--to-revision", rerun.From(&err.Readable)).Without("--latest"))
+	}),
+	as(func(err *source.NoBaseError) []command.Text {
+		if err.Damage != nil {
+			return texts("see what is damaged: %s", seeDamage)
+		}
+		return texts("use another archive or a snapshot file; or, if etcd still runs, take one: %s", takeBase)
+	}),
+}
+
+func badNameToRead(f failure) []command.Text {
+	if !has[*source.NameError](f.err) {
+		return nil
 	}
-	return err
+	return texts("see which archives there are: %s", seeLocation(f.flags))
+}
+
+// unclearSource reports whether an error of package source is a usage error.
+func unclearSource(f failure) bool {
+	return f.is(source.ErrNoLocation, source.ErrSigned) || has[*source.MomentError](f.err) || has[*source.WriterError](f.err) ||
+		has[*source.NameError](f.err) || has[*source.SeveralArchivesError](f.err) || has[*source.SeveralTimelinesError](f.err)
 }
