@@ -83,7 +83,7 @@ func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
 		s, _, _ := testSession(nil)
 		s.hintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
 		o := &recoverOptions{session: s}
-		o.source.location = location
+		o.source.spec.Archive.Location = location
 		if hints := s.explain(o.explainRefusal(recover.ErrQuorum), "kubectl etcd recover").hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
 			t.Errorf("%q, want %q", hints, want)
 		}

@@ -49,6 +49,8 @@ func TestRestoreComplete(t *testing.T) {
 		{"members", restoreOptions{fromFile: "f", outDir: "d", initialCluster: "a"}, "--initial-cluster"},
 		{"a cluster that is not asked", restoreOptions{fromFile: "f", outDir: "d", targetFlag: "etcd"}, "leave out --etcd"},
 	} {
+		s, _, _ := testSession(nil)
+		test.o.target, test.o.now = newTarget(s), time.Now
 		checkUsage(t, test.name, test.o.complete(nil), test.want)
 	}
 }
