@@ -107,6 +107,7 @@ node() {
 test "$(stat --file-system --format %T /sys/fs/cgroup)" = cgroup2fs
 systemctl start basic.target dbus.service
 modprobe --all overlay bridge veth
+echo "127.0.0.1 localhost" >/etc/hosts # an installer writes it, debootstrap does not, and containerd copies it into each pod
 say "$(uname -sr), $(systemctl --version | sed -n 1p), cgroup v2"
 for part in "$@"; do
 	"$part"
