@@ -31,7 +31,7 @@ type Set string
 
 // The sets.
 const (
-	// Kubernetes: kube-apiserver, kubelet, kubeadm, kube-controller-manager,
+	// Kubernetes: kube-apiserver, kubelet, kubeadm, kubectl, kube-controller-manager,
 	// kube-scheduler, etcd, etcdctl, etcdutl; static, from test/cluster/tools.
 	Kubernetes Set = "k8s-" + KubernetesVersion + "-etcd-" + EtcdVersion
 	// Etcd34 has etcd from Debian 12's package.

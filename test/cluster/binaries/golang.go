@@ -61,7 +61,7 @@ func buildKubernetes(ctx context.Context, log io.Writer, dir string) error {
 		return err
 	}
 	packages := []string{"go.etcd.io/etcd/etcdctl/v3"}
-	for _, name := range []string{"kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+	for _, name := range []string{"kubeadm", "kubectl", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		packages = append(packages, "k8s.io/kubernetes/cmd/"+name)
 	}
 	if err := goBuild(ctx, "", versionFlags(), dir+"/", packages...); err != nil {
