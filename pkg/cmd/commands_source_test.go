@@ -98,11 +98,11 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 	}
 }
 
-// isCommand: command.New(…), command.Again(…), or a name of one.
+// isCommand: command.New(…), a rerun.Line, or a name of one.
 func isCommand(value ast.Expr, names map[string]bool) bool {
 	text := types.ExprString(value)
 	name, _, _ := strings.Cut(text, "(")
-	return name == "command.New" || name == "command.Again" || strings.HasPrefix(name, "rerun.") || names[name]
+	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[name]
 }
 
 func parseFile(t *testing.T, file string) *ast.File {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -81,8 +82,8 @@ func (o *compactOptions) command() *cobra.Command {
 	return c
 }
 
-// keepMinutes keeps as much history as the API servers do.
-var keepMinutes = command.Again("--keep", "5m").Without("--revision")
+// keepMinutes asks for how much history to keep.
+var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--revision")
 
 func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
 	if err := o.target.complete(args); err != nil {
@@ -94,7 +95,7 @@ func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
 	case byRevision && o.revision < 1:
 		return usagef("--revision must be 1 or more").hint("run this: %s", keepMinutes)
 	case byTime && o.keep < time.Minute:
-		return again(usagef("--keep must be 1m or more"), "--keep", "5m")
+		return runThis(usagef("--keep must be 1m or more"), rerun.Set("--keep", rerun.Duration))
 	}
 	return nil
 }

@@ -156,6 +156,3 @@ func readerGone(err error) bool {
 	var path *fs.PathError
 	return errors.As(err, &path) && path.Path == os.Stdout.Name() && errors.Is(path, syscall.EPIPE)
 }
-
-// causeHints returns the hints for a cause that comes with a more general sentinel, or nil.
-func causeHints(err error) []command.Text { return causeRules.hints(failure{err: err}) }

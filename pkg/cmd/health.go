@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -99,14 +100,14 @@ func (o *healthOptions) complete(args []string) (err error) {
 	}
 	o.take(o.getenv)
 	if o.sample < 0 {
-		return again(usagef("--sample can't be negative"), "--sample", "10s")
+		return runThis(usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
 	}
 	switch level := health.Level(o.failOn); level {
 	case health.Info, health.Warning, health.Critical:
 		o.level = level
 	case "never":
 	default:
-		return again(usagef("--fail-on %q is not valid: use info, warning, critical or never", o.failOn), "--fail-on", "warning")
+		return runThis(usagef("--fail-on %q is not valid: use info, warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
 	}
 	if o.chosen, err = chooseChecks(o.checks, o.skip); err != nil {
 		return err
@@ -114,7 +115,7 @@ func (o *healthOptions) complete(args []string) (err error) {
 	o.limits = health.DefaultLimits()
 	for _, setting := range o.set {
 		if o.limits, err = o.limits.With(setting); err != nil {
-			return again(usagef("--set: %w", err), "--set", "fsync-p99=20ms")
+			return runThis(usagef("--set: %w", err), rerun.Set("--set", rerun.Setting))
 		}
 	}
 	return nil

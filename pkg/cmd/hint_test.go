@@ -105,7 +105,7 @@ func TestCorrectedLines(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"status --interval 3s":                             "status --interval 3s --watch",
-		"status --fail-on x --context prod":                "status --context prod --fail-on warning",
+		"status --fail-on x --context prod":                "status --context prod --fail-on CHOICE",
 		"status --timeout 0s":                              "status --timeout DURATION",
 		"status main --etcd prod":                          "status --etcd prod",
 		"status --cert a":                                  "status --cert a --key FILE",
@@ -114,9 +114,9 @@ func TestCorrectedLines(t *testing.T) {
 		"status --helper --endpoints a --cacert b":         "status --cacert b --endpoints a",
 		"status --endpoints ftp://a --etcd-user a:b":       "status --etcd-user a --endpoints URL",
 		"status --endpoints= ":                             "status --endpoints VALUE",
-		"health --set x --set y=1":                         "health --set fsync-p99=20ms",
+		"health --set x --set y=1":                         "health --set NAME=VALUE",
 		"tune --simulate rtt=fast":                         "tune --simulate SETTINGS",
-		"compact --revision 0":                             "compact --keep 5m",
+		"compact --revision 0":                             "compact --keep DURATION",
 		"defrag --min-free much --token x -v":              "defrag --min-free SIZE",
 		"restore --archive a":                              "restore --archive a --latest",
 		"restore --archive a --latest --to-revision 5":     "restore --archive a --to-revision 5",
@@ -126,8 +126,8 @@ func TestCorrectedLines(t *testing.T) {
 		"backup a.db b.db":                                 "backup a.db",
 		"backup --archive a -f b":                          "backup --archive a",
 		"backup a.db --follow":                             "backup --follow --archive LOCATION",
-		"prune --archive a --keep-last -1 --max-size 1G":   "prune --archive a --keep-within 48h --keep-daily 14",
 		"history shop":                                     "history TYPE/NAME",
+		"prune --archive a --keep-last -1 --max-size 1G":   "prune --archive a --keep-within HOURS-OR-DAYS --keep-daily NUMBER",
 		"undelete a/b c/d":                                 "undelete a/b",
 		"at -- kubectl get pods":                           "at TIME -- kubectl get pods",
 		"at 1h kubectl --context prod":                     "at 1h --context prod -- kubectl",
@@ -149,7 +149,7 @@ func TestCorrectedLines(t *testing.T) {
 			t.Errorf("%s\n%s", corrected, second)
 		}
 		for _, p := range placeholdersIn(corrected) {
-			refused := strings.Contains(second, " is a placeholder") || strings.Contains(second, `invalid argument "`+p.String())
+			refused := strings.Contains(second, " is a placeholder") || strings.Contains(second, "invalid argument")
 			if !refused || strings.Count(first, "\nhint: ") < 2 {
 				t.Errorf("%s is not explained, or not refused:\n%s%s", p, first, second)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/pruning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -46,12 +46,12 @@ func (f *keepFlags) complete() (err error) {
 	}
 	if f.maxSize != "" {
 		if f.rules.MaxSize, err = parseBytes(f.maxSize); err != nil {
-			return usagef("--max-size: %w", err).hint("write SIZE with a unit such as GB, GiB or TiB: %s", command.Again("--max-size", "SIZE").Without("--yes"))
+			return usagef("--max-size: %w", err).hint("run this: %s", rerun.Set("--max-size", rerun.Size))
 		}
 	}
 	for _, n := range []int{f.rules.Last, f.rules.Hourly, f.rules.Daily, f.rules.Weekly, f.rules.Monthly, int(f.rules.Within)} {
 		if n < 0 {
-			return usagef("a --keep flag can't be negative: use 0 or more").hint("for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without(append([]string{"--yes"}, keepNames...)...))
+			return usagef("a --keep flag can't be negative: use 0 or more").hint("run this: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number).Without(keepNames...))
 		}
 	}
 	if f.all && !f.rules.IsZero() {

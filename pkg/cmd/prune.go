@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/pruning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -52,7 +52,7 @@ func newPruneCommand(s *session) *cobra.Command {
 				return err
 			}
 			if o.keep.rules.IsZero() {
-				return usagef("a rule for what to keep is missing").hint("for example: %s", command.Again("--keep-within", "48h", "--keep-daily", "14").Without("--yes"))
+				return usagef("a rule for what to keep is missing").hint("run this: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number))
 			}
 			return o.run(c.Context())
 		},
@@ -62,7 +62,7 @@ func newPruneCommand(s *session) *cobra.Command {
 	o.keep.add(c.Flags())
 	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
-	c.Flags().BoolVar(&o.yes, "yes", false, "don't ask for confirmation")
+	addYes(c.Flags(), &o.yes)
 	return c
 }
 

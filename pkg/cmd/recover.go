@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -85,7 +86,7 @@ func newRecoverCommand(s *session) *cobra.Command {
 func (o *recoverOptions) complete(args []string) error {
 	if !o.onNode && (o.Survivor || o.source.fromDataDir != "") {
 		return usagef("--from-this-node and --from-data-dir work only as root on a control plane node").hint(
-			"run this there: %s", command.Again("--on-node").Without("--ssh"))
+			"run this there: %s", rerun.Add("--on-node").Without("--ssh"))
 	}
 	archive := o.source.location != "" || len(args) > 0 && isLocation(args[0])
 	if o.newest = !o.onNode && archive && o.source.given() == 0; o.newest {
@@ -105,7 +106,7 @@ func (o *recoverOptions) complete(args []string) error {
 func (o *recoverOptions) addFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "do only this node's part; run it as root on each control plane node")
 	c.Flags().StringSliceVar(&o.ssh, "ssh", nil, "reach the nodes by SSH at these `HOSTS`: root@node0,root@node1,… or root@{node}")
-	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "don't ask for confirmation")
+	addYes(c.Flags(), &o.yes)
 	c.Flags().StringVar(&o.image, "image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
 	c.Flags().StringVar(&o.program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them")
 }

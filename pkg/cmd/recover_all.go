@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -155,16 +156,16 @@ func (o *recoverOptions) explainRefusal(err error) error {
 	switch {
 	case errors.As(err, &missing):
 		return withHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", sameAgain),
-			command.Textf("if you did not name it, add it to the nodes: %s", command.Again("--ssh", strings.Join(append(slices.Clone(o.ssh), "root@NODE"), ","))),
-			command.Textf("if it is gone for good, switch it off, and leave it out: %s", command.Again("--lost", strings.Join(slices.Concat(o.Lost, missing.Members), ","))))
+			command.Textf("if you did not name it, add it to the nodes: %s", rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))),
+			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, missing.Members))...))))
 	case errors.As(err, &managed):
 		return ownersWay(err, overrideHint)
 	case errors.Is(err, recovery.ErrGivenUp):
-		return withHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", command.Again().Without("--yes"))
+		return withHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", rerun.Without("--yes"))
 	case errors.Is(err, recover.ErrQuorum):
-		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", command.Again("--from-file", "FILE").Without("--yes"))
+		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", rerun.Set("--from-file", rerun.File))
 		if o.source.spec.NamesArchive() {
-			earlier = command.Textf("to take the whole cluster back, write TIME as an age, a time of today, or a date and time: %s", command.Again("--to-time", "TIME").Without("--yes"))
+			earlier = command.Textf("to take the whole cluster back to an earlier TIME: %s", rerun.Set("--to-time", rerun.Moment))
 		}
 		return withHints(err, undeleteInstead, earlier)
 	}
@@ -217,7 +218,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 // finish shows how a recovery has ended.
 func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	switch {
-	case errors.Is(err, recover.ErrReturned) && causeHints(err) == nil:
+	case errors.Is(err, recover.ErrReturned) && !errors.Is(err, recover.ErrNotReady):
 		return withHint(err, "see whether all nodes work: %s", o.sameWay("status"))
 	case errors.Is(err, recover.ErrLate):
 		return withHint(err, "to go back to the old data now: %s", sameAgain)

@@ -276,7 +276,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 	}
 	if len(done.Next) > 0 && len(o.members) == 0 && !report.Plan.Snapshot.Contents.Partial {
 		done.InPlace = o.inPlace(from)
-		done.ByHand = command.Again("--out-dir", "by-hand", "--output", "wide").Without("--data-dir", "--member").With(o.hintFlags)
+		done.ByHand = rerun.Set("--out-dir", rerun.Dir).Wide().Without("--data-dir", "--member").With(o.hintFlags)
 	}
 	if o.format.Structured() {
 		return o.format.Print(o.Out, render.Object{Kind: "Restore", Name: report.Plan.Token, Value: done})

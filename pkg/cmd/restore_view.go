@@ -135,7 +135,7 @@ func viewRestore(s *render.Screen, r restored) {
 		s.Line(render.Cell{Text: "next, to restore this state on all nodes of a kubeadm cluster:", Tone: render.Strong})
 		s.Line(render.Cell{Text: "  " + r.InPlace.String()})
 		if !s.Wide && r.OwnersWay == "" {
-			s.Line(render.Cell{Text: "or print the steps to do it by hand:"})
+			s.Line(render.Cell{Text: "or print the steps to do it by hand (DIR is a new folder):"})
 			s.Line(render.Cell{Text: "  " + r.ByHand})
 			return
 		}

@@ -53,7 +53,7 @@ func newRevertCommand(s *session) *cobra.Command {
 		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
 	})
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
-	c.Flags().BoolVar(&o.yes, "yes", false, "don't ask for confirmation")
+	addYes(c.Flags(), &o.yes)
 	return c
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -87,7 +88,7 @@ func (o *statusOptions) command() *cobra.Command {
 				return err
 			}
 			if c.Flags().Changed("interval") && !o.watch {
-				return again(usagef("--interval works only with --watch: add --watch"), "--watch")
+				return runThis(usagef("--interval works only with --watch: add --watch"), rerun.Add("--watch"))
 			}
 			return o.run(c.Context())
 		},
@@ -106,10 +107,10 @@ func (o *statusOptions) complete(args []string) error {
 	switch o.failOn {
 	case string(etcd.LevelWarning), string(etcd.LevelCritical), "never":
 	default:
-		return again(usagef("--fail-on %q is not valid: use warning, critical or never", o.failOn), "--fail-on", "warning")
+		return runThis(usagef("--fail-on %q is not valid: use warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
 	}
 	if o.interval <= 0 {
-		return again(usagef("--interval must be more than 0"), "--interval", "2s")
+		return runThis(usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func newUndeleteCommand(s *session) *cobra.Command {
 	o.addObject(flags, "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
-	flags.BoolVar(&o.yes, "yes", false, "don't ask for confirmation")
+	addYes(flags, &o.yes)
 	flags.DurationVar(&o.wait, "wait", time.Minute, "`TIME` to check that the objects stay; 0 to skip the check")
 	return c
 }

@@ -30,11 +30,6 @@ func (m mistake) seeHelp(c *cobra.Command) error {
 	return m.hint("for help: %s --help", c.CommandPath())
 }
 
-// again returns the usage error with the command line that the user typed, with these flags added, or with a new value.
-func again(m mistake, flags ...string) error {
-	return m.hint("run this: %s", command.Again(flags...))
-}
-
 // runThis returns the usage error with the corrected command line.
 func runThis(m mistake, line rerun.Line) error { return m.hint("run this: %s", line) }
 

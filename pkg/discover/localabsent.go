@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -31,7 +32,7 @@ func (d disk) notOnNode(manifests []manifest, servers []APIServer, looked, notes
 	}
 	return &NotFoundError{
 		Reason:  "there is no static pod in " + places + ": this is not a control plane node, or its manifests were moved away",
-		Instead: command.Textf("run it on a control plane node, as root: %s; if its disk is mounted in a folder here: %s", command.New(command.Nothing, "status", "--on-node"), command.Again("--node-root", "DIR")),
+		Instead: command.Textf("run it on a control plane node, as root: %s; if its disk is mounted in a folder here: %s", command.New(command.Nothing, "status", "--on-node"), rerun.Set("--node-root", rerun.Dir)),
 	}
 }
 

@@ -43,7 +43,7 @@ type CompactPlan struct {
 	Warnings  []command.Text `json:"warnings,omitempty"`
 }
 
-// keepMinutes keeps as much history as the API servers do.
+// keepMinutes suggests as much history as the API servers keep.
 var keepMinutes = command.Textf("say how much history to keep, such as 5m: %s", rerun.Set("--keep", rerun.Duration).Without("--revision"))
 
 // PlanCompact checks whether the history before revision can be deleted.
