@@ -18,6 +18,8 @@ var (
 	ErrNoScratch = errors.New("find a folder for scratch files")
 	// ErrSigned means that a Spec with WritesBack has no trusted writer for a signed archive.
 	ErrSigned = errors.New("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster")
+	// ErrNoTimes means that a snapshot or a data directory has no Lease of Kubernetes to find a time with.
+	ErrNoTimes = errors.New("it has no Kubernetes Lease that shows the time")
 	// ErrNoChanges means that an archive ends before the moment of a [History].
 	ErrNoChanges = errors.New("the archive has no changes after that time")
 )

@@ -91,6 +91,9 @@ func (f file) restorePoint(ctx context.Context, m Moment, name string) (_ int64,
 	}
 	defer func() { err = errors.Join(err, records.Close()) }()
 	revision, end, err := f.revisionAt(ctx, records, m.at)
+	if errors.Is(err, past.ErrNoPrefix) || errors.Is(err, past.ErrNoClock) {
+		err = ErrNoTimes
+	}
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("find %s in %s: %w", m.text, name, err)

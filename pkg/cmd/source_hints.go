@@ -26,6 +26,7 @@ var sourceRules = rules{
 	ofType[*source.AgentFolderError]("copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir)),
 	is(source.ErrNoScratch, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)),
 	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
+	is(source.ErrNoTimes, "run this: %s", toRevision),
 	is(source.ErrNoChanges, "run this: %s", rerun.Without("--from")),
 	is(source.ErrSigned, "%s", signPublicHint),
 	ofType[*source.WriterError]("%s", signPublicHint),
@@ -67,6 +68,6 @@ func badNameToRead(f failure) []command.Text {
 
 // unclearSource reports whether an error of package source is a usage error.
 func unclearSource(f failure) bool {
-	return f.is(source.ErrNoLocation, source.ErrSigned) || has[*source.MomentError](f.err) || has[*source.WriterError](f.err) ||
+	return f.is(source.ErrNoLocation, source.ErrNoTimes, source.ErrSigned) || has[*source.MomentError](f.err) || has[*source.WriterError](f.err) ||
 		has[*source.NameError](f.err) || has[*source.SeveralArchivesError](f.err) || has[*source.SeveralTimelinesError](f.err)
 }
