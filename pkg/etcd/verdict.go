@@ -247,8 +247,11 @@ func (j *judgement) judgeAlarms(o Overview) {
 	}
 	for _, alarm := range o.Alarms {
 		by := "a member that was removed, " + alarm.MemberID.String()
-		if alarm.MemberID == 0 {
+		switch {
+		case alarm.MemberID == 0:
 			by = "the whole cluster"
+		case !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.Member != nil }): // no member list was read
+			by = "member " + alarm.MemberID.String()
 		}
 		raised[alarm.Type] = append(raised[alarm.Type], by)
 	}

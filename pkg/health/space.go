@@ -118,8 +118,11 @@ func (f *Facts) alarms() map[string][]string {
 	}
 	for _, alarm := range f.Overview.Alarms {
 		by := "member " + alarm.MemberID.String() + ", which is no longer in the cluster"
-		if alarm.MemberID == 0 {
+		switch {
+		case alarm.MemberID == 0:
 			by = "no known member (0)"
+		case len(f.listed()) == 0: // no member list was read
+			by = "member " + alarm.MemberID.String()
 		}
 		raised[alarm.Type] = append(raised[alarm.Type], by)
 	}

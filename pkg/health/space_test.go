@@ -71,6 +71,12 @@ func sizeCases() []checkCase {
 		{id: "H20", name: "of a removed member", level: Critical, says: "member 99, which is no longer in the cluster", fix: "disarm", change: func(f *Facts) {
 			f.Overview.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
 		}},
+		{id: "H20", name: "without a member list", level: Critical, says: "raised by member 99: ", fix: "disarm", change: func(f *Facts) {
+			f.Overview.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
+			for i := range f.Members {
+				f.Members[i].View.Member = nil
+			}
+		}},
 		{id: "H20", name: "one that is new to us", level: Critical, says: "FLOOD", fix: "alarm disarm", change: func(f *Facts) { alarm(f, 0, "FLOOD") }},
 		{id: "H20", name: "of a silent member", level: Critical, says: "etcd-node1", change: func(f *Facts) {
 			kill(f, 1)
