@@ -19,7 +19,7 @@ var sourceRules = rules{
 		return texts("write the date and time instead of %s; by this machine's clock it is %s", err.Text, render.Time(err.Time))
 	}),
 	as(func(err *source.ClocksError) []command.Text {
-		changed := slices.Concat([]string{"tail"}, archiveArgs(err.Archive), []string{"--from", fmt.Sprint(err.First), "--to", fmt.Sprint(err.Last)})
+		changed := slices.Concat([]string{"tail"}, archiveArgs(err.Archive), []string{"--from", fmt.Sprint(int64(err.First)), "--to", fmt.Sprint(int64(err.Last))})
 		return append(texts("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
 			command.Textf("then choose one of them: %s", toRevision))
 	}),
