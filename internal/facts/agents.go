@@ -1,11 +1,18 @@
 package facts
 
 import (
+	"context"
+	"errors"
+	"net"
 	"strings"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 // Agents returns the continuous backups as health sees them. describe puts a backup's state and its fix into words.
@@ -31,4 +38,37 @@ func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fi
 		found = append(found, one)
 	}
 	return found
+}
+
+// AgentsEtcd describes a cluster for the search for its agents.
+func AgentsEtcd(c discover.Cluster) agent.Etcd {
+	e := agent.Etcd{Name: c.Name}
+	for _, pod := range c.Pods {
+		e.Nodes = append(e.Nodes, pod.Node)
+		if c.ControlPlane {
+			e.Port = pod.ClientPort
+		}
+	}
+	return e
+}
+
+// AskAgents returns the state of an etcd's continuous backups, at least one.
+func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
+	listing, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	e := AgentsEtcd(cluster)
+	pods, err := e.Pods(listing, k.Client.CoreV1())
+	switch pods = e.Own(pods); {
+	case err != nil:
+		return []agent.Backup{{State: agent.Unknown, Reasons: []string{WhyNot("the pods of all namespaces", errors.Unwrap(err))}}}
+	case len(pods) == 0:
+		return e.WithoutPods(listing, k.Apps)
+	}
+	return agent.Judge(agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+		conn, err := k.DialPod(ctx, namespace, pod, port)
+		if errors.Is(err, tunnel.ErrForbidden) {
+			err = errors.New("the right to create pods/portforward is missing")
+		}
+		return conn, err
+	}, pods, timeout))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -148,7 +149,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
-	if nodes := agentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
+	if nodes := facts.AgentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
 		return agent.Options{}, id, usagef("--node %s has no member of etcd %s", o.node, cluster.Name).hint(
 			"choose one of %s: %s", strings.Join(nodes, ", "), rerun.Set("--node", rerun.Node))
 	}
@@ -194,18 +195,6 @@ func nodeFilesOf(c discover.Cluster) *discover.NodeFiles {
 		}
 	}
 	return nil
-}
-
-// agentsEtcd describes a cluster for the search for its agents.
-func agentsEtcd(c discover.Cluster) agent.Etcd {
-	e := agent.Etcd{Name: c.Name}
-	for _, pod := range c.Pods {
-		e.Nodes = append(e.Nodes, pod.Node)
-		if c.ControlPlane {
-			e.Port = pod.ClientPort
-		}
-	}
-	return e
 }
 
 // usualPort returns the port of an etcd's agents. status --on-node relies on the main one's.

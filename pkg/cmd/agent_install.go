@@ -68,7 +68,7 @@ func (o *installOptions) command() *cobra.Command {
 	o.flags = c.Flags()
 	addYes(o.flags, &o.yes)
 	o.flags.BoolVar(&o.dryRun, "dry-run", false, "try the store and show the plan, and change nothing")
-	o.flags.StringVar(&o.image, "image", relayImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
+	o.flags.StringVar(&o.image, "image", o.releaseImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
 	o.flags.StringArrayVar(&o.identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+identityEnv+")")
 	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")

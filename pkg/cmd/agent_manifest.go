@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -60,7 +61,7 @@ func newAgentManifestCommand(s *session) *cobra.Command {
 		},
 	}
 	flags := c.Flags()
-	flags.StringVar(&o.image, "image", relayImage, "container `IMAGE` that contains kubectl-etcd")
+	flags.StringVar(&o.image, "image", o.releaseImage, "container `IMAGE` that contains kubectl-etcd")
 	flags.BoolVar(&o.sharedFolder, "shared-folder", false, "run an agent on each node, because all share the archive's folder")
 	o.addAgentFlags(flags)
 	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
@@ -97,8 +98,8 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	}
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = cluster.Pods[0].Node
-		pods, _ := agentsEtcd(cluster).Pods(ctx, k.Client.CoreV1())
-		if pods = agentsEtcd(cluster).Own(pods); len(pods) == 1 && pods[0].Spec.NodeName != "" {
+		pods, _ := facts.AgentsEtcd(cluster).Pods(ctx, k.Client.CoreV1())
+		if pods = facts.AgentsEtcd(cluster).Own(pods); len(pods) == 1 && pods[0].Spec.NodeName != "" {
 			options.Node = pods[0].Spec.NodeName // it has the archive
 		}
 		o.notice("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)

@@ -87,7 +87,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 	}
 	log, written := &followLog{out: render.Raw(o.Out), json: o.format.Structured(), every: o.every}, &metrics{}
 	options := daemon.Options{
-		Pod: o.getenv(agent.PodEnv), Node: o.getenv(agent.NodeEnv), Version: readBuild().Version,
+		Pod: o.getenv(agent.PodEnv), Node: o.getenv(agent.NodeEnv), Version: o.version,
 		Location: bucket.String(), ProveEvery: o.proveEvery,
 		Open: func(url string) (*etcd.Client, error) { return o.openMember(ctx, url) },
 		Log:  func(event daemon.Event, text string) { log.line(o.now(), string(event), text, nil) },

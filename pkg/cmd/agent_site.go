@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -56,7 +57,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	if err != nil {
 		return nil, err
 	}
-	site, e := o.newSite(cluster, k), agentsEtcd(cluster)
+	site, e := o.newSite(cluster, k), facts.AgentsEtcd(cluster)
 	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
 	pods, err := e.Pods(bounded, k.Client.CoreV1())

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,9 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 const agentStatusExample = `  # Who writes, how far is the backup, and when was it proven?
@@ -65,7 +61,7 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	}
 	var backups []agent.Backup
 	for _, cluster := range k.Clusters {
-		found := askAgents(ctx, k, cluster, o.timeout)
+		found := facts.AskAgents(ctx, k, cluster, o.timeout)
 		if found[0].Name == "" && cluster.Name != "main" && len(k.Clusters) > 1 {
 			continue // only the main etcd must have a backup
 		}
@@ -73,7 +69,7 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 			if err := o.proveAll(ctx, k, found); err != nil {
 				return err
 			}
-			found = askAgents(ctx, k, cluster, o.timeout)
+			found = facts.AskAgents(ctx, k, cluster, o.timeout)
 		}
 		backups = append(backups, found...)
 	}
@@ -90,27 +86,6 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 		return exitWith(exitFindings)
 	}
 	return nil
-}
-
-// askAgents returns the state of an etcd's continuous backups, at least one.
-func askAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
-	listing, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	e := agentsEtcd(cluster)
-	pods, err := e.Pods(listing, k.Client.CoreV1())
-	switch pods = e.Own(pods); {
-	case err != nil:
-		return []agent.Backup{{State: agent.Unknown, Reasons: []string{facts.WhyNot("the pods of all namespaces", errors.Unwrap(err))}}}
-	case len(pods) == 0:
-		return e.WithoutPods(listing, k.Apps)
-	}
-	return agent.Judge(agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
-		conn, err := k.DialPod(ctx, namespace, pod, port)
-		if errors.Is(err, tunnel.ErrForbidden) {
-			err = errors.New("the right to create pods/portforward is missing")
-		}
-		return conn, err
-	}, pods, timeout))
 }
 
 // proveAll makes the writer of each backup run the proof.

@@ -138,12 +138,12 @@ func (s *session) writerRecipients(f archiveFlags) ([]age.Recipient, error) {
 
 // badRecipient returns the usage error for a value of --recipient that can't be used.
 func badRecipient(err error) error {
-	return mistake{err}.hint("pass a public key (age1…), or a file that contains one: %s", rerun.Set("--recipient", rerun.Key))
+	return usage(err).hint("pass a public key (age1…), or a file that contains one: %s", rerun.Set("--recipient", rerun.Key))
 }
 
 // badArchiveName returns the usage error for a name that no new archive can have.
 func badArchiveName(err error) error {
-	return mistake{err}.hint("choose another name: %s", rerun.Set("--archive-name", rerun.ArchiveName))
+	return usage(err).hint("choose another name: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 }
 
 // askPassphrase prompts for a passphrase at a terminal, without echoing it.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -93,7 +94,7 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 		err = o.moment.CheckPast()
 	}
 	if err != nil {
-		return runThis(mistake{err}, atLine(rerun.Moment, o.command))
+		return runThis(usage(err), atLine(rerun.Moment, o.command))
 	}
 	o.spec = o.sourceSpec(o.archiveFlags, o.name)
 	o.spec.Path = o.file
@@ -183,7 +184,7 @@ func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 	if err != nil {
 		return err
 	}
-	if prefix := keyPrefixFlag(c); prefix != "" {
+	if prefix := facts.KeyPrefix(c); prefix != "" {
 		o.spec.Prefix = prefix + "/"
 	}
 	o.addEtcd(&o.spec, c, live)

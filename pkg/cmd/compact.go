@@ -167,9 +167,6 @@ func silentError(overview etcd.Overview) error {
 	return errors.Join(errs...)
 }
 
-// keyPrefixFlag returns the prefix of the API servers' keys, or "" if no API server is known.
-func keyPrefixFlag(c *connect.Cluster) string { return facts.KeyPrefix(c) }
-
 func (o *compactOptions) print(done compaction) error {
 	if o.format.Structured() {
 		return o.format.Print(o.Out, render.Object{Kind: "Compaction", Name: done.Cluster, Value: done})

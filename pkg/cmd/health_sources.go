@@ -24,7 +24,7 @@ func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
 	if c.Kubernetes != nil {
 		k := &facts.Kubernetes{Cluster: c, Deep: o.deep, Timeout: o.timeout}
 		k.Agents = func(ctx context.Context) []health.Agent {
-			return facts.Agents(askAgents(ctx, c.Kubernetes, c.Cluster, o.timeout), describeBackup)
+			return facts.Agents(facts.AskAgents(ctx, c.Kubernetes, c.Cluster, o.timeout), describeBackup)
 		}
 		s.Kubernetes = k.Collect
 	}

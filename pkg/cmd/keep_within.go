@@ -67,7 +67,7 @@ func parseWithin(text string) (time.Duration, error) {
 		return rerun.Set("--keep-within", rerun.From(&value))
 	}
 	if minutes, months, differ := twoReadings(text); differ {
-		return 0, mistake{unclear(text)}.hints(
+		return 0, usage(unclear(text)).hints(
 			command.Textf("if you mean months: %s", with(months)),
 			command.Textf("if you mean minutes (the last day is always kept): %s", with(minutes)))
 	}

@@ -304,7 +304,7 @@ func layoutFor(c discover.Cluster, peers []string) *restore.StepOptions {
 	if len(own.Pods) == 0 {
 		own = c
 	}
-	return running{cluster: own}.layout()
+	return facts.Layout(own)
 }
 
 // logsApart reports whether a member's write-ahead log is outside its data directory. It would have to be moved,

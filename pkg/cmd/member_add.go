@@ -60,7 +60,7 @@ func newMemberAddCommand(s *session) *cobra.Command {
 
 func (o *memberAddOptions) complete(name string) (err error) {
 	if err := nameOfMember(name); err != nil {
-		return runThis(mistake{err}, rerun.For(rerun.Member))
+		return runThis(usage(err), rerun.For(rerun.Member))
 	}
 	if len(o.peers) == 0 {
 		return runThis(usagef("--peer-urls is missing: add the URL of %s for the other members", name), rerun.Set("--peer-urls", rerun.PeerURL))

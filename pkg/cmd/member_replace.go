@@ -68,7 +68,7 @@ func (o *memberReplaceOptions) complete() (err error) {
 	}
 	if o.name != "" {
 		if err := nameOfMember(o.name); err != nil {
-			return runThis(mistake{err}, rerun.Set("--name", rerun.Member))
+			return runThis(usage(err), rerun.Set("--name", rerun.Member))
 		}
 	}
 	_, err = parsePeerURLs(o.peers)

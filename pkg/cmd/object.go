@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -124,7 +125,7 @@ var always = map[string]schema.GroupResource{
 
 // resolve returns the target for the TYPE/NAME that the user gave.
 func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (undelete.Target, error) {
-	prefix := keyPrefixFlag(cluster)
+	prefix := facts.KeyPrefix(cluster)
 	if prefix == "" {
 		client, err := o.target.etcd(ctx, cluster)
 		if err != nil {

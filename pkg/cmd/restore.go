@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -289,7 +290,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 // steps returns the commands that replace the running cluster's data. Only the running cluster knows where an
 // additional etcd keeps its data: kubeadm's paths are those of the main etcd.
 func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step {
-	contents, layout := plan.Snapshot.Contents, found.layout()
+	contents, layout := plan.Snapshot.Contents, facts.Layout(found.cluster)
 	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
 	case owned, !contents.Kubernetes, contents.Partial && layout == nil:
 		return nil

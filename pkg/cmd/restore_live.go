@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
@@ -76,26 +75,6 @@ func (r running) fits(contents etcd.Contents) error {
 	}
 	return withHint(fmt.Errorf("the snapshot contains a whole Kubernetes cluster and %s does not, so it is from the main etcd", r.cluster.Name),
 		"choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
-}
-
-// layout returns the paths of etcd on the nodes, or nil if they are unknown or differ.
-func (r running) layout() *restore.StepOptions {
-	var layout *restore.StepOptions
-	for _, pod := range r.cluster.Pods {
-		dir := pod.Settings["data-dir"]
-		if dir.From != discover.FromFlag { // the command line does not identify this etcd
-			dir.Value = ""
-		}
-		at := restore.StepOptions{
-			Manifest: pod.Manifest, DataDir: pod.DataDir, DataDirFlag: dir.Value,
-			HealthAddr: net.JoinHostPort("127.0.0.1", strconv.Itoa(pod.MetricsPort)),
-		}
-		if at.Manifest == "" || at.DataDir == "" || pod.MetricsPort == 0 || layout != nil && *layout != at {
-			return nil
-		}
-		layout = &at
-	}
-	return layout
 }
 
 func summarize(overview etcd.Overview) running {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -86,7 +87,7 @@ func TestLayoutOfTheRunningCluster(t *testing.T) {
 		}
 	}
 	of := func(pods ...discover.Pod) *restore.StepOptions {
-		return running{cluster: discover.Cluster{Pods: pods}}.layout()
+		return facts.Layout(discover.Cluster{Pods: pods})
 	}
 	want := &restore.StepOptions{Manifest: "etcd-events", DataDir: "/disk/events", DataDirFlag: "/data", HealthAddr: "127.0.0.1:2391"}
 	if diff := cmp.Diff(want, of(pod("/disk/events"), pod("/disk/events"))); diff != "" {

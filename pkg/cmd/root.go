@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/docs"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 )
 
@@ -30,15 +29,15 @@ const (
   kubectl etcd undelete namespace/shop`
 )
 
-// newRootCommand builds all commands.
-func newRootCommand(s *session) *cobra.Command {
+// newRoot builds the command "kubectl etcd", with the flags, the checks and the help that all commands share.
+func newRoot(s *session, commands ...*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:               binaryName,
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: commandName},
 		Short:             "Check, back up, restore and maintain etcd",
 		Long:              "Check, back up, restore and maintain the etcd behind Kubernetes. All you need is a kubeconfig.",
 		Example:           rootExamples,
-		Version:           readBuild().Version,
+		Version:           s.version,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
@@ -61,15 +60,7 @@ func newRootCommand(s *session) *cobra.Command {
 	}
 	root.AddGroup(&cobra.Group{ID: groupLook, Title: "Look"}, &cobra.Group{ID: groupBackup, Title: "Back up and restore"},
 		&cobra.Group{ID: groupMaintain, Title: "Maintain"})
-	root.AddCommand(
-		newStatusCommand(s), newHealthCommand(s), newTuneCommand(s), newTailCommand(s), newAtCommand(s),
-		newBackupCommand(s), newBackupsCommand(s), newRestoreCommand(s), newUndeleteCommand(s), newRevertCommand(s), newHistoryCommand(s), newDiffCommand(s), newExportCommand(s),
-		newVerifyCommand(s), newPruneCommand(s), newKeygenCommand(s), newAgentCommand(s),
-		newDefragCommand(s), newCompactCommand(s), newAlarmCommand(s), newMemberCommand(s),
-		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newRelayCommand(s), newRecoverCommand(s), newSnapshotCommand(s),
-		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
-		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
-	)
+	root.AddCommand(commands...)
 	s.addFlags(root.PersistentFlags())
 	addHiddenKubeFlags(s, root.PersistentFlags())
 	root.SetVersionTemplate(binaryName + " {{.Version}}\n")
@@ -83,7 +74,6 @@ func newRootCommand(s *session) *cobra.Command {
 	root.SetUsageFunc(func(c *cobra.Command) error { return help(c, false) })
 	root.SetFlagErrorFunc(flagError)
 	markArgsErrors(root)
-	addCompletions(s, root)
 	return root
 }
 
@@ -104,9 +94,9 @@ func markArgsErrors(c *cobra.Command) {
 			case err == nil:
 				return nil
 			case !c.HasSubCommands():
-				return mistake{err}.hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
+				return usage(err).hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
 			}
-			return mistake{err}.seeHelp(c)
+			return usage(err).seeHelp(c)
 		}
 	}
 	for _, child := range c.Commands() {

@@ -33,6 +33,9 @@ type session struct {
 	getenv func(string) string
 	kube   *genericclioptions.ConfigFlags
 
+	// version and releaseImage describe this build. Only a release has an image.
+	version, releaseImage string
+
 	output, color string // as given
 	verbosity     int
 
@@ -71,10 +74,10 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 // complete parses the common flags.
 func (s *session) complete() (err error) {
 	if s.format, err = render.ParseFormat(s.output); err != nil {
-		return runThis(mistake{err}, rerun.Set("--output", rerun.Format))
+		return runThis(usage(err), rerun.Set("--output", rerun.Format))
 	}
 	if s.colors, err = render.ParseColor(s.color); err != nil {
-		return runThis(mistake{err}, rerun.Set("--color", rerun.Choice))
+		return runThis(usage(err), rerun.Set("--color", rerun.Choice))
 	}
 	s.log = slog.New(slog.DiscardHandler)
 	if s.verbosity > 0 {
@@ -206,7 +209,7 @@ func (s *session) restConfig() (*rest.Config, error) {
 	}
 	config = rest.CopyConfig(config)
 	config.WarningHandler = rest.NoWarnings{}
-	config.UserAgent = "kubectl-etcd/" + readBuild().Version
+	config.UserAgent = "kubectl-etcd/" + s.version
 	return config, nil
 }
 

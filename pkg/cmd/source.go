@@ -98,5 +98,5 @@ func earlierFlag(flag, text string, now time.Time) (source.Moment, error) {
 
 // badMoment returns the usage error for a flag without a usable moment.
 func badMoment(err error, flag string) error {
-	return runThis(mistake{err}, rerun.Set(flag, rerun.Moment))
+	return runThis(usage(err), rerun.Set(flag, rerun.Moment))
 }

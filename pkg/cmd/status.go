@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -215,7 +216,7 @@ func withPodless(clusters []clusterStatus, podless []discover.Podless) []cluster
 func (t *target) backupsOf(ctx context.Context, c *connect.Cluster) []agent.Backup {
 	switch {
 	case c.Kubernetes != nil && c.ControlPlane:
-		if backups := askAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || backups[0].Name != "" {
+		if backups := facts.AskAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || backups[0].Name != "" {
 			return backups
 		}
 	case c.Node != nil && c.Name == "main" && t.nodeRoot == "/":

@@ -18,7 +18,7 @@ var secretFlags = []string{"token", "username", "password"}
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) || len(unknown.GetSpecifiedName()) < 2 {
-		return mistake{err}.seeHelp(c)
+		return usage(err).seeHelp(c)
 	}
 	name, near, best := unknown.GetSpecifiedName(), "", 3
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -39,7 +39,7 @@ func flagError(c *cobra.Command, err error) error {
 	if near != "" {
 		err = fmt.Errorf("%w; did you mean --%s?", err, near)
 	}
-	return mistake{err}.seeHelp(c)
+	return usage(err).seeHelp(c)
 }
 
 // editDistance returns how many letters must be added, removed or changed (Levenshtein).

@@ -18,10 +18,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// relayImage is the image of this exact version, NAME@sha256:DIGEST. A release sets
-// it: -ldflags '-X …/pkg/cmd.relayImage=…'. Other builds have none.
-var relayImage string
-
 // programEnv corresponds to --program.
 const programEnv = "KUBECTL_ETCD_PROGRAM"
 
@@ -69,7 +65,7 @@ func (t *target) addFlags(flags *pflag.FlagSet) {
 	own.StringVar(&t.certSecret, "cert-secret", "", "read the certificates from this Secret: `NAMESPACE/NAME`")
 	own.StringVar(&t.user, "etcd-user", "", "etcd user as `NAME:PASSWORD`, or NAME with ETCDCTL_PASSWORD (or ETCDCTL_USER)")
 	own.BoolVar(&t.relay, "relay", false, "use the nodes' certificates through temporary pods; the keys stay on the nodes")
-	own.StringVar(&t.relayImage, "relay-image", relayImage, "container `IMAGE` for --relay; without one, this program is copied to the nodes")
+	own.StringVar(&t.relayImage, "relay-image", t.releaseImage, "container `IMAGE` for --relay; without one, this program is copied to the nodes")
 	own.StringVar(&t.program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
 	own.BoolVar(&t.helper, "helper", false, "read a node's certificate and key into memory, through a temporary pod")
 	own.StringVar(&t.helperImage, "helper-image", "", "container `IMAGE` for --helper; it must contain cat (default one that the node already has)")

@@ -13,7 +13,11 @@ import (
 // a next step: from its methods, from runThis or from againWithout.
 type mistake struct{ cause error }
 
-func usagef(format string, args ...any) mistake { return mistake{fmt.Errorf(format, args...)} }
+// usage makes an error of a parser a mistake.
+func usage(cause error) mistake { return mistake{cause} }
+
+// usagef returns a mistake with a message like that of [fmt.Errorf].
+func usagef(format string, args ...any) mistake { return usage(fmt.Errorf(format, args...)) }
 
 // hint returns the usage error with its next step. explain adds the target's flags to commands in values.
 func (m mistake) hint(format string, values ...any) error {

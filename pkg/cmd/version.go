@@ -15,6 +15,10 @@ import (
 // what Go recorded.
 var version string
 
+// relayImage is the image of this exact version, NAME@sha256:DIGEST. A release sets
+// it: -ldflags '-X …/pkg/cmd.relayImage=…'. Other builds have none.
+var relayImage string
+
 // build describes this binary.
 type build struct {
 	Version    string `json:"version"`
