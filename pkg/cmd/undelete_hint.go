@@ -31,7 +31,7 @@ func deletionRank(o registry.Object) int {
 		return 0
 	case slices.Contains([]string{"pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ipaddresses"}, resource):
 		return 1 // usually deleted by a controller
-	case resource == "namespaces" || resource == always["crd"].String():
+	case resource == "namespaces" || resource == "customresourcedefinitions.apiextensions.k8s.io":
 		return 3 // brings back its contents too
 	}
 	return 2
