@@ -170,9 +170,9 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	}, id, nil
 }
 
-// cluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
+// agentsCluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
 // found would get no agent.
-func (t *target) cluster(ctx context.Context) (discover.Cluster, *connect.Kubernetes, error) {
+func agentsCluster(ctx context.Context, t *target) (discover.Cluster, *connect.Kubernetes, error) {
 	k, err := t.find(ctx)
 	if err != nil {
 		return discover.Cluster{}, nil, err

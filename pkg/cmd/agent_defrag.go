@@ -45,7 +45,7 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 	if err := o.completeDefrag(flags, args); err != nil {
 		return err
 	}
-	cluster, _, err := o.cluster(ctx)
+	cluster, _, err := agentsCluster(ctx, &o.target)
 	if err != nil {
 		return err
 	}

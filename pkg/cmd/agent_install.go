@@ -95,7 +95,7 @@ func (o *installOptions) complete(args []string) error {
 	if o.copyCredentials && (o.envFrom != "" || o.serviceAccount != "") {
 		return againWithout(usagef("--copy-credentials can't be combined with --env-from or --service-account: leave out one"), "--copy-credentials", "--yes")
 	}
-	return o.completeInCluster()
+	return completeInCluster(&o.target)
 }
 
 func (o *installOptions) run(ctx context.Context) (err error) {

@@ -85,7 +85,7 @@ func (o *manifestOptions) complete(args []string) (err error) {
 }
 
 func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
-	cluster, k, err := o.cluster(ctx)
+	cluster, k, err := agentsCluster(ctx, &o.target)
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ type withApps struct {
 func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
 
 // completeInCluster is complete for commands that need Kubernetes.
-func (t *target) completeInCluster() error {
+func completeInCluster(t *target) error {
 	if len(t.endpoints) > 0 || t.onNode {
 		return againWithout(usagef("the agent is managed through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--on-node", "--yes")
 	}
@@ -53,7 +53,7 @@ func (t *target) completeInCluster() error {
 
 // openSite finds the etcd that the flags name, and its agent. Unless the flags name the agent, it is the installed one.
 func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*agentSite, error) {
-	cluster, k, err := o.cluster(ctx)
+	cluster, k, err := agentsCluster(ctx, &o.target)
 	if err != nil {
 		return nil, err
 	}

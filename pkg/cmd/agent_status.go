@@ -43,7 +43,7 @@ func newAgentStatusCommand(s *session) *cobra.Command {
 		Use: "status", Short: "Show who writes the backup, and how far it is", Long: agentStatusLong, Example: agentStatusExample,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.completeInCluster(); err != nil {
+			if err := completeInCluster(&o.target); err != nil {
 				return withHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
 			}
 			return o.run(c.Context())

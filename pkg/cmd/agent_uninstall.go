@@ -30,7 +30,7 @@ func newAgentUninstallCommand(s *session) *cobra.Command {
 		Use: "uninstall", Short: "Stop the continuous backup; the archive stays", Long: uninstallLong,
 		Example: "  # See what would be removed\n  kubectl etcd agent uninstall --dry-run", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.completeInCluster(); err != nil {
+			if err := completeInCluster(&o.target); err != nil {
 				return err
 			}
 			return o.run(c.Context(), c.Flags())

@@ -130,7 +130,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	}
 	if !o.spec.NamesBackup() {
 		var c *connect.Cluster
-		if c, err = o.openToRead(searching, "main"); err != nil {
+		if c, err = openToRead(searching, &o.target, "main"); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, c.Close()) }()
@@ -180,7 +180,7 @@ func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 	if types := inOtherEtcds(c); len(types) > 0 {
 		o.notice("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
 	}
-	live, err := o.etcd(ctx, c)
+	live, err := readerOf(ctx, &o.target, c)
 	if err != nil {
 		return err
 	}

@@ -204,13 +204,13 @@ func (o *backupOptions) archiveIdentity(ctx context.Context, etcdName string, k 
 		o.notice("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
 		return id, "", nil
 	case id.Name == "":
-		id.Name = archiveFolder(o.kubeClusterName(), uid)
+		id.Name = archiveFolder(kubeClusterName(o.session), uid)
 	}
 	return id, uid, nil
 }
 
 // kubeClusterName returns the cluster's name in the kubeconfig.
-func (s *session) kubeClusterName() string {
+func kubeClusterName(s *session) string {
 	if name := *s.kube.ClusterName; name != "" {
 		return name
 	}

@@ -48,7 +48,7 @@ func addCompletions(s *session, c *cobra.Command) {
 		case f.Name == "check" || f.Name == "skip":
 			err = c.RegisterFlagCompletionFunc(f.Name, checkWords)
 		case known && (f.Name != "from" || c.Name() == "backup"): // for other commands, --from is a time
-			err = c.RegisterFlagCompletionFunc(f.Name, s.completing(complete))
+			err = c.RegisterFlagCompletionFunc(f.Name, completing(s, complete))
 		}
 		if err != nil {
 			panic("cmd: internal error: " + err.Error())
@@ -60,9 +60,9 @@ func addCompletions(s *session, c *cobra.Command) {
 	}
 	switch {
 	case strings.Contains(c.Use, " [CLUSTER]"):
-		c.ValidArgsFunction = s.completing(etcdWords)
+		c.ValidArgsFunction = completing(s, etcdWords)
 	case strings.Contains(c.Use, "MEMBER"):
-		c.ValidArgsFunction = s.completing(memberWords)
+		c.ValidArgsFunction = completing(s, memberWords)
 	case c.Args != nil && c.ValidArgsFunction == nil && !c.HasSubCommands():
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
@@ -73,7 +73,7 @@ func addCompletions(s *session, c *cobra.Command) {
 
 // completing limits the time of a completer and hides its notices, which would appear in the middle of the command
 // line.
-func (s *session) completing(words completer) cobra.CompletionFunc {
+func completing(s *session, words completer) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp

@@ -48,9 +48,9 @@ func newKeygenCommand(s *session) *cobra.Command {
 				return runThis(usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
 			}
 			if signing {
-				return s.keygenSigning(path, time.Now())
+				return keygenSigning(s, path, time.Now())
 			}
-			return s.keygen(path, time.Now())
+			return keygen(s, path, time.Now())
 		},
 	}
 	c.Flags().StringVarP(&path, "file", "f", "", "`FILE` to write the private key to; it must not exist")
@@ -59,7 +59,7 @@ func newKeygenCommand(s *session) *cobra.Command {
 }
 
 // keygen creates a key pair for an archive.
-func (s *session) keygen(path string, now time.Time) error {
+func keygen(s *session, path string, now time.Time) error {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return fmt.Errorf("make a key: %w", err)
@@ -75,7 +75,7 @@ func (s *session) keygen(path string, now time.Time) error {
 	if s.format.Structured() {
 		return s.format.Print(s.Out, render.Object{Kind: "ArchiveKey", Name: filepath.Base(path), Value: made})
 	}
-	return s.showKey(path, "recipient", recipient, "--recipient", recipient)
+	return showKey(s, path, "recipient", recipient, "--recipient", recipient)
 }
 
 // keyFileText returns a key file as age-keygen writes it.
@@ -84,7 +84,7 @@ func keyFileText(identity *age.X25519Identity, now time.Time) []byte {
 }
 
 // keygenSigning creates a key pair to sign backups.
-func (s *session) keygenSigning(path string, now time.Time) error {
+func keygenSigning(s *session, path string, now time.Time) error {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		return fmt.Errorf("make a key: %w", err)
@@ -104,7 +104,7 @@ func (s *session) keygenSigning(path string, now time.Time) error {
 	if s.format.Structured() {
 		return s.format.Print(s.Out, render.Object{Kind: "WriterKey", Name: filepath.Base(path), Value: made})
 	}
-	return s.showKey(path, "writer", made.Writer, "--recipient", "KEY", "--sign-key", path)
+	return showKey(s, path, "writer", made.Writer, "--recipient", "KEY", "--sign-key", path)
 }
 
 // writeKey writes a private key that only its owner can read.
@@ -120,7 +120,7 @@ func writeKey(path string, content []byte) error {
 	return file.Commit()
 }
 
-func (s *session) showKey(path, kind, public string, flags ...string) error {
+func showKey(s *session, path, kind, public string, flags ...string) error {
 	screen := s.screen()
 	screen.Say(2, screen.State("ok", render.Good), render.Cell{Text: ": secret key in " + path + ", for you only", Tone: render.Strong})
 	fact(screen, kind, "%s", public)

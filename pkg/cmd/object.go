@@ -127,7 +127,7 @@ var always = map[string]schema.GroupResource{
 func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (undelete.Target, error) {
 	prefix := facts.KeyPrefix(cluster)
 	if prefix == "" {
-		client, err := o.target.etcd(ctx, cluster)
+		client, err := readerOf(ctx, &o.target, cluster)
 		if err != nil {
 			return undelete.Target{}, err
 		}
@@ -179,9 +179,9 @@ func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, liv
 // connectToRead opens the etcd that has the object, to read it with or without a certificate.
 func (o *objectOptions) connectToRead(ctx context.Context) (*connect.Cluster, error) {
 	if o.isEvent() {
-		return o.openToRead(ctx, "events")
+		return openToRead(ctx, &o.target, "events")
 	}
-	return o.openToRead(ctx, "main")
+	return openToRead(ctx, &o.target, "main")
 }
 
 func (o *objectOptions) isEvent() bool {
@@ -190,7 +190,7 @@ func (o *objectOptions) isEvent() bool {
 
 // openToRead opens the one etcd that the flags name. If they name none, and there are several, it opens the one
 // called name.
-func (t *target) openToRead(ctx context.Context, name string) (*connect.Cluster, error) {
+func openToRead(ctx context.Context, t *target, name string) (*connect.Cluster, error) {
 	options, err := t.connectOptions()
 	if err != nil {
 		return nil, err
@@ -220,9 +220,9 @@ func inOtherEtcds(c *connect.Cluster) (types []string) {
 	return slices.Compact(types)
 }
 
-// etcd returns a client for one member that decrypts what it reads.
+// readerOf returns a client for one member that decrypts what it reads.
 func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (undelete.Etcd, error) {
-	client, err := o.target.etcd(ctx, cluster)
+	client, err := readerOf(ctx, &o.target, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -232,8 +232,8 @@ func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (und
 	}{past.Decrypt(client, o.keys), client}, nil
 }
 
-// etcd returns a client for one member.
-func (t *target) etcd(ctx context.Context, cluster *connect.Cluster) (undelete.Etcd, error) {
+// readerOf returns a client for one member.
+func readerOf(ctx context.Context, t *target, cluster *connect.Cluster) (undelete.Etcd, error) {
 	if client := cluster.Reader(ctx, t.timeout); client != nil {
 		return past.Live{Client: client}, nil
 	}

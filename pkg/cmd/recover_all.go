@@ -235,7 +235,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 
 // sameWay returns a recover command that reaches the nodes the same way as this one.
 func (o *recoverOptions) sameWay(args ...string) command.Command {
-	sameWay := slices.Concat([]string{"recover"}, args, o.kubeFlags())
+	sameWay := slices.Concat([]string{"recover"}, args, kubeFlags(o.session))
 	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--image", o.image}, {"--program", o.program}} {
 		if flag[1] != "" {
 			sameWay = append(sameWay, flag...)

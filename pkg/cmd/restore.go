@@ -297,7 +297,7 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 	case layout == nil:
 		layout = &restore.StepOptions{}
 	}
-	way := o.kubeFlags()
+	way := kubeFlags(o.session)
 	layout.Kubectl = command.Join(append([]string{"kubectl"}, way...))
 	if o.name != "" {
 		way = append(way, "--etcd", o.name)
@@ -310,7 +310,7 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 // inPlace returns the command that restores the same state on the control plane nodes, without data
 // directories and steps.
 func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
-	inPlace := append([]string{"recover"}, o.kubeFlags()...)
+	inPlace := append([]string{"recover"}, kubeFlags(o.session)...)
 	switch {
 	case o.fromFile != "":
 		inPlace = append(inPlace, o.fromFile)
@@ -341,7 +341,7 @@ type restored struct {
 }
 
 // kubeFlags returns the given flags that choose the Kubernetes cluster.
-func (s *session) kubeFlags() (argv []string) {
+func kubeFlags(s *session) (argv []string) {
 	if path := *s.kube.KubeConfig; path != "" {
 		argv = append(argv, "--kubeconfig", path)
 	}

@@ -144,11 +144,11 @@ func TestStepsCanBeCopied(t *testing.T) {
 func TestKubectlForTheSteps(t *testing.T) {
 	s, _, _ := testSession(nil)
 	o := restoreOptions{target: newTarget(s)}
-	if got := o.kubeFlags(); len(got) > 0 {
+	if got := kubeFlags(o.session); len(got) > 0 {
 		t.Errorf("got %q", got)
 	}
 	*s.kube.Context, *s.kube.KubeConfig = "my context", "/etc/k"
-	if got, want := strings.Join(o.kubeFlags(), " "), "--kubeconfig /etc/k --context my context"; got != want {
+	if got, want := strings.Join(kubeFlags(o.session), " "), "--kubeconfig /etc/k --context my context"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -136,7 +136,7 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 		o.notice("nothing to do: %s is as it was at revision %d", nameOfTarget(target), revision)
 		return nil
 	}
-	if err := o.showDifference(ctx, sides); err != nil || !o.change || o.dryRun {
+	if err := showDifference(ctx, o.session, sides); err != nil || !o.change || o.dryRun {
 		return err
 	}
 	if err := o.agreed(ctx, fmt.Sprintf("Change %s back?", nameOfTarget(target)), o.yes); err != nil {
@@ -192,9 +192,9 @@ func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, 
 }
 
 // showDifference prints a unified diff, or runs the program that "kubectl diff" would run.
-func (s *session) showDifference(ctx context.Context, sides [2]diffSide) error {
+func showDifference(ctx context.Context, s *session, sides [2]diffSide) error {
 	if program := strings.Fields(s.getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
-		if err := s.externalDiff(ctx, program, sides); err != nil {
+		if err := externalDiff(ctx, s, program, sides); err != nil {
 			return withHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
 		}
 		return nil
@@ -211,7 +211,7 @@ func (s *session) showDifference(ctx context.Context, sides [2]diffSide) error {
 }
 
 // externalDiff runs a program on two folders, as kubectl does.
-func (s *session) externalDiff(ctx context.Context, program []string, sides [2]diffSide) (err error) {
+func externalDiff(ctx context.Context, s *session, program []string, sides [2]diffSide) (err error) {
 	dir, err := os.MkdirTemp("", "kubectl-etcd-diff-")
 	if err != nil {
 		return err

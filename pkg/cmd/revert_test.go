@@ -128,7 +128,7 @@ func TestReverted(t *testing.T) {
 		s, out, _ := testSession(nil)
 		sides, err := diffSides(now, then, revert)
 		if err == nil {
-			err = s.showDifference(t.Context(), sides)
+			err = showDifference(t.Context(), s, sides)
 		}
 		return out.String(), err
 	}

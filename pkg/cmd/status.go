@@ -179,7 +179,7 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 	for i, c := range reached {
 		group.Go(func() error {
 			backups := make(chan []agent.Backup, 1)
-			group.Go(func() error { backups <- o.backupsOf(ctx, c); return nil })
+			group.Go(func() error { backups <- backupsOf(ctx, &o.target, c); return nil })
 			overview, err := c.Observe(ctx, o.timeout)
 			overview.Verdict.Fix = o.fixFor(c, overview.Verdict.State, overview.Verdict.Fix)
 			clusters[i] = newClusterStatus(c, overview)
@@ -213,7 +213,7 @@ func withPodless(clusters []clusterStatus, podless []discover.Podless) []cluster
 }
 
 // backupsOf returns the state of the continuous backups of the control plane's own etcd.
-func (t *target) backupsOf(ctx context.Context, c *connect.Cluster) []agent.Backup {
+func backupsOf(ctx context.Context, t *target, c *connect.Cluster) []agent.Backup {
 	switch {
 	case c.Kubernetes != nil && c.ControlPlane:
 		if backups := facts.AskAgents(ctx, c.Kubernetes, c.Cluster, t.timeout); c.Name == "main" || backups[0].Name != "" {

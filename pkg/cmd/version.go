@@ -71,11 +71,11 @@ func newVersionCommand(s *session) *cobra.Command {
 		Short:   "Show the version",
 		Example: "  kubectl etcd version\n\n  kubectl etcd version -o jsonpath={.version}",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return s.printVersion(readBuild()) },
+		RunE:    func(*cobra.Command, []string) error { return printVersion(s, readBuild()) },
 	}
 }
 
-func (s *session) printVersion(b build) error {
+func printVersion(s *session, b build) error {
 	if s.format.Structured() {
 		return s.format.Print(s.Out, render.Object{Kind: "Version", Name: binaryName, Value: b})
 	}
