@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -159,5 +160,11 @@ func TestLayoutFor(t *testing.T) {
 	c.Pods = c.Pods[:1]
 	if got := layoutFor(c, []string{"https://c"}); got == nil || got.Manifest != "etcd" {
 		t.Errorf("of one that no pod is of, where all are alike: %+v", got)
+	}
+}
+
+func TestDeleteNodeHoldsTheNameAsAWord(t *testing.T) {
+	for _, value := range commandtest.Hostile() {
+		commandtest.Check(t, value, render.Clean(deleteNode(value)))
 	}
 }

@@ -50,12 +50,7 @@ var printed = map[string]func(t *testing.T, value string) []string{
 			Kubectl: command.Join([]string{"kubectl", "--context", value}), Status: command.Join([]string{"kubectl", "etcd", "status", "--context", value}),
 		}))
 	},
-	"the other members of a restore": func(_ *testing.T, value string) []string {
-		plan := kubeadmPlan()
-		o := restoreOptions{outDir: value}
-		return []string{command.Join(o.commandFor(&plan, value)), restoreCommand(value).String()}
-	},
-	"a node that is gone": func(_ *testing.T, value string) []string { return []string{deleteNode(value)} },
+	"a snapshot to restore": func(_ *testing.T, value string) []string { return []string{restoreCommand(value).String()} },
 	"a right": func(_ *testing.T, value string) []string {
 		return []string{canI(connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value})}
 	},

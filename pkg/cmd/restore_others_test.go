@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 
 	"github.com/google/go-cmp/cmp"
@@ -71,8 +72,11 @@ func TestOthersMakeOneCluster(t *testing.T) {
 	}
 	d.cluster.Fill(30, 10) // the revision that the first command saw is not the highest any more
 	var first struct {
-		Others []other        `json:"otherMembers"`
-		Next   []runbook.Step `json:"nextSteps"`
+		Others []struct {
+			Name    string
+			Command []string
+		} `json:"otherMembers"`
+		Next []runbook.Step `json:"nextSteps"`
 	}
 	if err := json.Unmarshal([]byte(out), &first); err != nil {
 		t.Fatal(err)
@@ -153,5 +157,12 @@ func TestHealthyStepReadsStatus(t *testing.T) {
 				t.Errorf("one is down: %q\n%s", out, errOut)
 			}
 		}
+	}
+}
+
+func TestCommandForAnotherMemberHoldsValuesAsWords(t *testing.T) {
+	for _, value := range commandtest.Hostile() {
+		plan, o := kubeadmPlan(), restoreOptions{outDir: value}
+		commandtest.Check(t, value, render.Clean(command.Join(o.commandFor(&plan, value))))
 	}
 }
