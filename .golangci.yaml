@@ -46,14 +46,33 @@ linters:
     depguard:
       rules:
         engines-know-no-cli:
-          files: ["**/pkg/**", "!**/pkg/cmd/**"]
+          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/test/**"]
           deny:
             - pkg: github.com/spf13/cobra
-              desc: flags are parsed in pkg/cmd
+              desc: flags are parsed below internal/cli
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/cmd
               desc: nothing goes back up the chain
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli
+              desc: nothing goes back up the chain
+        commands-share-through-cli:
+          list-mode: lax
+          files: ["**/internal/cli/**", "!**/internal/cli/agentcmd/**", "!**/internal/cli/clitest/**", "!$test"]
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli/
+              desc: what two groups of commands need belongs in cli, views or an engine
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/views
+        agent-is-backup-in-a-pod:
+          list-mode: lax
+          files: ["**/internal/cli/agentcmd/**", "!$test"]
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli/
+              desc: what two groups of commands need belongs in cli, views or an engine
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/views
+            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd
         only-cmd-connects:
-          files: ["**/pkg/**", "!**/pkg/cmd/**", "!**/pkg/connect/**"]
+          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/internal/facts/**", "!**/pkg/connect/**", "!**/test/**"]
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/connect
               desc: engines get open members, and look for none
@@ -64,7 +83,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg
               desc: what is done with a member is not connect's
             - pkg: github.com/spf13/pflag
-              desc: flags are parsed in pkg/cmd
+              desc: flags are parsed below internal/cli
           allow:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command
             - github.com/kubectl-etcd/kubectl-etcd/pkg/discover
@@ -73,7 +92,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel
         only-render-styles:
-          files: ["**/pkg/**", "!**/pkg/cmd/**", "!**/pkg/render/**"]
+          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/pkg/render/**", "!**/test/**"]
           deny:
             - pkg: github.com/charmbracelet/lipgloss
               desc: styling is render's
@@ -82,7 +101,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/render
               desc: engines return values
         only-restore-has-the-server:
-          files: ["**/pkg/**", "!$test", "!**/pkg/restore/**", "!**/pkg/etcd/etcdtest/**"]
+          files: ["**/pkg/**", "**/internal/**", "!$test", "!**/pkg/restore/**", "!**/pkg/etcd/etcdtest/**"]
           deny:
             - pkg: go.etcd.io/etcd/server/v3
               desc: in shipped code only restore may import the server
@@ -150,7 +169,7 @@ linters:
             - pkg: cloud.google.com/go/storage
               desc: gs:// is pkg/store/gcs's
         only-groups-that-are-asked: # the whole clientset is 9 MB of the binary
-          files: ["**/pkg/**", "!$test"]
+          files: ["**/pkg/**", "**/internal/**", "!$test", "!**/test/**"]
           deny:
             - pkg: k8s.io/client-go/kubernetes$
               desc: take the group's client, k8s.io/client-go/kubernetes/typed/…

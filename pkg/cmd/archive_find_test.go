@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
@@ -16,12 +18,12 @@ import (
 // The archive in the environment is read only for an object that is gone, and that etcd has forgotten.
 func TestUndeleteChoosesItsSource(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw, archive := cluster.Open(cluster.Leader()).Raw(), t.TempDir()
 	for _, name := range []string{"old", "recent", "there"} {
 		etcdtest.Put(t, raw, "/registry/namespaces/"+name, string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})))
 	}
-	if code, _, stderr := upkeep(t.Context(), "backup --no-encryption --archive-name a --archive "+archive, reach); code != exitOK {
+	if code, _, stderr := upkeep(t.Context(), "backup --no-encryption --archive-name a --archive "+archive, reach); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
 	gone, err := raw.Delete(t.Context(), "/registry/namespaces/old")
@@ -34,9 +36,9 @@ func TestUndeleteChoosesItsSource(t *testing.T) {
 	if _, err := raw.Delete(t.Context(), "/registry/namespaces/recent"); err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]int{"old": exitOK, "recent": exitOK, "there": exitError} {
-		s, out, errOut := testSession(map[string]string{archiveEnv: archive})
-		code := s.execute(t.Context(), newRootCommand(s), slices.Concat([]string{"undelete", "ns/" + name, "--yes", "--scratch-dir", t.TempDir()}, reach))
+	for name, want := range map[string]int{"old": cli.ExitOK, "recent": cli.ExitOK, "there": cli.ExitError} {
+		s, out, errOut := clitest.NewSession(map[string]string{cli.ArchiveEnv: archive})
+		code := s.Execute(t.Context(), newRootCommand(s), slices.Concat([]string{"undelete", "ns/" + name, "--yes", "--scratch-dir", t.TempDir()}, reach))
 		if code != want || strings.Contains(errOut.String(), archive) != (name == "old") {
 			t.Errorf("%s: code %d\n%s%s", name, code, out, errOut)
 		}

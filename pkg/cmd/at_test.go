@@ -17,6 +17,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -33,7 +35,7 @@ func TestAtUsage(t *testing.T) {
 		"at 2999-01-01T00:00:00Z":         `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
 		"at -1h --endpoints ftp://a -- x": "neither http nor https", // the time was accepted
 	} {
-		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
+		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
 		}
 	}
@@ -44,7 +46,7 @@ func TestAt(t *testing.T) {
 	needs.Unix(t, "sh")
 	needs.Programs(t, "kubectl")
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	client := cluster.Open(cluster.Leader()).Raw()
 	pod := func(name string) int64 {
 		t.Helper()
@@ -58,31 +60,31 @@ func TestAt(t *testing.T) {
 	first := pod("a")
 	second := pod("b")
 	at := func(environment map[string]string, revision int64, flags []string, args ...string) (int, string, string) {
-		s, out, errOut := testSession(environment)
+		s, out, errOut := clitest.NewSession(environment)
 		line := slices.Concat([]string{"at", fmt.Sprint(revision)}, flags, []string{"--"}, args)
-		code := s.execute(t.Context(), newRootCommand(s), line)
+		code := s.Execute(t.Context(), newRootCommand(s), line)
 		return code, out.String(), errOut.String()
 	}
 	get := []string{"kubectl", "get", "pods", "-A", "-o", "name"}
-	if code, out, stderr := at(nil, first, reach, get...); code != exitOK || out != "pod/a\n" {
+	if code, out, stderr := at(nil, first, reach, get...); code != cli.ExitOK || out != "pod/a\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
-	inShop, shown, _ := testSession(nil) // where kubectl looks, not where etcd is
+	inShop, shown, _ := clitest.NewSession(nil) // where kubectl looks, not where etcd is
 	line := slices.Concat([]string{"at", fmt.Sprint(first), "-n", "shop"}, reach, []string{"--", "kubectl", "get", "pods", "-o", "name"})
-	if code := inShop.execute(t.Context(), newRootCommand(inShop), line); code != exitOK || shown.String() != "pod/a\n" || *inShop.kube.Namespace != "" {
-		t.Errorf("with -n: code %d, %q, etcd is looked for in %q", code, shown, *inShop.kube.Namespace)
+	if code := inShop.Execute(t.Context(), newRootCommand(inShop), line); code != cli.ExitOK || shown.String() != "pod/a\n" || *inShop.Kube.Namespace != "" {
+		t.Errorf("with -n: code %d, %q, etcd is looked for in %q", code, shown, *inShop.Kube.Namespace)
 	}
 	if code, _, stderr := at(nil, first, reach, "sh", "-c", "exit 7"); code != 7 || stderr != "" {
 		t.Errorf("code %d, %q; want 7", code, stderr)
 	}
 
 	ctx, interrupt := context.WithCancel(t.Context())
-	s, _, errOut := testSession(nil)
+	s, _, errOut := clitest.NewSession(nil)
 	printed, out := io.Pipe()
 	s.Out = out
 	code := make(chan int)
 	go func() {
-		code <- s.execute(ctx, newRootCommand(s), append([]string{"at", fmt.Sprint(first), "--serve"}, reach...))
+		code <- s.Execute(ctx, newRootCommand(s), append([]string{"at", fmt.Sprint(first), "--serve"}, reach...))
 	}()
 	kubeconfig, err := bufio.NewReader(printed).ReadString('\n')
 	if err != nil {
@@ -93,7 +95,7 @@ func TestAt(t *testing.T) {
 		t.Error(err)
 	}
 	interrupt()
-	if code := <-code; code != exitInterrupted || errOut.String() != "" {
+	if code := <-code; code != cli.ExitInterrupted || errOut.String() != "" {
 		t.Errorf("code %d, %s", code, errOut)
 	}
 	if _, err := os.Stat(filepath.Dir(kubeconfig)); !errors.Is(err, fs.ErrNotExist) {
@@ -101,27 +103,27 @@ func TestAt(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	if code, _, stderr := upkeep(t.Context(), "backup -f "+file, reach); code != exitOK {
+	if code, _, stderr := upkeep(t.Context(), "backup -f "+file, reach); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
-	if code, out, stderr := at(nil, first, []string{"--from-file", file}, get...); code != exitOK || out != "pod/a\n" {
+	if code, out, stderr := at(nil, first, []string{"--from-file", file}, get...); code != cli.ExitOK || out != "pod/a\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
 	archive := t.TempDir()
-	if code, _, stderr := upkeep(t.Context(), "backup --no-encryption --archive "+archive+" --archive-name test", reach); code != exitOK {
+	if code, _, stderr := upkeep(t.Context(), "backup --no-encryption --archive "+archive+" --archive-name test", reach); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
 	third := pod("c")
 	if _, err := client.Compact(t.Context(), third, clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, stderr := at(nil, second, reach, get...); code != exitError || out != "" || !strings.Contains(stderr, "an archive reaches further back") {
+	if code, out, stderr := at(nil, second, reach, get...); code != cli.ExitError || out != "" || !strings.Contains(stderr, "an archive reaches further back") {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
-	if code, out, stderr := at(map[string]string{archiveEnv: archive}, second, reach, get...); code != exitOK || out != "pod/a\npod/b\n" {
+	if code, out, stderr := at(map[string]string{cli.ArchiveEnv: archive}, second, reach, get...); code != cli.ExitOK || out != "pod/a\npod/b\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
-	if code, out, stderr := at(nil, second, []string{"--archive", archive}, get...); code != exitOK || out != "pod/a\npod/b\n" {
+	if code, out, stderr := at(nil, second, []string{"--archive", archive}, get...); code != cli.ExitOK || out != "pod/a\npod/b\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
 }

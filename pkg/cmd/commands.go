@@ -4,22 +4,42 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/agentcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/inspectcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/maintaincmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/pastcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/restorecmd"
 )
 
 // newRootCommand builds all commands.
-func newRootCommand(s *session) *cobra.Command {
-	s.version, s.releaseImage = readBuild().Version, relayImage
-	root := newRoot(s,
-		newStatusCommand(s), newHealthCommand(s), newTuneCommand(s),
-		newAtCommand(s), newUndeleteCommand(s), newRevertCommand(s), newHistoryCommand(s), newDiffCommand(s),
-		newBackupCommand(s), newBackupsCommand(s), newTailCommand(s), newVerifyCommand(s), newPruneCommand(s), newKeygenCommand(s),
-		newAgentCommand(s), newRelayCommand(s),
-		newRestoreCommand(s), newRecoverCommand(s), newExportCommand(s),
-		newDefragCommand(s), newCompactCommand(s), newAlarmCommand(s), newMemberCommand(s),
+func newRootCommand(s *cli.Session) *cobra.Command {
+	s.Version, s.ReleaseImage = readBuild().Version, relayImage
+	root := cli.NewRoot(s,
+		inspectcmd.NewStatusCommand(s), inspectcmd.NewHealthCommand(s), inspectcmd.NewTuneCommand(s),
+		pastcmd.NewAtCommand(s), pastcmd.NewUndeleteCommand(s), pastcmd.NewRevertCommand(s), pastcmd.NewHistoryCommand(s), pastcmd.NewDiffCommand(s),
+		backupcmd.NewBackupCommand(s), backupcmd.NewBackupsCommand(s), backupcmd.NewTailCommand(s), backupcmd.NewVerifyCommand(s), backupcmd.NewPruneCommand(s), backupcmd.NewKeygenCommand(s),
+		agentcmd.NewAgentCommand(s), agentcmd.NewRelayCommand(s),
+		restorecmd.NewRestoreCommand(s), restorecmd.NewRecoverCommand(s), restorecmd.NewExportCommand(s),
+		maintaincmd.NewDefragCommand(s), maintaincmd.NewCompactCommand(s), maintaincmd.NewAlarmCommand(s), maintaincmd.NewMemberCommand(s),
 		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newSnapshotCommand(s),
 		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
 		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
 	)
 	addCompletions(s, root)
 	return root
+}
+
+// newSnapshotCommand builds the commands that etcdctl and etcdutl have: snapshot save and restore.
+func newSnapshotCommand(s *cli.Session) *cobra.Command {
+	save, restore := backupcmd.NewBackupCommand(s), restorecmd.NewRestoreCommand(s)
+	save.Use, restore.Use = "save FILE", "restore FILE"
+	save.GroupID, restore.GroupID = "", ""
+	c := &cobra.Command{
+		Use: "snapshot", Short: "The same as backup and restore, in etcdctl's words", Hidden: true,
+		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(save, restore)
+	return c
 }

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
@@ -24,9 +26,9 @@ var helpText = regexp.MustCompile(`(?:Example|Examples|Long|Short|Help|documentH
 // A command within a string has no flags, and leads to another cluster, so it must be a
 // command.Command.
 func TestNoStringHoldsACommand(t *testing.T) {
-	s, _, _ := testSession(nil)
-	ours := regexp.MustCompile(commandName + " (?:" + strings.Join(namesOf(newRootCommand(s)), "|") + `)\b`)
-	for _, file := range goFiles(t, "..") {
+	s, _, _ := clitest.NewSession(nil)
+	ours := regexp.MustCompile(cli.CommandName + " (?:" + strings.Join(namesOf(newRootCommand(s)), "|") + `)\b`)
+	for _, file := range goFiles(t) {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {
 			switch node := node.(type) {
 			case *ast.ValueSpec:
@@ -48,13 +50,13 @@ func TestNoStringHoldsACommand(t *testing.T) {
 // Any text after a command would be copied along with it.
 func TestNothingStandsBehindACommand(t *testing.T) {
 	packages := map[string][]*ast.File{}
-	for _, file := range goFiles(t, "..") {
+	for _, file := range goFiles(t) {
 		packages[filepath.Dir(file)] = append(packages[filepath.Dir(file)], parseFile(t, file))
 	}
 	count := 0
 	for _, files := range packages {
 		commands := map[string]bool{} // variables and functions that are commands, or texts that end with one
-		for _, file := range files {
+		for _, file := range slices.Concat(packages[filepath.FromSlash("../../internal/cli")], files) {
 			ast.Inspect(file, func(node ast.Node) bool {
 				switch node := node.(type) {
 				case *ast.ValueSpec:
@@ -102,7 +104,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 func isCommand(value ast.Expr, names map[string]bool) bool {
 	text := types.ExprString(value)
 	name, _, _ := strings.Cut(text, "(")
-	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[name]
+	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[strings.TrimPrefix(name, "cli.")]
 }
 
 func parseFile(t *testing.T, file string) *ast.File {
@@ -117,22 +119,22 @@ func parseFile(t *testing.T, file string) *ast.File {
 // TestPrintedCommandsRun: each command in the source is accepted by the program as printed, and leads to
 // the cluster and the archive that the flags name.
 func TestPrintedCommandsRun(t *testing.T) {
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	dir := t.TempDir()
 	flags := command.Flags{Cluster: append(reach, "--timeout", "3s"), Archive: []string{"--archive", dir + "/archive", "--archive-name", "test"}}
 	code, recipient, stderr := upkeep(t.Context(), "keygen -o jsonpath={.recipient} -f "+dir+"/key", nil)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
 	code, writer, stderr := upkeep(t.Context(), "keygen --signing -o jsonpath={.writer} -f "+dir+"/sign-key", nil)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
 	for _, line := range []string{
 		"backup -f " + dir + "/snapshot.db " + strings.Join(reach, " "),
 		"backup --no-encryption " + strings.Join(slices.Concat(reach, flags.Archive), " "),
 	} {
-		if code, _, stderr := upkeep(t.Context(), line, nil); code != exitOK {
+		if code, _, stderr := upkeep(t.Context(), line, nil); code != cli.ExitOK {
 			t.Fatalf("%s: code %d\n%s", line, code, stderr)
 		}
 	}
@@ -158,7 +160,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
 	values[`strings.Join(v.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}
 	seen := map[string]bool{}
-	for _, file := range goFiles(t, "..") {
+	for _, file := range goFiles(t) {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {
 			call, ok := node.(*ast.CallExpr)
 			if !ok || types.ExprString(call.Fun) != "command.New" {
@@ -213,7 +215,7 @@ func needsOf(e ast.Expr) (needs command.Needs) {
 func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	line := printed.With(flags)
 	args := shellWords(line)[2:]
-	s, _, errOut := testSession(nil)
+	s, _, errOut := clitest.NewSession(nil)
 	root := newRootCommand(s)
 	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && c.Flags().Lookup("dry-run") != nil {
 		args = append(args, "--dry-run")
@@ -222,13 +224,13 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	defer cancel()
 	// restore also exits with this code after listing a folder's snapshots, but prints no
 	// error.
-	if code := s.execute(ctx, root, args); code == exitUsage && strings.Contains(errOut.String(), "error: ") {
+	if code := s.Execute(ctx, root, args); code == cli.ExitUsage && strings.Contains(errOut.String(), "error: ") {
 		t.Errorf("%s\n%s", line, errOut)
 	}
-	if printed.Needs&command.Cluster != 0 && !slices.Equal(s.hintFlags.Cluster, flags.Cluster) {
-		t.Errorf("%s\nleads to the cluster of %q", line, s.hintFlags.Cluster)
+	if printed.Needs&command.Cluster != 0 && !slices.Equal(s.HintFlags.Cluster, flags.Cluster) {
+		t.Errorf("%s\nleads to the cluster of %q", line, s.HintFlags.Cluster)
 	}
-	if printed.Needs&command.Archive != 0 && !slices.Equal(s.hintFlags.Archive, flags.Archive) {
-		t.Errorf("%s\nleads to the archive of %q", line, s.hintFlags.Archive)
+	if printed.Needs&command.Archive != 0 && !slices.Equal(s.HintFlags.Archive, flags.Archive) {
+		t.Errorf("%s\nleads to the archive of %q", line, s.HintFlags.Archive)
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -23,12 +23,12 @@ import (
 const completionTime = 3 * time.Second
 
 // completer returns the words that a shell can complete, each with its description after a tab.
-type completer func(ctx context.Context, s *session, c *cobra.Command) []string
+type completer func(ctx context.Context, s *cli.Session, c *cobra.Command) []string
 
 // flagWords returns the completers of the flags, by name.
 func flagWords() map[string]completer {
 	fixed := func(words ...string) completer {
-		return func(context.Context, *session, *cobra.Command) []string { return words }
+		return func(context.Context, *cli.Session, *cobra.Command) []string { return words }
 	}
 	return map[string]completer{
 		"etcd": etcdWords, "from": memberWords, "member": memberWords,
@@ -40,7 +40,7 @@ func flagWords() map[string]completer {
 }
 
 // addCompletions adds the completers to c and all commands below it. Other flags complete file names.
-func addCompletions(s *session, c *cobra.Command) {
+func addCompletions(s *cli.Session, c *cobra.Command) {
 	words := flagWords()
 	visit := func(f *pflag.Flag) {
 		var err error
@@ -73,7 +73,7 @@ func addCompletions(s *session, c *cobra.Command) {
 
 // completing limits the time of a completer and hides its notices, which would appear in the middle of the command
 // line.
-func completing(s *session, words completer) cobra.CompletionFunc {
+func completing(s *cli.Session, words completer) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -81,7 +81,7 @@ func completing(s *session, words completer) cobra.CompletionFunc {
 		ctx, cancel := context.WithTimeout(c.Context(), completionTime)
 		defer cancel()
 		quiet := *s
-		quiet.ErrOut, quiet.bridge = io.Discard, nil
+		quiet.ErrOut, quiet.Bridge = io.Discard, nil
 		return plainWords(words(ctx, &quiet, c)), cobra.ShellCompDirectiveNoFileComp
 	}
 }
@@ -104,28 +104,28 @@ func plainWords(words []string) (plain []string) {
 
 // targetOf returns the target of a command's flags. It reports false if a flag would start a pod, because
 // completing a word must not create anything.
-func targetOf(s *session, c *cobra.Command) (t *target, ok bool) {
-	made := newTarget(s)
+func targetOf(s *cli.Session, c *cobra.Command) (t *cli.Target, ok bool) {
+	made := cli.NewTarget(s)
 	flags := pflag.NewFlagSet("target", pflag.ContinueOnError)
-	made.addFlags(flags)
+	made.AddFlags(flags)
 	ok = true
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if _, about := f.Annotations[targetGroup]; about {
+		if _, about := f.Annotations[cli.TargetGroup]; about {
 			value := strings.Trim(f.Value.String(), "[]") // of a list
 			ok = ok && flags.Set(f.Name, value) == nil && !strings.HasPrefix(f.Name, "relay") && !strings.HasPrefix(f.Name, "helper")
 		}
 	})
-	return &made, ok && made.complete(nil) == nil
+	return &made, ok && made.Complete(nil) == nil
 }
 
 // etcdWords returns the names of the etcd clusters.
-func etcdWords(ctx context.Context, s *session, c *cobra.Command) (words []string) {
+func etcdWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words []string) {
 	t, ok := targetOf(s, c)
-	if !ok || len(t.urls) > 0 || t.onNode {
+	if !ok || len(t.URLs) > 0 || t.OnNode {
 		return nil
 	}
-	t.name = ""
-	k, err := t.find(ctx)
+	t.Name = ""
+	k, err := t.Find(ctx)
 	if err != nil {
 		return nil
 	}
@@ -136,12 +136,12 @@ func etcdWords(ctx context.Context, s *session, c *cobra.Command) (words []strin
 }
 
 // memberWords returns the members of the cluster that the flags name.
-func memberWords(ctx context.Context, s *session, c *cobra.Command) (words []string) {
+func memberWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words []string) {
 	t, ok := targetOf(s, c)
 	if !ok {
 		return nil
 	}
-	options, err := t.connectOptions()
+	options, err := t.ConnectOptions()
 	if err != nil {
 		return nil
 	}
@@ -169,7 +169,7 @@ func memberWords(ctx context.Context, s *session, c *cobra.Command) (words []str
 }
 
 // timelineWords returns the timelines of an archive.
-func timelineWords(ctx context.Context, s *session, c *cobra.Command) (words []string) {
+func timelineWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words []string) {
 	eachTimeline(ctx, s, c, func(_ *store.Archive, t store.Timeline) {
 		words = append(words, fmt.Sprintf("%s\topened %s: %s", t.ID, t.Opened.UTC().Format(time.RFC3339), t.Reason))
 	})
@@ -177,7 +177,7 @@ func timelineWords(ctx context.Context, s *session, c *cobra.Command) (words []s
 }
 
 // revisionWords returns the first and last revisions of each range that can be restored.
-func revisionWords(ctx context.Context, s *session, c *cobra.Command) (words []string) {
+func revisionWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words []string) {
 	eachTimeline(ctx, s, c, func(a *store.Archive, t store.Timeline) {
 		contents, err := a.Contents(ctx, t)
 		if err != nil {
@@ -191,14 +191,14 @@ func revisionWords(ctx context.Context, s *session, c *cobra.Command) (words []s
 	return words
 }
 
-func eachTimeline(ctx context.Context, s *session, c *cobra.Command, do func(*store.Archive, store.Timeline)) {
+func eachTimeline(ctx context.Context, s *cli.Session, c *cobra.Command, do func(*store.Archive, store.Timeline)) {
 	value := func(name string) string {
 		if f := c.Flags().Lookup(name); f != nil {
 			return f.Value.String()
 		}
 		return ""
 	}
-	a, err := s.openListing(ctx, archiveFlags{location: value("archive"), archiveName: value("archive-name")}, value("etcd"))
+	a, err := s.OpenListing(ctx, cli.ArchiveFlags{Location: value("archive"), ArchiveName: value("archive-name")}, value("etcd"))
 	if err != nil {
 		return
 	}

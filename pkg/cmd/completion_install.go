@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -32,17 +33,17 @@ most 3 seconds and creates nothing.`
 const completionName = "kubectl_complete-etcd"
 
 // newCompletionCommand builds "kubectl etcd completion".
-func newCompletionCommand(s *session) *cobra.Command {
+func newCompletionCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "completion", Short: "Enable completion in your shell",
-		Long: completionLong, Example: completionExample, Args: onlyCommands,
+		Long: completionLong, Example: completionExample, Args: cli.OnlyCommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newCompletionInstallCommand(s))
 	return c
 }
 
-func newCompletionInstallCommand(s *session) *cobra.Command {
+func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 	dir := ""
 	c := &cobra.Command{
 		Use: "install", Short: "Write " + completionName + ", which kubectl asks",
@@ -52,11 +53,11 @@ func newCompletionInstallCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(s.Out, "ok: kubectl completes \"%s\" by %s\n", commandName, path)
+			_, err = fmt.Fprintf(s.Out, "ok: kubectl completes \"%s\" by %s\n", cli.CommandName, path)
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
-				s.notice("warning: kubectl does not find it; add its folder to your PATH: export PATH=%s:\"$PATH\"", command.Quote(filepath.Dir(path)))
+				s.Noticef("warning: kubectl does not find it; add its folder to your PATH: export PATH=%s:\"$PATH\"", command.Quote(filepath.Dir(path)))
 			} else if !sameFile(found, path) {
-				s.notice("warning: kubectl uses another file, which comes first on your PATH; delete it: rm %s", command.Quote(found))
+				s.Noticef("warning: kubectl uses another file, which comes first on your PATH; delete it: rm %s", command.Quote(found))
 			}
 			return err
 		},
@@ -72,15 +73,15 @@ func installCompletion(dir string) (path string, err error) {
 		if err != nil {
 			return "", fmt.Errorf("find out where this program is: %w", err)
 		}
-		if first, err := exec.LookPath(binaryName); err == nil { // krew's link, not its target
+		if first, err := exec.LookPath(cli.BinaryName); err == nil { // krew's link, not its target
 			own = first
 		}
 		dir = filepath.Dir(own)
 	}
 	path, content := completionScript(filepath.Join(dir, completionName), runtime.GOOS)
 	switch old, err := os.ReadFile(path); {
-	case err == nil && !strings.Contains(string(old), binaryName+" __complete"):
-		return "", withHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", rerun.Set("--dir", rerun.Dir))
+	case err == nil && !strings.Contains(string(old), cli.BinaryName+" __complete"):
+		return "", cli.WithHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", rerun.Set("--dir", rerun.Dir))
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("write %s: %w", path, err)
 	}
@@ -90,9 +91,9 @@ func installCompletion(dir string) (path string, err error) {
 // completionScript returns the name and the content of the script.
 func completionScript(path, system string) (name, content string) {
 	if system == "windows" {
-		return path + ".cmd", "@" + binaryName + " __complete %*\r\n"
+		return path + ".cmd", "@" + cli.BinaryName + " __complete %*\r\n"
 	}
-	return path, "#!/bin/sh\nexec " + binaryName + " __complete \"$@\"\n"
+	return path, "#!/bin/sh\nexec " + cli.BinaryName + " __complete \"$@\"\n"
 }
 
 // writeWhole writes an executable file, which appears only when it is complete.

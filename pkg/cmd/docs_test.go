@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/docs"
 )
 
@@ -32,7 +33,7 @@ var noCommands = map[string]string{
 // meant to be typed verbatim is run on a real cluster by e2e TestExamples, whose table
 // says how.
 func TestDocumentedCommands(t *testing.T) {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	lines, err := docs.Lines(repository, namesOf(newRootCommand(s))...)
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +112,7 @@ func checkLine(line docs.Line) error {
 
 // checkPlugin parses args as the program does, and stops there.
 func checkPlugin(args []string) error {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	root := newRootCommand(s)
 	root.InitDefaultHelpCmd()
 	c, rest, err := root.Find(args)

@@ -12,7 +12,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -34,16 +35,16 @@ func (e reworded) Unwrap() error { return e.err }
 
 // Rewording a message changes no advice, even if it then has the words of all other errors.
 func TestHintsIgnoreTheText(t *testing.T) {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	everything := "database space exceeded; --give-up-after; base of revision"
 	for _, err := range sentinels {
 		everything += ": " + err.Error() + " "
 	}
 	for name, err := range sentinels {
-		want := s.explain(err, "kubectl etcd restore")
+		want := s.Explain(err, "kubectl etcd restore")
 		for _, text := range []string{"x", everything} {
-			if got := s.explain(reworded{err, text}, "kubectl etcd restore"); got.code != want.code || !slices.Equal(got.hints, want.hints) {
-				t.Errorf("%s: code %d and %q, want %d and %q", name, got.code, got.hints, want.code, want.hints)
+			if got := s.Explain(reworded{err, text}, "kubectl etcd restore"); got.Code != want.Code || !slices.Equal(got.Hints, want.Hints) {
+				t.Errorf("%s: code %d and %q, want %d and %q", name, got.Code, got.Hints, want.Code, want.Hints)
 			}
 		}
 	}
@@ -68,44 +69,28 @@ func TestHintsOfCauses(t *testing.T) {
 		code int
 		want string
 	}{
-		{gzip, exitError, "gunzip"},
-		{identity, exitError, "a new key can't open"},
-		{writer, exitError, "ssh-keygen -y"},
-		{signer, exitError, "keygen --signing"},
-		{noList, exitError, "which members are down"},
-		{sameName, exitError, "which ID"},
-		{remote.Check([]*remote.Node{node}, []string{"a"}), exitError, "to keep that node"},
-		{restore.CheckBaseSpace(store.Base{Info: store.Info{Size: 1 << 62}}, t.TempDir()), exitError, "--scratch-dir DIR"},
-		{restore.CheckFree("base of revision 1", 1<<62, t.TempDir()), exitError, "--out-dir DIR"},
-		{errors.Join(recover.ErrRefused, restore.ErrNoScratchSpace), exitGivenUp, "remove the cause"},
-		{errors.Join(store.ErrNoBase, restore.ErrAfterLatest), exitError, "--latest"},
-		{registry.ErrKMS, exitError, "only the API server"},
-		{recover.ErrNotReady, exitGivenUp, "--give-up-after DURATION"},
-		{recover.ErrAlone, exitGivenUp, "open that port"},
-		{recover.ErrNotAllBack, exitGivenUp, "start all control plane nodes"},
-		{errors.Join(recover.ErrRefused, recover.ErrKubelet), exitGivenUp, "systemctl start kubelet"},
-		{apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded")), exitError, "etcd is full"},
-		{&fs.PathError{Op: "open", Path: "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQ", Err: fs.ErrNotExist}, exitError, "save it in a file"},
+		{gzip, cli.ExitError, "gunzip"},
+		{identity, cli.ExitError, "a new key can't open"},
+		{writer, cli.ExitError, "ssh-keygen -y"},
+		{signer, cli.ExitError, "keygen --signing"},
+		{noList, cli.ExitError, "which members are down"},
+		{sameName, cli.ExitError, "which ID"},
+		{remote.Check([]*remote.Node{node}, []string{"a"}), cli.ExitError, "to keep that node"},
+		{restore.CheckBaseSpace(store.Base{Info: store.Info{Size: 1 << 62}}, t.TempDir()), cli.ExitError, "--scratch-dir DIR"},
+		{restore.CheckFree("base of revision 1", 1<<62, t.TempDir()), cli.ExitError, "--out-dir DIR"},
+		{errors.Join(recover.ErrRefused, restore.ErrNoScratchSpace), cli.ExitGivenUp, "remove the cause"},
+		{errors.Join(store.ErrNoBase, restore.ErrAfterLatest), cli.ExitError, "--latest"},
+		{registry.ErrKMS, cli.ExitError, "only the API server"},
+		{recover.ErrNotReady, cli.ExitGivenUp, "--give-up-after DURATION"},
+		{recover.ErrAlone, cli.ExitGivenUp, "open that port"},
+		{recover.ErrNotAllBack, cli.ExitGivenUp, "start all control plane nodes"},
+		{errors.Join(recover.ErrRefused, recover.ErrKubelet), cli.ExitGivenUp, "systemctl start kubelet"},
+		{apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded")), cli.ExitError, "etcd is full"},
+		{&fs.PathError{Op: "open", Path: "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQ", Err: fs.ErrNotExist}, cli.ExitError, "save it in a file"},
 	} {
-		s, _, _ := testSession(nil)
-		if f := s.explain(fmt.Errorf("do it: %w", test.err), "kubectl etcd x"); f.code != test.code || len(f.hints) == 0 || !strings.Contains(f.hints[0], test.want) {
-			t.Errorf("%v: code %d and %q, want %d and %q", test.err, f.code, f.hints, test.code, test.want)
-		}
-	}
-}
-
-// The name may be the mistake, but the location is known.
-func TestNotFoundListsTheUsersLocation(t *testing.T) {
-	for flags, want := range map[string]string{
-		"--archive /a --archive-name n --ca-file c --etcd e": "kubectl etcd backups --archive /a --ca-file c",
-		"--archive-name n": "kubectl etcd backups", // the location is in the environment
-	} {
-		s, _, _ := testSession(nil)
-		s.hintFlags.Archive = strings.Fields(flags)
-		for _, err := range []error{store.ErrNotFound, &source.NameError{Err: errors.New("bad name")}} {
-			if hints := s.explain(err, "kubectl etcd x").hints; len(hints) != 1 || !strings.HasSuffix(hints[0], want) {
-				t.Errorf("%s: %v: %q", flags, err, hints)
-			}
+		s, _, _ := clitest.NewSession(nil)
+		if f := s.Explain(fmt.Errorf("do it: %w", test.err), "kubectl etcd x"); f.Code != test.code || len(f.Hints) == 0 || !strings.Contains(f.Hints[0], test.want) {
+			t.Errorf("%v: code %d and %q, want %d and %q", test.err, f.Code, f.Hints, test.code, test.want)
 		}
 	}
 }

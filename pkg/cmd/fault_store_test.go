@@ -3,15 +3,14 @@
 package cmd
 
 import (
-	"errors"
 	"io"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -30,23 +29,17 @@ func TestPrivateCA(t *testing.T) {
 		{os.DevNull, "", []string{"contains no certificate"}},
 	} {
 		for _, name := range []string{"backups", "verify"} {
-			s, _, errOut := testSession(map[string]string{caFileEnv: test.variable})
+			s, _, errOut := clitest.NewSession(map[string]string{cli.CAFileEnv: test.variable})
 			args := []string{name, "--archive", endpoint + "/bucket"}
 			if test.flag != "" {
 				args = append(args, "--ca-file", test.flag)
 			}
-			code := s.execute(t.Context(), newRootCommand(s), args)
+			code := s.Execute(t.Context(), newRootCommand(s), args)
 			for _, want := range test.want {
-				if code != exitError || !strings.Contains(errOut.String(), want) {
+				if code != cli.ExitError || !strings.Contains(errOut.String(), want) {
 					t.Errorf("%q: exit code %d, want %q in:\n%s", args, code, want, errOut)
 				}
 			}
 		}
-	}
-}
-
-func TestFailureOfTheStoreIsNoDamage(t *testing.T) {
-	if code, stderr := runError(t.Context(), errors.Join(snapshot.ErrDamaged, store.ErrUnreachable)); code != exitError {
-		t.Errorf("exit code %d:\n%s", code, stderr)
 	}
 }

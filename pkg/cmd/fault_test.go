@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -93,7 +94,7 @@ var within = map[string]bool{
 // Whatever goes wrong, a hint gives the next step.
 func TestEverySentinelHasAHint(t *testing.T) {
 	declared := map[string]bool{}
-	for _, file := range goFiles(t, "..") {
+	for _, file := range goFiles(t) {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -111,12 +112,12 @@ func TestEverySentinelHasAHint(t *testing.T) {
 		if !declared[name] {
 			t.Errorf("%s is declared nowhere", name)
 		}
-		s, _, _ := testSession(nil)
-		f := s.explain(fmt.Errorf("do it: %w", err), "kubectl etcd x")
-		if len(f.hints) == 0 && !within[name] {
+		s, _, _ := clitest.NewSession(nil)
+		f := s.Explain(fmt.Errorf("do it: %w", err), "kubectl etcd x")
+		if len(f.Hints) == 0 && !within[name] {
 			t.Errorf("%s (%v) has no hint", name, err)
 		}
-		for _, hint := range f.hints {
+		for _, hint := range f.Hints {
 			if strings.TrimSpace(hint) == "" {
 				t.Errorf("%s has an empty hint", name)
 			}
@@ -124,17 +125,22 @@ func TestEverySentinelHasAHint(t *testing.T) {
 	}
 }
 
-// goFiles are the sources of all packages below dir, without tests.
-func goFiles(t *testing.T, dir string) (files []string) {
+// goFiles are the sources of the product, without tests and their helpers.
+func goFiles(t *testing.T) (files []string) {
 	t.Helper()
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			files = append(files, path)
+	for _, dir := range []string{"..", "../../internal"} {
+		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+			if err == nil && d.Name() == "clitest" {
+				return fs.SkipDir
+			}
+			if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+				files = append(files, path)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return files
 }

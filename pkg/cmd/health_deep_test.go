@@ -3,6 +3,9 @@ package cmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 // TestNothingAnswers: if nothing could be checked, the output says why, and doesn't claim that
@@ -12,13 +15,13 @@ func TestNothingAnswers(t *testing.T) {
 		args []string
 		code int
 	}{
-		{[]string{"health"}, exitFindings},
-		{[]string{"health", "-o", "short"}, exitFindings},
-		{[]string{"tune"}, exitOK},
+		{[]string{"health"}, cli.ExitFindings},
+		{[]string{"health", "-o", "short"}, cli.ExitFindings},
+		{[]string{"tune"}, cli.ExitOK},
 	} {
-		s, out, errOut := testSession(nil)
+		s, out, errOut := clitest.NewSession(nil)
 		args := append(test.args, "--endpoints", "http://127.0.0.1:1", "--sample", "0")
-		code := s.execute(t.Context(), newRootCommand(s), args)
+		code := s.Execute(t.Context(), newRootCommand(s), args)
 		if code != test.code || strings.Contains(out.String(), "no findings") || !strings.Contains(out.String(), "connection refused by 127.0.0.1:1") {
 			t.Errorf("%q: code %d, %s\n%s", args, code, errOut, out)
 		}

@@ -8,71 +8,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
-
-// A command that is printed reaches the same etcd, and reveals no secrets.
-func TestReaching(t *testing.T) {
-	s, _, _ := testSession(nil)
-	target, flags := newTarget(s), pflag.NewFlagSet("x", pflag.ContinueOnError)
-	target.addFlags(flags)
-	addHiddenKubeFlags(s, flags)
-	flags.Bool("yes", false, "")
-	if err := flags.Parse([]string{"--yes", "--on-node=false", "--endpoints", "a,b", "--etcd-user", "root:secret", "--context", "my prod", "--token", "t"}); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := seeMembers.With(s.hintFlagsOf(flags)), "kubectl etcd member list --context 'my prod' --endpoints a,b --etcd-user root --on-node=false"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}
-
-// A command can't read an archive unless the archive is named, or set in the environment.
-func TestHintsNameTheArchive(t *testing.T) {
-	for _, test := range []struct {
-		args, env, want string
-	}{
-		{"", "", "--archive LOCATION"},
-		{"--archive-name n", "", "--archive LOCATION --archive-name n"},
-		{"--archive-name n", "/a", "--archive-name n"},
-		{"", "/a", ""},
-		{"--archive /b", "/a", "--archive /b"},
-		{"s3://key:secret@b --archive-name n", "/a", "--archive s3://b --archive-name n"},
-		{"-- curl https://b", "", "--archive LOCATION"},
-		{"--archive /b --etcd events", "", "--archive /b --etcd events"},
-		{"--archive s3://key:secret@bucket/a@b", "", "--archive s3://bucket/a@b"},
-	} {
-		s, _, _ := testSession(map[string]string{archiveEnv: test.env})
-		archive, flags := archiveFlags{}, pflag.NewFlagSet("x", pflag.ContinueOnError)
-		archive.addPlace(flags)
-		flags.String("etcd", "", "")
-		if err := flags.Parse(strings.Fields(test.args)); err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Join(s.hintFlagsOf(flags).Archive, " "); got != test.want {
-			t.Errorf("%q, %q in the environment: %q, want %q", test.args, test.env, got, test.want)
-		}
-	}
-}
-
-// With several clusters, each remedy names its own cluster.
-func TestHintFlagsForOneOfAll(t *testing.T) {
-	s, _, _ := testSession(nil)
-	target := newTarget(s)
-	target.all, s.hintFlags.Cluster = true, []string{"--all-etcd", "--context", "prod"}
-	events := discover.Cluster{Name: "events", Namespace: "kube-system"}
-	if got, want := seeStatus.With(target.hintFlagsFor(events)), "kubectl etcd status --context prod --etcd kube-system/events"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-	target.all, s.hintFlags.Cluster = false, []string{"--context", "prod", "--etcd", "etcd", "--namespace", "tenant"}
-	tenants := discover.Cluster{Name: "etcd", Namespace: "tenant"}
-	if got, want := seeStatus.With(target.hintFlagsFor(tenants)), "kubectl etcd status --context prod --etcd tenant/etcd"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}
 
 // A hint that is printed has the flags of the command that failed, once.
 func TestHintsLeadToTheSameEtcd(t *testing.T) {
@@ -85,15 +26,15 @@ func TestHintsLeadToTheSameEtcd(t *testing.T) {
 		{"x prod --etcd prod", maintain.ErrNoMember, "kubectl etcd member list --etcd prod\n"},
 		{"x --archive /a --archive-name n", store.ErrNoBase, "kubectl etcd backups --archive /a --archive-name n\n"},
 	} {
-		s, _, errOut := testSession(nil)
-		root, target, archive := newRootCommand(s), newTarget(s), archiveFlags{}
+		s, _, errOut := clitest.NewSession(nil)
+		root, target, archive := newRootCommand(s), cli.NewTarget(s), cli.ArchiveFlags{}
 		x := &cobra.Command{Use: "x", RunE: func(_ *cobra.Command, args []string) error {
-			return errors.Join(target.complete(args), test.err)
+			return errors.Join(target.Complete(args), test.err)
 		}}
-		target.addFlags(x.Flags())
-		archive.addPlace(x.Flags())
+		target.AddFlags(x.Flags())
+		archive.AddPlace(x.Flags())
 		root.AddCommand(x)
-		if code := s.execute(t.Context(), root, strings.Fields(test.line)); code != exitError || !strings.HasSuffix(errOut.String(), test.want) {
+		if code := s.Execute(t.Context(), root, strings.Fields(test.line)); code != cli.ExitError || !strings.HasSuffix(errOut.String(), test.want) {
 			t.Errorf("%s: code %d\n%swant %s", test.line, code, errOut, test.want)
 		}
 	}
@@ -148,7 +89,7 @@ func TestCorrectedLines(t *testing.T) {
 		if strings.Contains(second, wrong) {
 			t.Errorf("%s\n%s", corrected, second)
 		}
-		for _, p := range placeholdersIn(corrected) {
+		for _, p := range cli.PlaceholdersIn(corrected) {
 			refused := strings.Contains(second, " is a placeholder") || strings.Contains(second, "invalid argument")
 			if !refused || strings.Count(first, "\nhint: ") < 2 {
 				t.Errorf("%s is not explained, or not refused:\n%s%s", p, first, second)
@@ -161,23 +102,7 @@ func TestCorrectedLines(t *testing.T) {
 func typeLine(t *testing.T, args []string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	s, _, errOut := testSession(nil)
-	s.execute(ctx, newRootCommand(s), args)
+	s, _, errOut := clitest.NewSession(nil)
+	s.Execute(ctx, newRootCommand(s), args)
 	return errOut.String()
-}
-
-// Hints fit the cause, and say what to write for their placeholders.
-func TestHintsAreComplete(t *testing.T) {
-	for want, err := range map[string]error{
-		"LOCATION is the folder or bucket":      store.ErrNoBase,
-		"agent install or keygen wrote":         store.ErrSealed,
-		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: texts("wait a moment")[0]}),
-		"a new key can't open an existing arch": store.ErrIdentity,
-	} {
-		s, _, _ := testSession(nil)
-		s.hintFlags.Archive = []string{"--archive", "LOCATION"}
-		if hints := strings.Join(s.explain(err, "kubectl etcd x").hints, "\n"); !strings.Contains(hints, want) {
-			t.Errorf("%v: %s\nwant %q", err, hints, want)
-		}
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -25,7 +27,7 @@ func TestWholeClusterOnly(t *testing.T) {
 		"export --archive /no/where --identity key.txt --latest -f x": "--archive /no/where --identity key.txt",
 	} {
 		code, _, stderr := upkeep(t.Context(), line, []string{"-n", "shop"})
-		if code != exitUsage || !strings.Contains(stderr, "acts on the whole cluster, not on namespace shop") || !strings.Contains(stderr, "kubectl etcd tail "+way+" --deletes -n shop") {
+		if code != cli.ExitUsage || !strings.Contains(stderr, "acts on the whole cluster, not on namespace shop") || !strings.Contains(stderr, "kubectl etcd tail "+way+" --deletes -n shop") {
 			t.Errorf("%s -n shop: code %d\n%s", line, code, stderr)
 		}
 		if _, _, stderr := upkeep(t.Context(), line, nil); strings.Contains(stderr, "shop") {
@@ -37,7 +39,7 @@ func TestWholeClusterOnly(t *testing.T) {
 // A single namespace can't be recovered either.
 func TestRecoverRefusesNamespace(t *testing.T) {
 	for _, line := range []string{"recover snapshot.db --on-node --dry-run -n shop", "recover undo --on-node --dry-run -n shop"} {
-		if code, _, stderr := upkeep(t.Context(), line, nil); code != exitUsage || !strings.Contains(stderr, "recover acts on the whole cluster, not on namespace shop") {
+		if code, _, stderr := upkeep(t.Context(), line, nil); code != cli.ExitUsage || !strings.Contains(stderr, "recover acts on the whole cluster, not on namespace shop") {
 			t.Errorf("%s: code %d\n%s", line, code, stderr)
 		}
 	}
@@ -46,12 +48,12 @@ func TestRecoverRefusesNamespace(t *testing.T) {
 // Tail shows the objects of the namespace that is asked for, live and out of an archive, and
 // doesn't search that namespace for etcd.
 func TestTailOfANamespace(t *testing.T) {
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	client, archive := cluster.Open(0).Raw(), t.TempDir()
 	run := func(line, begun, end string) string {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		s, out, errOut := testSession(nil)
+		s, out, errOut := clitest.NewSession(nil)
 		see := func(to *bytes.Buffer) writerFunc {
 			return func(p []byte) (int, error) {
 				if bytes.Contains(p, []byte(begun)) {
@@ -66,11 +68,11 @@ func TestTailOfANamespace(t *testing.T) {
 			}
 		}
 		s.Out, s.ErrOut = see(out), see(errOut)
-		if code := s.execute(ctx, newRootCommand(s), append(strings.Fields(line), reach...)); code != exitInterrupted {
+		if code := s.Execute(ctx, newRootCommand(s), append(strings.Fields(line), reach...)); code != cli.ExitInterrupted {
 			t.Fatalf("%s: code %d\n%s%s", line, code, out, errOut)
 		}
-		if *s.kube.Namespace != "" || strings.Contains(strings.Join(s.hintFlags.Cluster, " "), "shop") {
-			t.Errorf("%s: etcd is looked for in %q, %q", line, *s.kube.Namespace, s.hintFlags.Cluster)
+		if *s.Kube.Namespace != "" || strings.Contains(strings.Join(s.HintFlags.Cluster, " "), "shop") {
+			t.Errorf("%s: etcd is looked for in %q, %q", line, *s.Kube.Namespace, s.HintFlags.Cluster)
 		}
 		return out.String()
 	}
@@ -79,7 +81,7 @@ func TestTailOfANamespace(t *testing.T) {
 	}
 	run("backup --follow --flush 1s --keep-all --archive-name test --no-encryption --archive "+archive, " base ", " segment ")
 	code, captured, stderr := upkeep(t.Context(), "tail -n shop --archive "+archive, nil)
-	if code != exitOK || !strings.Contains(captured, "in-shop") || strings.Contains(captured, "in-other") {
+	if code != cli.ExitOK || !strings.Contains(captured, "in-shop") || strings.Contains(captured, "in-other") {
 		t.Errorf("captured: code %d\n%s%s", code, captured, stderr)
 	}
 }

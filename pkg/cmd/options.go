@@ -5,11 +5,12 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // newOptionsCommand builds "kubectl etcd options".
-func newOptionsCommand(s *session) *cobra.Command {
+func newOptionsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:     "options",
 		Short:   "List the flags that all commands share, and exit codes",
@@ -17,18 +18,18 @@ func newOptionsCommand(s *session) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			own := pflag.NewFlagSet("own", pflag.ContinueOnError)
-			newSession(s.IOStreams, s.getenv).addFlags(own)
+			cli.NewSession(s.IOStreams, s.Getenv).AddFlags(own)
 			kube := pflag.NewFlagSet("kube", pflag.ContinueOnError)
 			genericclioptions.NewConfigFlags(true).AddFlags(kube)
-			connecting := newTarget(s)
+			connecting := cli.NewTarget(s)
 			access := pflag.NewFlagSet("connect", pflag.ContinueOnError)
-			connecting.addFlags(access)
-			screen := s.helpScreen(s.Out)
-			screen.Line(render.Cell{Text: "These flags go after the command: " + commandName + " status --context NAME"})
-			writeSection(screen, sharedTitle, own)
-			writeSection(screen, connectTitle, access)
-			writeSection(screen, "kubectl's own flags", kube)
-			writeExitCodes(screen)
+			connecting.AddFlags(access)
+			screen := s.HelpScreen(s.Out)
+			screen.Line(render.Cell{Text: "These flags go after the command: " + cli.CommandName + " status --context NAME"})
+			cli.WriteSection(screen, cli.SharedTitle, own)
+			cli.WriteSection(screen, cli.ConnectTitle, access)
+			cli.WriteSection(screen, "kubectl's own flags", kube)
+			cli.WriteExitCodes(screen)
 			return screen.Flush()
 		},
 	}

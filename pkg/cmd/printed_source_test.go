@@ -45,7 +45,7 @@ var harmless = map[string]string{
 // Every place that puts a value into a command quotes it.
 func TestNoCommandIsPutTogetherUnquoted(t *testing.T) {
 	seen := map[string]bool{}
-	for _, file := range goFiles(t, "..") {
+	for _, file := range goFiles(t) {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {
 			t.Fatal(err)

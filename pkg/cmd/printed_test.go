@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -50,16 +50,16 @@ var printed = map[string]func(t *testing.T, value string) []string{
 			Kubectl: command.Join([]string{"kubectl", "--context", value}), Status: command.Join([]string{"kubectl", "etcd", "status", "--context", value}),
 		}))
 	},
-	"a snapshot to restore": func(_ *testing.T, value string) []string { return []string{restoreCommand(value).String()} },
+	"a snapshot to restore": func(_ *testing.T, value string) []string { return []string{cli.RestoreCommand(value).String()} },
 	"a right": func(_ *testing.T, value string) []string {
-		return []string{canI(connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value})}
+		return []string{cli.CanI(connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value})}
 	},
 	"several clusters": func(_ *testing.T, value string) []string {
-		return after("choose one: ", connectRules.hints(failure{err: &connect.SeveralError{Clusters: []string{value, "b"}}})[0].String())
+		return after("choose one: ", cli.ConnectRules.Hints(cli.Failure{Err: &connect.SeveralError{Clusters: []string{value, "b"}}})[0].String())
 	},
 	"the flags that were given": func(_ *testing.T, value string) []string {
 		flags := command.Flags{Cluster: []string{"--context", value}, Archive: []string{"--archive", value}}
-		return []string{seeStatus.With(flags), seeBackups.With(flags)}
+		return []string{cli.SeeStatus.With(flags), cli.SeeBackups.With(flags)}
 	},
 	"an etcd outside of Kubernetes": func(t *testing.T, value string) []string {
 		server := &corev1.Pod{}
@@ -128,7 +128,7 @@ func TestForbiddenMessage(t *testing.T) {
 		`User "x" cannot get resource "pods" in API group ";intruder"`:                                                  "kubectl auth can-i --list",
 		`User "x" cannot get resource "etcds/status" in API group "druid.gardener.cloud" in the namespace "$(intruder)`: "kubectl auth can-i get etcds.druid.gardener.cloud --subresource=status -A",
 	} {
-		if got := canIFromMessage(message); got != want {
+		if got := cli.CanIFromMessage(message); got != want {
 			t.Errorf("%s\nbecame %s\nwant   %s", message, got, want)
 		}
 	}

@@ -1,128 +1,22 @@
 package cmd
 
 import (
-	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
-
-// Whatever is restored becomes a snapshot file on the node first.
-func TestRecoverFetches(t *testing.T) {
-	t.Parallel()
-	c, reach := upkeepCluster(t, etcdtest.Options{})
-	client, dir := c.Open(0).Raw(), t.TempDir()
-	etcdtest.Put(t, client, "/registry/configmaps/default/a", "{}")
-	then, err := client.Get(t.Context(), "x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	etcdtest.Put(t, client, "/registry/configmaps/default/b", "{}")
-	file, archive := filepath.Join(dir, "whole.db"), filepath.Join(dir, "archive")
-	for _, line := range []string{"backup -f " + file, "backup --no-encryption --archive-name c --archive " + archive} {
-		if code, out, errOut := upkeep(t.Context(), line, reach); code != exitOK {
-			t.Fatalf("%s: %s%s", line, out, errOut)
-		}
-	}
-	for _, test := range []struct {
-		source restoreOptions
-		want   int64
-	}{
-		{restoreOptions{fromFile: file, momentFlags: momentFlags{toRevision: then.Header.Revision}}, then.Header.Revision},
-		{restoreOptions{archiveFlags: archiveFlags{location: archive}, momentFlags: momentFlags{latest: true}}, then.Header.Revision + 1},
-	} {
-		s, _, errOut := testSession(nil)
-		o := &recoverOptions{session: s, source: test.source, Options: recover.Options{Node: &recover.Node{DataDir: dir}}}
-		o.source.target, o.source.now, o.source.outDir = newTarget(s), time.Now, filepath.Join(dir, "restored")
-		path := filepath.Join(t.TempDir(), "recover", "snapshot.db")
-		if err := errors.Join(o.complete(nil), o.fetch(t.Context(), path)); err != nil {
-			t.Fatalf("%v\n%s", err, errOut)
-		}
-		if got, err := snapshot.Open(t.Context(), path); err != nil || got.Contents.Revision != test.want || o.Snapshot != path {
-			t.Errorf("%+v, %v, want revision %d", got, err, test.want)
-		}
-	}
-}
-
-// An etcd that another tool manages is left to it, and that tool's procedure is named.
-func TestOwnersWay(t *testing.T) {
-	for _, test := range []struct {
-		err  error
-		code int
-		want []string
-	}{
-		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), exitError, []string{"RKE2 manages etcd", "hint: run X"}},
-		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, overrideHint), exitError, []string{"hint: see Y", "--override-owner"}},
-		{ownersWay(&discover.NotFoundError{Reason: "k3s", Instead: command.Textf("look"), Restore: "run Z"}), exitNotFound, []string{"hint: run Z"}},
-		{ownersWay(&discover.NotFoundError{Reason: "it is a worker", Instead: command.Textf("look")}), exitNotFound, []string{"hint: look"}},
-	} {
-		code, stderr := runError(t.Context(), test.err)
-		if code != test.code {
-			t.Errorf("%v: exit code %d, want %d", test.err, code, test.code)
-		}
-		for _, want := range test.want {
-			if !strings.Contains(stderr, want) {
-				t.Errorf("%q is missing: %s", want, stderr)
-			}
-		}
-	}
-}
-
-// A pasted hint must not take a working cluster back to a state that the user didn't choose.
-func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
-	for location, want := range map[string]string{"": "recover --from-file FILE", "archive": "recover --to-time TIME"} {
-		s, _, _ := testSession(nil)
-		s.hintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
-		o := &recoverOptions{session: s}
-		o.source.spec.Archive.Location = location
-		if hints := s.explain(o.explainRefusal(recover.ErrQuorum), "kubectl etcd recover").hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
-			t.Errorf("%q, want %q", hints, want)
-		}
-	}
-}
-
-func TestRecoveredViews(t *testing.T) {
-	golden(t, "recovered.txt", drawRestore(t, func(s *render.Screen) {
-		viewRecovered(s, &recover.Proof{Members: []string{"node0", "node1"}, Revision: 1000000380, Node: "worker0"})
-		s.Line()
-		viewRecovered(s, &recover.Proof{
-			Members: []string{"node0", "node1"}, Revision: 1000000380, Silent: []string{"worker1"}, Unknown: []string{"worker2"},
-			Strays:  map[string][]string{"worker1": nil, "worker3": {"shop/db-0"}, "worker4": nil},
-			Outside: []string{"volume pvc-1"}, Pending: []string{"csr-1"},
-			Problems: []string{"a test pod was not scheduled: 0/3 nodes are available"},
-		})
-	}))
-}
-
-func TestRecoverPlanViews(t *testing.T) {
-	golden(t, "recover-plan.txt", drawRestore(t, func(s *render.Screen) {
-		viewNodes(s, []*remote.Node{
-			{Look: recover.Look{Node: recover.Node{Member: "node1", Host: "10.0.0.2"}, Revision: 5200}},
-			{Look: recover.Look{Node: recover.Node{Member: "node0", Host: "10.0.0.1"}, Damage: "no such file"}},
-		})
-		s.Line()
-		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
-		typed := command.Flags{Typed: command.Line{Command: []string{"recover"}, Arguments: []string{"snapshot.db"}}}
-		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
-	}))
-}
 
 // restore names one command, and prints the steps only if it is asked to.
 func TestRestoreLeadsToRecover(t *testing.T) {
 	t.Parallel()
-	c, reach := upkeepCluster(t, etcdtest.Options{})
+	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	etcdtest.Put(t, c.Open(0).Raw(), "/registry/namespaces/default", "{}")
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	if code, out, errOut := upkeep(t.Context(), "backup -f "+file, reach); code != exitOK {
+	if code, out, errOut := upkeep(t.Context(), "backup -f "+file, reach); code != cli.ExitOK {
 		t.Fatalf("%s%s", out, errOut)
 	}
 	_, out, errOut := upkeep(t.Context(), "restore "+file+" --out-dir "+file+".short", nil)

@@ -5,14 +5,6 @@ import (
 	"regexp"
 
 	"github.com/spf13/cobra"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-)
-
-var (
-	recoverySteps   = command.New(command.Nothing, "help", "recovery")
-	recoveryByHand  = command.New(command.Nothing, "help", "recovery-by-hand")
-	recoveryCommand = recoverySteps.String()
 )
 
 // htmlComment matches the comments in a document, which are for the test that runs it.

@@ -8,15 +8,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 const referenceFile = "../../docs/commands.md"
 
 // TestReference: docs/commands.md matches the commands' help.
 func TestReference(t *testing.T) {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	want := reference(newRootCommand(s))
-	if *update {
+	if *clitest.Update {
 		if err := os.WriteFile(referenceFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -34,11 +37,11 @@ func TestReference(t *testing.T) {
 func reference(root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})
-	_, target := flagsOf(status)
+	_, target := cli.FlagsOf(status)
 	b.WriteString("# Commands\n\nGenerated from `kubectl etcd help COMMAND`. When quorum is lost: [recovery.md](recovery.md).\n")
-	fence(&b, "Exit codes", exitCodesHelp)
-	fence(&b, sharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
-	fence(&b, connectTitle, target.FlagUsagesWrapped(100))
+	fence(&b, "Exit codes", cli.ExitCodesHelp)
+	fence(&b, cli.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
+	fence(&b, cli.ConnectTitle, target.FlagUsagesWrapped(100))
 	describeAll(&b, root)
 	return b.String()
 }
@@ -53,15 +56,15 @@ func describeAll(b *strings.Builder, c *cobra.Command) {
 			about = child.Short + "."
 		}
 		fmt.Fprintf(b, "\n## %s\n\n%s.\n", child.CommandPath(), child.Short)
-		if child.HasAvailableSubCommands() && !takesArguments(child) {
+		if child.HasAvailableSubCommands() && !cli.TakesArguments(child) {
 			describeAll(b, child)
 			continue
 		}
 		if about != child.Short+"." {
 			fmt.Fprintf(b, "\n%s\n", about)
 		}
-		own, _ := flagsOf(child)
-		text := usageLine(child) + "\n"
+		own, _ := cli.FlagsOf(child)
+		text := cli.UsageLine(child) + "\n"
 		if flags := own.FlagUsagesWrapped(100); flags != "" {
 			text += "\n" + flags
 		}

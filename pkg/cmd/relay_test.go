@@ -3,7 +3,6 @@ package cmd
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"os"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -36,14 +37,14 @@ func TestRelayCommand(t *testing.T) {
 	address := etcdtest.FreeAddr(t)
 	args = append(args, "--caller="+key.Pin().String(), "--listen="+address)
 
-	s, _, errOut := testSession(nil)
+	s, _, errOut := clitest.NewSession(nil)
 	log, out := io.Pipe()
 	s.Out = out
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan int, 1)
 	go func() {
-		ended <- s.execute(ctx, newRootCommand(s), args)
+		ended <- s.Execute(ctx, newRootCommand(s), args)
 		out.Close()
 	}()
 	lines := bufio.NewReader(log)
@@ -69,7 +70,7 @@ func TestRelayCommand(t *testing.T) {
 	if rest, err := io.ReadAll(lines); err != nil || len(rest) > 0 {
 		t.Errorf("it says more: %q, %v", rest, err)
 	}
-	if code := <-ended; code != exitOK || errOut.Len() > 0 {
+	if code := <-ended; code != cli.ExitOK || errOut.Len() > 0 {
 		t.Errorf("exit code %d, %s", code, errOut)
 	}
 }
@@ -77,27 +78,15 @@ func TestRelayCommand(t *testing.T) {
 func TestRelayCommandRefuses(t *testing.T) {
 	const pin = "--caller=sha256/AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 	for args, want := range map[string]int{
-		"relay":               exitUsage,
-		"relay --caller=x":    exitUsage,
-		"relay " + pin:        exitUsage,
-		"relay " + pin + " a": exitUsage,
-		"relay " + pin + " --cacert=/nowhere/ca --cert=/nowhere/cert --key=/nowhere/key": exitError,
+		"relay":               cli.ExitUsage,
+		"relay --caller=x":    cli.ExitUsage,
+		"relay " + pin:        cli.ExitUsage,
+		"relay " + pin + " a": cli.ExitUsage,
+		"relay " + pin + " --cacert=/nowhere/ca --cert=/nowhere/cert --key=/nowhere/key": cli.ExitError,
 	} {
-		s, _, _ := testSession(nil)
-		if code := s.execute(t.Context(), newRootCommand(s), strings.Fields(args)); code != want {
+		s, _, _ := clitest.NewSession(nil)
+		if code := s.Execute(t.Context(), newRootCommand(s), strings.Fields(args)); code != want {
 			t.Errorf("%s: exit code %d, want %d", args, code, want)
 		}
-	}
-}
-
-// Ctrl-C cancels a prompt.
-func TestConfirmInterrupted(t *testing.T) {
-	s, _, _ := testSession(nil)
-	in, _ := io.Pipe()
-	s.In = in
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := s.confirm(ctx, "?"); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
 	}
 }

@@ -4,12 +4,13 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 // everyFlag calls visit for each flag of each command.
@@ -23,7 +24,7 @@ func everyFlag(c *cobra.Command, visit func(*cobra.Command, *pflag.Flag)) {
 // The compiler keeps literals out of a rerun.Line. This closes the ways around it: the deprecated command.Again, the
 // address of a literal, and a flag that would take the next word as its value.
 func TestNoHintInventsAValue(t *testing.T) {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	switches, withValue := map[string]bool{}, map[string]bool{}
 	everyFlag(newRootCommand(s), func(_ *cobra.Command, f *pflag.Flag) {
 		if f.Value.Type() == "bool" {
@@ -33,7 +34,7 @@ func TestNoHintInventsAValue(t *testing.T) {
 		}
 	})
 	count := 0
-	for _, file := range slices.Concat(goFiles(t, ".."), goFiles(t, "../../internal")) {
+	for _, file := range goFiles(t) {
 		for node := range ast.Preorder(parseFile(t, file)) {
 			if name, ok := node.(*ast.SelectorExpr); ok && types.ExprString(name) == "command.Again" {
 				t.Errorf("%s: use package rerun instead of command.Again", file)
@@ -92,7 +93,7 @@ func TestNoYesBesideAnotherValue(t *testing.T) {
 }
 
 func TestYesHasAShorthand(t *testing.T) {
-	s, _, _ := testSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	count := 0
 	everyFlag(newRootCommand(s), func(c *cobra.Command, f *pflag.Flag) {
 		if f.Name != "yes" {

@@ -7,53 +7,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
-
-func TestCommandForAnotherMember(t *testing.T) {
-	plan := kubeadmPlan()
-	plan.Build = plan.Build[:1]
-	pinned := "--member node1 --initial-cluster-token kubectl-etcd-1"
-	for _, test := range []struct {
-		name string
-		o    restoreOptions
-		want string
-	}{
-		{"the snapshot's members", restoreOptions{dataDir: "/d/a", member: "node0"}, "--data-dir /d/a-node1 " + pinned + " --bump-revision 1000000000"},
-		{"in a folder", restoreOptions{outDir: "/my out", member: "node0"}, "--out-dir '/my out' " + pinned + " --bump-revision 1000000000"},
-		{
-			"all that matters", restoreOptions{dataDir: "/d/a", live: true, targetVersion: "3.5", clearAlarms: true},
-			"--data-dir /d/a-node1 " + pinned + " --initial-cluster node0=https://10.0.0.10:2380,node1=https://10.0.0.11:2380 --bump-revision 1000000000 --target-version 3.5 --clear-alarms",
-		},
-	} {
-		got := test.o.others(&plan)
-		if len(got) != 1 || got[0].Name != "node1" {
-			t.Fatalf("%s: others are %+v, want node1", test.name, got)
-		}
-		want := "kubectl etcd restore --from-file " + command.Quote(absolute("snapshot.db")) + " " + test.want
-		if diff := cmp.Diff(want, command.Join(got[0].Command)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", test.name, diff)
-		}
-	}
-	plan.Bump, plan.NewRevision = 0, plan.Snapshot.Contents.Revision
-	o := restoreOptions{dataDir: "/d/a"}
-	if got := command.Join(o.commandFor(&plan, "a/../b")); !strings.Contains(got, "--data-dir /d/a-a_.._b ") || !strings.HasSuffix(got, " --bump-revision 0") {
-		t.Errorf("got %s", got)
-	}
-	o.token = "of the first"
-	if got := o.others(&plan); got != nil {
-		t.Errorf("a plan that is one of the others has others: %+v", got)
-	}
-}
 
 // Members made by the printed commands, while the live cluster keeps changing, form one
 // cluster.
@@ -62,12 +25,12 @@ func TestOthersMakeOneCluster(t *testing.T) {
 	etcdtest.Put(t, d.cluster.Open(0).Raw(), "/registry/namespaces/default", "1")
 	dir := filepath.Join(t.TempDir(), "a folder")
 	file := filepath.Join(t.TempDir(), "my s.db")
-	if code, out, errOut := d.run("backup", "-f", file); code != exitOK {
+	if code, out, errOut := d.run("backup", "-f", file); code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s%s", code, out, errOut)
 	}
 	d.cluster.Fill(30, 10)
 	code, out, errOut := d.run("restore", "--from-file", file, "--data-dir", dir, "--member", "b", "--live", "-o", "json")
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errOut)
 	}
 	d.cluster.Fill(30, 10) // the revision that the first command saw is not the highest any more
@@ -86,8 +49,8 @@ func TestOthersMakeOneCluster(t *testing.T) {
 	}
 	dirs := []string{dir}
 	for _, other := range first.Others {
-		s, out, errOut := testSession(nil)
-		if code := s.execute(t.Context(), newRootCommand(s), other.Command[2:]); code != exitOK {
+		s, out, errOut := clitest.NewSession(nil)
+		if code := s.Execute(t.Context(), newRootCommand(s), other.Command[2:]); code != cli.ExitOK {
 			t.Fatalf("%s: exit code %d: %s", command.Join(other.Command), code, errOut)
 		}
 		if text := out.String(); strings.Contains(text, "the other members") || !strings.Contains(text, "create all of them at once") {
@@ -120,25 +83,10 @@ func wantOneCluster(t *testing.T, dirs []string) {
 	}
 }
 
-func TestOneMemberIsNotTheWholeWay(t *testing.T) {
-	plan := kubeadmPlan()
-	plan.Build = plan.Build[:1]
-	o := restoreOptions{dataDir: "/d", member: "node0"}
-	done := restored{Report: restore.Report{Plan: plan, Proven: true, Built: []restore.Built{{Target: plan.Build[0], Command: []string{"etcd"}}}}, Others: o.others(&plan)}
-	done.Next = restore.NextSteps(&plan, restore.StepOptions{})
-	got := drawRestore(t, func(s *render.Screen) { viewRestore(s, done) })
-	if !strings.Contains(got, "\n  "+command.Join(done.Others[0].Command)+"\n") || !strings.Contains(got, "--out-dir DIR, without --member") {
-		t.Errorf("the other member's command and where the steps are, are not both there:\n%s", got)
-	}
-	if strings.Contains(got, "kube-apiserver") {
-		t.Errorf("there is a way for one of two members:\n%s", got)
-	}
-}
-
 // The step before the deletion expects what status really prints, even with one member,
 // which has no redundancy, and with two, which always causes a warning.
 func TestHealthyStepReadsStatus(t *testing.T) {
-	plan := kubeadmPlan()
+	plan := clitest.KubeadmPlan()
 	steps := restore.NextSteps(&plan, restore.StepOptions{})
 	var format string
 	for _, step := range steps {
@@ -148,7 +96,7 @@ func TestHealthyStepReadsStatus(t *testing.T) {
 	}
 	for n, want := range map[int]string{1: "1 of 1", 2: "2 of 2", 3: "3 of 3"} {
 		d := newNodeDisk(t, n)
-		if code, out, errOut := d.run("status", "-o", "jsonpath="+format); code != exitOK || strings.TrimSpace(out) != want {
+		if code, out, errOut := d.run("status", "-o", "jsonpath="+format); code != cli.ExitOK || strings.TrimSpace(out) != want {
 			t.Errorf("%d members: exit code %d, %q, want %q\n%s", n, code, out, want, errOut)
 		}
 		if n == 3 {
@@ -157,12 +105,5 @@ func TestHealthyStepReadsStatus(t *testing.T) {
 				t.Errorf("one is down: %q\n%s", out, errOut)
 			}
 		}
-	}
-}
-
-func TestCommandForAnotherMemberHoldsValuesAsWords(t *testing.T) {
-	for _, value := range commandtest.Hostile() {
-		plan, o := kubeadmPlan(), restoreOptions{outDir: value}
-		commandtest.Check(t, value, render.Clean(command.Join(o.commandFor(&plan, value))))
 	}
 }

@@ -13,16 +13,16 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 func TestHistoryOfANamespace(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	for _, team := range []string{"a", "b"} {
 		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{"team": team}}}
@@ -30,13 +30,13 @@ func TestHistoryOfANamespace(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, out, errOut := testSession(nil)
-	code := s.execute(t.Context(), newRootCommand(s), slices.Concat([]string{"history", "ns/shop"}, reach))
-	if code != exitOK || !strings.Contains(out.String(), "created") || !strings.Contains(out.String(), ".metadata.labels.team  a → b") {
+	s, out, errOut := clitest.NewSession(nil)
+	code := s.Execute(t.Context(), newRootCommand(s), slices.Concat([]string{"history", "ns/shop"}, reach))
+	if code != cli.ExitOK || !strings.Contains(out.String(), "created") || !strings.Contains(out.String(), ".metadata.labels.team  a → b") {
 		t.Errorf("code %d\n%s%s", code, out, errOut)
 	}
 	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing", "revert ns/shop --at x": "neither a revision", "history ns/shop --archive a --from x": "neither a revision"} {
-		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
+		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %s", args, code, stderr)
 		}
 	}
@@ -45,7 +45,7 @@ func TestHistoryOfANamespace(t *testing.T) {
 // Changes from an archive are shown in the same way as those from etcd's history.
 func TestHistoryFromArchive(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw, archive := cluster.Open(cluster.Leader()).Raw(), t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan string)
@@ -66,7 +66,7 @@ func TestHistoryFromArchive(t *testing.T) {
 		}
 		time.Sleep(200 * time.Millisecond)
 		code, out, stderr := upkeep(t.Context(), "history ns/shop --from 1h --archive "+archive, reach)
-		if code == exitOK && strings.Contains(out, ".metadata.labels.team  0 → 1") && strings.Contains(stderr, "reading ") {
+		if code == cli.ExitOK && strings.Contains(out, ".metadata.labels.team  0 → 1") && strings.Contains(stderr, "reading ") {
 			return
 		}
 		if time.Now().After(end) {
@@ -78,7 +78,7 @@ func TestHistoryFromArchive(t *testing.T) {
 // An object of another cluster is not changed, though it has the same name.
 func TestRevertOtherCluster(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	for _, name := range []string{"kube-system", "shop"} {
 		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "theirs"}}
@@ -105,39 +105,7 @@ func TestRevertOtherCluster(t *testing.T) {
 	server := httptest.NewServer(api)
 	defer server.Close()
 	code, out, stderr := upkeep(t.Context(), "revert ns/shop --at 3 --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
-	if code != exitError || !strings.Contains(stderr, "these objects are from another cluster") {
+	if code != cli.ExitError || !strings.Contains(stderr, "these objects are from another cluster") {
 		t.Errorf("code %d\n%s%s", code, out, stderr)
-	}
-}
-
-// A revert takes what users set, and leaves the object's identity and status.
-func TestReverted(t *testing.T) {
-	object := func(version, color, status string) *unstructured.Unstructured {
-		return &unstructured.Unstructured{Object: map[string]any{
-			"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": "a", "uid": "u" + version, "resourceVersion": version, "labels": map[string]any{"color": color}},
-			"data": map[string]any{"password": color, "same": "x"}, "status": status,
-		}}
-	}
-	now, then := object("9", "red", "ready"), object("3", "green", "waits")
-	then.SetFinalizers([]string{"a controller has removed this one since"})
-	reverted := undelete.Reverted(now, then)
-	if reverted.GetResourceVersion() != "9" || reverted.GetUID() != "u9" || reverted.Object["status"] != "ready" || reverted.GetLabels()["color"] != "green" || len(reverted.GetFinalizers()) != 0 {
-		t.Errorf("got %v", reverted.Object)
-	}
-	difference := func(now, then *unstructured.Unstructured, revert bool) (string, error) {
-		s, out, _ := testSession(nil)
-		sides, err := diffSides(now, then, revert)
-		if err == nil {
-			err = showDifference(t.Context(), s, sides)
-		}
-		return out.String(), err
-	}
-	text, err := difference(now, reverted, true)
-	if err != nil || !strings.Contains(text, "-    color: red\n+    color: green\n") || strings.Contains(text, "password: red") || strings.Contains(text, "password: green") ||
-		!strings.Contains(text, "(another value, not shown)") {
-		t.Errorf("%v\n%s", err, text)
-	}
-	if text, err := difference(now, now, false); err != nil || text != "" {
-		t.Errorf("an object differs from itself: %v\n%s", err, text)
 	}
 }

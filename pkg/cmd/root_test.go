@@ -3,6 +3,9 @@ package cmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 // The empty value of an unset shell variable must not change which etcd or file is meant.
@@ -19,8 +22,8 @@ func TestEmptyFlagsAreRefused(t *testing.T) {
 		{"restore", "--from-file", ""},
 		{"restore", "--from-file", "x.db", "--out-dir", ""},
 	} {
-		s, _, errOut := testSession(nil)
-		code := s.execute(t.Context(), newRootCommand(s), args)
+		s, _, errOut := clitest.NewSession(nil)
+		code := s.Execute(t.Context(), newRootCommand(s), args)
 		flag := ""
 		for i, arg := range args { // the flag before the empty word, or with nothing after its =
 			if arg == "" {
@@ -29,7 +32,7 @@ func TestEmptyFlagsAreRefused(t *testing.T) {
 				flag = name
 			}
 		}
-		if want := "error: " + flag + " is empty: give it a value, or leave it out\n"; code != exitUsage || !strings.HasPrefix(errOut.String(), want) {
+		if want := "error: " + flag + " is empty: give it a value, or leave it out\n"; code != cli.ExitUsage || !strings.HasPrefix(errOut.String(), want) {
 			t.Errorf("%q: code %d, %q, want %q", args, code, errOut, want)
 		}
 	}
@@ -48,8 +51,8 @@ func TestUsageHints(t *testing.T) {
 		{[]string{"status", "--nope"}, "error: unknown flag: --nope\n"},
 		{[]string{"status", "-x"}, "error: unknown shorthand flag: 'x' in -x\n"},
 	} {
-		s, _, errOut := testSession(nil)
-		if code := s.execute(t.Context(), newRootCommand(s), test.args); code != exitUsage || !strings.Contains(errOut.String(), test.want) {
+		s, _, errOut := clitest.NewSession(nil)
+		if code := s.Execute(t.Context(), newRootCommand(s), test.args); code != cli.ExitUsage || !strings.Contains(errOut.String(), test.want) {
 			t.Errorf("%q: code %d, %q, want %q", test.args, code, errOut, test.want)
 		}
 	}

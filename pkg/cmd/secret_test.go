@@ -3,6 +3,8 @@ package cmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 // A private key that is given in place of a file or a public key is printed nowhere.
@@ -34,14 +36,14 @@ func TestPrivateKeysAreNotPrinted(t *testing.T) {
 				t.Errorf("%s\n%s", line, said)
 			}
 		}
-		s, _, errOut := testSession(nil)
-		s.color, s.verbosity = "never", 1
-		if err := s.complete(); err != nil {
+		s, _, errOut := clitest.NewSession(nil)
+		s.Color, s.Verbosity = "never", 1
+		if err := s.Complete(); err != nil {
 			t.Fatal(err)
 		}
-		s.notice("read %s", key)
-		s.noticeWrapped("read %s", key)
-		s.log.Info("read", "file", key)
+		s.Noticef("read %s", key)
+		s.NoticeWrapped("read %s", key)
+		s.Log.Info("read", "file", key)
 		if said := errOut.String(); strings.Contains(said, body) || strings.Count(said, "[private key]") != 3 {
 			t.Error(said)
 		}

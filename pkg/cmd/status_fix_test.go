@@ -7,6 +7,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -20,12 +22,12 @@ func TestPrintedFixWorks(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"read-only: the database is full", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE) }, []string{"--yes", "--settle", "0"}, exitOK, "disarmed"},
-		{"at risk: members hold different data", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_CORRUPT) }, nil, exitFindings, "CORRUPT, raised by b"},
-		{"is down; no further member may fail", func(c *etcdtest.Cluster) { c.Members[c.Follower()].Stop() }, []string{"--dry-run"}, exitOK, "nothing was changed"},
+		{"read-only: the database is full", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE) }, []string{"--yes", "--settle", "0"}, cli.ExitOK, "disarmed"},
+		{"at risk: members hold different data", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_CORRUPT) }, nil, cli.ExitFindings, "CORRUPT, raised by b"},
+		{"is down; no further member may fail", func(c *etcdtest.Cluster) { c.Members[c.Follower()].Stop() }, []string{"--dry-run"}, cli.ExitOK, "nothing was changed"},
 	} {
 		t.Run(test.headline, func(t *testing.T) {
-			c, reach := upkeepCluster(t, etcdtest.Options{})
+			c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 			test.cause(c)
 			var fixes []string
 			for _, line := range []string{"status", "health --sample 0 --check H02,H20"} {

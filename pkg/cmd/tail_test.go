@@ -6,18 +6,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 // For a command that runs until interrupted, an interrupt is not a failure.
 func TestEndlessEndsWithoutWords(t *testing.T) {
-	_, reach := upkeepCluster(t, etcdtest.Options{})
+	_, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	for until, line := range map[string]string{
 		"until Ctrl-C": "tail",
 		" base ":       "backup --follow --keep-all --archive-name test --no-encryption --archive " + t.TempDir(),
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
-		s, out, errOut := testSession(nil)
+		s, out, errOut := clitest.NewSession(nil)
 		see := func(to *bytes.Buffer) writerFunc {
 			return func(p []byte) (int, error) {
 				if bytes.Contains(p, []byte(until)) {
@@ -27,8 +29,8 @@ func TestEndlessEndsWithoutWords(t *testing.T) {
 			}
 		}
 		s.Out, s.ErrOut = see(out), see(errOut)
-		code := s.execute(ctx, newRootCommand(s), append(strings.Fields(line), reach...))
-		if code != exitInterrupted || !strings.Contains(out.String()+errOut.String(), until) || strings.Contains(errOut.String(), "error") {
+		code := s.Execute(ctx, newRootCommand(s), append(strings.Fields(line), reach...))
+		if code != cli.ExitInterrupted || !strings.Contains(out.String()+errOut.String(), until) || strings.Contains(errOut.String(), "error") {
 			t.Errorf("%s: code %d\n%s%s", line, code, out, errOut)
 		}
 		cancel()

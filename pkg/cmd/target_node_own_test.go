@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 )
 
 // The disk of dead member a is mounted on b's node: b answers where a would.
@@ -24,7 +26,7 @@ func TestNodeRootOfAnotherMember(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "a.db")
 	code, out, errOut := d.run("backup", "-f", file, "--from", "a")
-	if code != exitError && code != exitUsage {
+	if code != cli.ExitError && code != cli.ExitUsage {
 		t.Errorf("a snapshot of the dead member: exit code %d, %s%s", code, out, errOut)
 	}
 	if _, err := os.Stat(file); err == nil {

@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.etcd.io/etcd/server/v3/embed"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -76,9 +78,9 @@ func (d nodeDisk) issue(name string, leaf etcdtest.Leaf) {
 
 // run runs a whole command line with --on-node and the disk's root.
 func (d nodeDisk) run(args ...string) (code int, out, errOut string) {
-	s, stdout, stderr := testSession(nil)
+	s, stdout, stderr := clitest.NewSession(nil)
 	args = append(args, "--on-node", "--node-root", d.root, "--timeout", "5s")
-	code = s.execute(d.t.Context(), newRootCommand(s), args)
+	code = s.Execute(d.t.Context(), newRootCommand(s), args)
 	return code, stdout.String(), stderr.String()
 }
 
@@ -86,7 +88,7 @@ func (d nodeDisk) run(args ...string) (code int, out, errOut string) {
 func (d nodeDisk) rows(name string) (rows map[string]bool, notes string) {
 	d.t.Helper()
 	code, out, errOut := d.run("status", "-o", "json", "--fail-on", "never")
-	if code != exitOK {
+	if code != cli.ExitOK {
 		d.t.Fatalf("%s: exit code %d: %s", name, code, errOut)
 	}
 	var list struct {
@@ -171,11 +173,11 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s.db")
 	code, out, errOut := d.run("backup", "-f", file)
-	if code != exitOK || !strings.HasPrefix(out, "ok: snapshot in "+file) {
+	if code != cli.ExitOK || !strings.HasPrefix(out, "ok: snapshot in "+file) {
 		t.Fatalf("exit code %d: %s%s", code, out, errOut)
 	}
 	code, out, errOut = d.run("restore", "--from-file", file, "--out-dir", filepath.Join(dir, "out"), "--live", "--dry-run")
-	if code != exitOK || !strings.Contains(out, d.cluster.Members[2].PeerURL) {
+	if code != cli.ExitOK || !strings.Contains(out, d.cluster.Members[2].PeerURL) {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 
@@ -192,7 +194,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 		}
 	}
 	code, out, errOut = d.run("backup", "-f", file)
-	if code != exitOK || !strings.HasPrefix(out, "warning: snapshot in "+file) {
+	if code != cli.ExitOK || !strings.HasPrefix(out, "warning: snapshot in "+file) {
 		t.Fatalf("exit code %d: %s%s", code, out, errOut)
 	}
 	for _, text := range []string{out, errOut} {
@@ -205,7 +207,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 
 	d.cluster.Members[0].Stop()
 	code, _, errOut = d.run("backup", "-f", filepath.Join(dir, "none.db"))
-	if code != exitError {
+	if code != cli.ExitError {
 		t.Errorf("exit code %d with all down", code)
 	}
 	for _, want := range []string{"note: this node's etcd does not run", "cp -a ", "hint: find out why etcd does not run", "crictl logs"} {
@@ -229,7 +231,7 @@ func TestOnNodeCertificates(t *testing.T) {
 	d.wantRows("readable by all", map[string]bool{"a": true}, probe+".key (mode 0644): chmod 600")
 
 	d.issue(pki+"/healthcheck-client", etcdtest.Leaf{CommonName: "soon", NotAfter: time.Now().Add(50 * time.Hour)})
-	if code, out, errOut := d.run("status"); code != exitFindings || !strings.Contains(out, "the client certificate CN=soon ends in 2 days, at ") {
+	if code, out, errOut := d.run("status"); code != cli.ExitFindings || !strings.Contains(out, "the client certificate CN=soon ends in 2 days, at ") {
 		t.Errorf("ends soon: exit code %d, %s%s", code, out, errOut)
 	}
 	if _, out, _ := d.run("backup", "-f", filepath.Join(t.TempDir(), "s.db")); !strings.Contains(out, "warning   the client certificate CN=soon ends in 2 days") {
@@ -241,7 +243,7 @@ func TestOnNodeCertificates(t *testing.T) {
 
 	d.issue("etc/kubernetes/pki/apiserver-etcd-client", etcdtest.Expired("apiserver"))
 	code, _, errOut := d.run("status")
-	if code != exitError || !strings.Contains(errOut, probe+".crt ended at") || !strings.Contains(errOut, "hint: renew it") {
+	if code != cli.ExitError || !strings.Contains(errOut, probe+".crt ended at") || !strings.Contains(errOut, "hint: renew it") {
 		t.Errorf("all ended: exit code %d, %s", code, errOut)
 	}
 	for _, name := range []string{pki + "/healthcheck-client.key", "etc/kubernetes/pki/apiserver-etcd-client.key"} {
@@ -250,7 +252,7 @@ func TestOnNodeCertificates(t *testing.T) {
 		}
 	}
 	code, _, errOut = d.run("status")
-	if code != exitError || !strings.Contains(errOut, probe+".key: no such file") || !strings.Contains(errOut, "hint: use matching files for --cacert") {
+	if code != cli.ExitError || !strings.Contains(errOut, probe+".key: no such file") || !strings.Contains(errOut, "hint: use matching files for --cacert") {
 		t.Errorf("no key: exit code %d, %s", code, errOut)
 	}
 	if err := os.Remove(filepath.Join(d.root, pki, "ca.crt")); err != nil {
@@ -263,13 +265,13 @@ func TestOnNodeCertificates(t *testing.T) {
 	d.write(pki+"/healthcheck-client.crt", "")
 	d.write(pki+"/healthcheck-client.key", "")
 	code, _, errOut = d.run("status")
-	if code != exitError || !strings.Contains(errOut, probe+".crt is empty") {
+	if code != cli.ExitError || !strings.Contains(errOut, probe+".crt is empty") {
 		t.Errorf("empty pair: exit code %d, %s", code, errOut)
 	}
 	d.issue("given", etcdtest.Leaf{})
 	given := filepath.Join(d.root, "given")
 	code, out, errOut := d.run("status", "--cacert", filepath.Join(d.root, pki, "ca.crt"), "--cert", given+".crt", "--key", given+".key")
-	if code != exitOK || !strings.Contains(out, "1 of 1 members") {
+	if code != cli.ExitOK || !strings.Contains(out, "1 of 1 members") {
 		t.Errorf("flags: exit code %d, %s%s", code, out, errOut)
 	}
 }
@@ -290,7 +292,7 @@ func TestOnNodeVerifiesNames(t *testing.T) {
 	d.write(pki+"/ca.crt", string(cluster.Authority.PEM))
 	d.issue(pki+"/healthcheck-client", etcdtest.Leaf{})
 	code, out, errOut := d.run("status")
-	if code != exitFindings || !strings.Contains(out, "another name") || !strings.Contains(errOut, "subjectAltName") {
+	if code != cli.ExitFindings || !strings.Contains(out, "another name") || !strings.Contains(errOut, "subjectAltName") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 }
@@ -298,11 +300,11 @@ func TestOnNodeVerifiesNames(t *testing.T) {
 func TestOnNodeErrors(t *testing.T) {
 	d := nodeDisk{t: t, root: t.TempDir()}
 	code, _, errOut := d.run("status")
-	if code != exitNotFound || !strings.Contains(errOut, filepath.Join(d.root, "etc/kubernetes/manifests")) || !strings.Contains(errOut, "hint: run it on a control plane node") {
+	if code != cli.ExitNotFound || !strings.Contains(errOut, filepath.Join(d.root, "etc/kubernetes/manifests")) || !strings.Contains(errOut, "hint: run it on a control plane node") {
 		t.Errorf("empty disk: exit code %d, %s", code, errOut)
 	}
 	d.root += "/none"
-	if code, _, errOut := d.run("backup"); code != exitError || !strings.Contains(errOut, d.root) {
+	if code, _, errOut := d.run("backup"); code != cli.ExitError || !strings.Contains(errOut, d.root) {
 		t.Errorf("no disk: exit code %d, %s", code, errOut)
 	}
 }
@@ -314,9 +316,9 @@ func TestOnNodeFlags(t *testing.T) {
 		{"--on-node --all-etcd", "--all-etcd and --on-node"},
 		{"--node-root /mnt", "--node-root works only with --on-node"},
 	} {
-		s, _, errOut := testSession(nil)
-		code := s.execute(t.Context(), newRootCommand(s), append([]string{"status"}, strings.Fields(test.args)...))
-		if code != exitUsage || !strings.Contains(errOut.String(), test.want) {
+		s, _, errOut := clitest.NewSession(nil)
+		code := s.Execute(t.Context(), newRootCommand(s), append([]string{"status"}, strings.Fields(test.args)...))
+		if code != cli.ExitUsage || !strings.Contains(errOut.String(), test.want) {
 			t.Errorf("%s: exit code %d, %s", test.args, code, errOut)
 		}
 	}

@@ -5,27 +5,29 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 // What people type before they read the help does what they mean.
 func TestTypedFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
-	_, reach := upkeepCluster(t, etcdtest.Options{})
+	_, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	for _, test := range []struct {
 		line string
 		code int
 		made string // file
 		want string // expected in the output
 	}{
-		{"backup snapshot.db", exitOK, "snapshot.db", "snapshot.db"},
-		{"snapshot save saved.db", exitOK, "saved.db", "saved.db"},
-		{"backup snapshot.db -f other.db", exitUsage, "", "both other.db and snapshot.db are given"},
-		{"backup s3://bucket/etcd", exitUsage, "", "--recipient"},
-		{"backup s3://bucket/etcd --archive s3://bucket/other", exitUsage, "", "both s3://bucket/other and s3://bucket/etcd"},
-		{"backup main events", exitUsage, "", `"events": only one etcd cluster`},
-		{"status -A", exitUsage, "", "omit --etcd, --all-etcd"},
-		{"tail -f --from 1h", exitUsage, "", "--from and --to work only with --archive"},
+		{"backup snapshot.db", cli.ExitOK, "snapshot.db", "snapshot.db"},
+		{"snapshot save saved.db", cli.ExitOK, "saved.db", "saved.db"},
+		{"backup snapshot.db -f other.db", cli.ExitUsage, "", "both other.db and snapshot.db are given"},
+		{"backup s3://bucket/etcd", cli.ExitUsage, "", "--recipient"},
+		{"backup s3://bucket/etcd --archive s3://bucket/other", cli.ExitUsage, "", "both s3://bucket/other and s3://bucket/etcd"},
+		{"backup main events", cli.ExitUsage, "", `"events": only one etcd cluster`},
+		{"status -A", cli.ExitUsage, "", "omit --etcd, --all-etcd"},
+		{"tail -f --from 1h", cli.ExitUsage, "", "--from and --to work only with --archive"},
 	} {
 		code, out, errOut := upkeep(t.Context(), test.line, reach)
 		if code != test.code || !strings.Contains(out+errOut, test.want) {

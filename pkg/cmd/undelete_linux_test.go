@@ -10,10 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
@@ -23,7 +23,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 		t.Skip("slow, so only in make test-all: waits for ten seconds")
 	}
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	const key = "/registry/namespaces/shop"
 	for _, deleted := range []*metav1.Time{nil, {Time: time.Now()}} {
@@ -32,7 +32,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	inner, outer := openTerminal(t)
+	inner, outer := clitest.OpenTerminal(t)
 	if _, err := outer.WriteString("y\nn\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -43,34 +43,13 @@ func TestUndeleteAsksAgain(t *testing.T) {
 			}
 		}
 	}()
-	s, out, _ := testSession(nil)
+	s, out, _ := clitest.NewSession(nil)
 	s.In, s.ErrOut = inner, inner
-	code := s.execute(t.Context(), newRootCommand(s), slices.Concat([]string{"undelete", "ns/shop"}, reach))
-	if code != exitError || !strings.Contains(out.String(), "comes back") {
+	code := s.Execute(t.Context(), newRootCommand(s), slices.Concat([]string{"undelete", "ns/shop"}, reach))
+	if code != cli.ExitError || !strings.Contains(out.String(), "comes back") {
 		t.Errorf("code %d, %s", code, out)
 	}
 	if got, err := raw.Get(t.Context(), key); err != nil || len(got.Kvs) != 0 {
 		t.Errorf("it was written back, though the second answer was no: %v", err)
-	}
-}
-
-func TestUndeleteWrapsItsNotes(t *testing.T) {
-	inner, outer := openTerminal(t)
-	s, _, _ := testSession(map[string]string{"COLUMNS": "60"})
-	s.ErrOut = inner
-	u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}, cluster: &connect.Cluster{}}
-	if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1), DeletedAt: new(time.Now())}); err != nil {
-		t.Fatal(err)
-	}
-	s.notice("end")
-	notes := 0
-	for lines := bufio.NewScanner(outer); lines.Scan() && lines.Text() != "end"; {
-		notes += strings.Count(lines.Text(), "note:")
-		if len(lines.Text()) > 60 {
-			t.Errorf("too long: %s", lines.Text())
-		}
-	}
-	if notes != 2 {
-		t.Errorf("%d notes, want 2", notes)
 	}
 }

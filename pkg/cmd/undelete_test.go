@@ -13,6 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
@@ -33,7 +35,7 @@ func TestUndeleteUsage(t *testing.T) {
 		"undelete ns/a --endpoints ftp://a":                 "neither http nor https",
 		"undelete ns/a --on-node --endpoints http://a:2379": "can't be combined",
 	} {
-		if code, _, stderr := upkeep(t.Context(), args, nil); code != exitUsage || !strings.Contains(stderr, want) {
+		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
 		}
 	}
@@ -42,13 +44,13 @@ func TestUndeleteUsage(t *testing.T) {
 // Several objects come back by a label or by their names, from the running etcd, a snapshot file or an archive.
 func TestUndeleteSelected(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	dir := t.TempDir()
 	file, archive := filepath.Join(dir, "s.db"), filepath.Join(dir, "archive")
 	run := func(args ...string) (int, string, string) {
-		s, out, errOut := testSession(map[string]string{"XDG_CACHE_HOME": dir, "HOME": dir})
-		code := s.execute(t.Context(), newRootCommand(s), slices.Concat(args, reach))
+		s, out, errOut := clitest.NewSession(map[string]string{"XDG_CACHE_HOME": dir, "HOME": dir})
+		code := s.Execute(t.Context(), newRootCommand(s), slices.Concat(args, reach))
 		return code, out.String(), errOut.String()
 	}
 	names := []string{"a", "b", "c"}
@@ -59,7 +61,7 @@ func TestUndeleteSelected(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{"backup", "-f", file}, {"backup", "--archive", archive, "--archive-name", "a", "--no-encryption"}} {
-		if code, _, stderr := run(args...); code != exitOK {
+		if code, _, stderr := run(args...); code != cli.ExitOK {
 			t.Fatalf("%q: code %d, %s", args, code, stderr)
 		}
 	}
@@ -72,12 +74,12 @@ func TestUndeleteSelected(t *testing.T) {
 			if _, err := raw.Compact(t.Context(), gone.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, stderr := run("undelete", "ns", "-l", "team=web", "--yes"); code != exitError || !strings.Contains(stderr, "no deletion found since") {
+			if code, _, stderr := run("undelete", "ns", "-l", "team=web", "--yes"); code != cli.ExitError || !strings.Contains(stderr, "no deletion found since") {
 				t.Errorf("%q: after the compaction: code %d, %s", flags, code, stderr)
 			}
 		}
 		code, out, stderr := run(slices.Concat([]string{"undelete", "ns", "--yes", "--wait", "0"}, flags)...)
-		if code != exitOK || !strings.Contains(out, "are back: 2 objects") {
+		if code != cli.ExitOK || !strings.Contains(out, "are back: 2 objects") {
 			t.Errorf("%q: code %d, %s%s", flags, code, out, stderr)
 		}
 	}
@@ -86,7 +88,7 @@ func TestUndeleteSelected(t *testing.T) {
 // A command that did not bring back what it was asked for fails.
 func TestUndeleteNothing(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	write := func(path, value string) {
 		t.Helper()
@@ -108,7 +110,7 @@ func TestUndeleteNothing(t *testing.T) {
 		"undelete ns/shop --yes --at 3": "there is nothing to bring back",
 	} {
 		code, out, stderr := upkeep(t.Context(), args, reach)
-		if code != exitError || !strings.Contains(out, want) || !strings.Contains(stderr, "still deleted: namespaces shop: it ") {
+		if code != cli.ExitError || !strings.Contains(out, want) || !strings.Contains(stderr, "still deleted: namespaces shop: it ") {
 			t.Errorf("%s: code %d, %s%s", args, code, out, stderr)
 		}
 	}
@@ -118,7 +120,7 @@ func TestUndeleteNothing(t *testing.T) {
 // snapshot file or an archive.
 func TestUndelete(t *testing.T) {
 	t.Parallel()
-	cluster, reach := upkeepCluster(t, etcdtest.Options{})
+	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
 	const key, settings = "/registry/namespaces/shop", "/registry/configmaps/shop/settings"
 	write := func(name string, value []byte) {
@@ -136,18 +138,18 @@ func TestUndelete(t *testing.T) {
 	dir := t.TempDir()
 	file, archive := filepath.Join(dir, "s.db"), filepath.Join(dir, "archive")
 	run := func(args ...string) (int, string, string) {
-		s, out, errOut := testSession(map[string]string{"XDG_CACHE_HOME": dir, "HOME": dir})
-		code := s.execute(t.Context(), newRootCommand(s), slices.Concat(args, reach))
+		s, out, errOut := clitest.NewSession(map[string]string{"XDG_CACHE_HOME": dir, "HOME": dir})
+		code := s.Execute(t.Context(), newRootCommand(s), slices.Concat(args, reach))
 		return code, out.String(), errOut.String()
 	}
 	for _, args := range [][]string{{"backup", "-f", file}, {"backup", "--archive", archive, "--archive-name", "a", "--no-encryption"}} {
-		if code, _, stderr := run(args...); code != exitOK {
+		if code, _, stderr := run(args...); code != cli.ExitOK {
 			t.Fatalf("%q: code %d, %s", args, code, stderr)
 		}
 	}
 	code, _, stderr := upkeep(t.Context(), "restore", []string{"--from-file", file, "--out-dir", filepath.Join(dir, "restored")})
 	members, _ := filepath.Glob(filepath.Join(dir, "restored", "*", "member"))
-	if code != exitOK || len(members) == 0 {
+	if code != cli.ExitOK || len(members) == 0 {
 		t.Fatalf("restore: code %d, %s", code, stderr)
 	}
 	data := filepath.Dir(members[0])
@@ -172,7 +174,7 @@ func TestUndelete(t *testing.T) {
 			if _, err := raw.Compact(t.Context(), head.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, stderr := run(undelete...); code != exitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") ||
+			if code, _, stderr := run(undelete...); code != cli.ExitError || !strings.Contains(stderr, "was not deleted in the time that etcd remembers") ||
 				!strings.Contains(stderr, "since 2026-07-25") || !strings.Contains(stderr, "agent install") {
 				t.Errorf("%s: after the compaction: code %d, %s", name, code, stderr)
 			}
@@ -181,7 +183,7 @@ func TestUndelete(t *testing.T) {
 			t.Errorf("it does not say how long there is time: %s%s", out, stderr)
 		}
 		code, out, stderr := run(slices.Concat(undelete, flags)...)
-		if code != exitOK || !strings.Contains(out, "namespace shop is back: 2 objects") {
+		if code != cli.ExitOK || !strings.Contains(out, "namespace shop is back: 2 objects") {
 			t.Errorf("%s: code %d, %s%s", name, code, out, stderr)
 		}
 		if !strings.Contains(stderr, "audit log") || strings.Contains(stderr, "etcd may forget") != (flags == nil) {

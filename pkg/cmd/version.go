@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -65,7 +66,7 @@ func readBuild() build {
 }
 
 // newVersionCommand builds "kubectl etcd version".
-func newVersionCommand(s *session) *cobra.Command {
+func newVersionCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Show the version",
@@ -75,17 +76,17 @@ func newVersionCommand(s *session) *cobra.Command {
 	}
 }
 
-func printVersion(s *session, b build) error {
-	if s.format.Structured() {
-		return s.format.Print(s.Out, render.Object{Kind: "Version", Name: binaryName, Value: b})
+func printVersion(s *cli.Session, b build) error {
+	if s.Format.Structured() {
+		return s.Format.Print(s.Out, render.Object{Kind: "Version", Name: cli.BinaryName, Value: b})
 	}
-	screen := s.screen()
+	screen := s.Screen()
 	commit := b.Commit
 	if b.Modified {
 		commit += " (modified)"
 	}
 	for _, line := range [][2]string{
-		{binaryName, b.Version}, {"commit", commit}, {"committed", b.CommitTime},
+		{cli.BinaryName, b.Version}, {"commit", commit}, {"committed", b.CommitTime},
 		{"go", fmt.Sprintf("%s %s", b.Go, b.Platform)},
 		{"etcd client", b.EtcdClient}, {"etcd server", b.EtcdServer}, {"client-go", b.Kubernetes},
 		{"relay image", b.RelayImage},

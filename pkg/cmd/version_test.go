@@ -4,6 +4,9 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
 func TestVersionIsTheStampElseWhatGoRecorded(t *testing.T) {
@@ -14,8 +17,8 @@ func TestVersionIsTheStampElseWhatGoRecorded(t *testing.T) {
 	defer func(before string) { version = before }(version)
 	version = "v1.2.3"
 	for _, args := range [][]string{{"--version"}, {"version", "-o", "jsonpath=kubectl-etcd {.version}{'\\n'}"}} {
-		s, out, errOut := testSession(nil)
-		if code := s.execute(t.Context(), newRootCommand(s), args); code != exitOK || out.String() != "kubectl-etcd v1.2.3\n" {
+		s, out, errOut := clitest.NewSession(nil)
+		if code := s.Execute(t.Context(), newRootCommand(s), args); code != cli.ExitOK || out.String() != "kubectl-etcd v1.2.3\n" {
 			t.Errorf("%v: code %d, %q, %q", args, code, out, errOut)
 		}
 	}

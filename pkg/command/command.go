@@ -2,7 +2,7 @@
 //
 // Errors and hints often name the command to run next. The package that writes the message knows
 // the command, but not the flags with which the user selected the cluster and the archive. So a
-// [Text] keeps its commands apart from its words, and pkg/cmd adds the flags before it prints it.
+// [Text] keeps its commands apart from its words, and internal/cli adds the flags before it prints it.
 package command
 
 import (

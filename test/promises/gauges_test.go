@@ -7,7 +7,7 @@ import (
 )
 
 // TestPromisedGauges lists the names of the agent's gauges. Some appear only after a gap or a failed proof, so the
-// registry that TestPromisedAgentMetrics of pkg/cmd reads doesn't have them all.
+// registry that TestPromisedAgentMetrics of agentcmd reads doesn't have them all.
 func TestPromisedGauges(t *testing.T) {
 	t.Parallel()
 	var names []string

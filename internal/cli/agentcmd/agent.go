@@ -1,0 +1,269 @@
+package agentcmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const agentExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  kubectl etcd agent install s3://bucket/etcd
+
+  # Who writes, how far is the backup, and when was it proven?
+  kubectl etcd agent status`
+
+const agentLong = `The agent backs up etcd from inside the cluster: a full backup every 30 minutes, and each change
+within 10 seconds.
+
+Each control plane node has an agent. One of them writes, and another takes over if it stops. They
+have no permissions in Kubernetes, and know only the public key of the archive.`
+
+const agentName = "kubectl-etcd-agent"
+
+// agentOptions describe an agent, for "kubectl etcd agent install" and "manifest".
+type agentOptions struct {
+	backupcmd.Options
+	agentDefrag
+	image, name, space, envFrom, signFrom string
+	serviceAccount, node                  string
+	port                                  int
+	proveEvery                            time.Duration
+
+	place store.Location
+}
+
+// NewAgentCommand builds "kubectl etcd agent".
+func NewAgentCommand(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample, GroupID: cli.GroupBackup,
+		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s), newAgentRunCommand(s))
+	return c
+}
+
+func newAgentOptions(s *cli.Session) agentOptions {
+	return agentOptions{Options: backupcmd.Options{Target: cli.NewTarget(s), AbortAtQuota: "90%", Now: time.Now}}
+}
+
+// addAgentFlags adds the flags that install and manifest share, besides those of the backup.
+func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
+	o.addAgentName(flags)
+	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
+	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with the key to sign backups with, in its field sign-key")
+	flags.StringVar(&o.node, "node", "", "run the agent only on this control plane `NODE`")
+	addDaemonFlags(flags, &o.port, &o.proveEvery)
+}
+
+func (o *agentOptions) addAgentName(flags *pflag.FlagSet) {
+	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet")
+	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents")
+}
+
+// addDaemonFlags adds the flags that only a running agent has.
+func addDaemonFlags(flags *pflag.FlagSet, port *int, proveEvery *time.Duration) {
+	flags.IntVar(port, "agent-port", agent.DefaultPort, "`PORT` on each node's loopback address at which its agent answers")
+	flags.DurationVar(proveEvery, "prove-every", 24*time.Hour, "`TIME` between the proofs that the backup can be restored; 0 for none")
+}
+
+// checkDaemonFlags checks the values of addDaemonFlags.
+func checkDaemonFlags(port int, proveEvery time.Duration) error {
+	switch {
+	case port < 1 || port > 65535:
+		return cli.AgainWithout(cli.Usagef("--agent-port %d is not a port: use 1 to 65535, or leave it out", port), "--agent-port", "--yes")
+	case proveEvery != 0 && proveEvery < backupcmd.MinEvery:
+		return cli.Usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, backupcmd.MinEvery).Hint(
+			"run this: %s", rerun.Set("--prove-every", rerun.Duration))
+	}
+	return nil
+}
+
+// completeAgent checks the flags for the backup. Without a retention rule, it keeps 48 hours and 14 days.
+func (o *agentOptions) completeAgent() (err error) {
+	if o.Take(o.Getenv); o.Location == "" {
+		return cli.Usagef("--archive is missing: say where to store the backups").Hint("run this: %s", rerun.Set("--archive", rerun.Location))
+	}
+	if o.place, err = store.ParseLocation(o.Location); err != nil {
+		return err
+	}
+	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hint(
+			"run this: %s", rerun.Set("--archive", rerun.Location).Without(o.Location))
+	}
+	if _, err := metricsPort(o.Metrics); err != nil {
+		return err
+	}
+	if err := o.CompleteSchedule(); err != nil {
+		return err
+	}
+	if o.Keep.Rules.IsZero() && !o.Keep.All {
+		o.Keep.Within, o.Keep.Rules.Daily = "48h", 14
+	}
+	return checkDaemonFlags(o.port, o.proveEvery)
+}
+
+// metricsPort returns the port of --metrics, or 0 without that flag.
+func metricsPort(address string) (int, error) {
+	if address == "" {
+		return 0, nil
+	}
+	_, text, _ := net.SplitHostPort(address) // then text is empty
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || port == 0 {
+		return 0, cli.Usagef("--metrics %q is not an address with a port, such as :9979", address).Hint("run this: %s", rerun.Set("--metrics", rerun.Address))
+	}
+	return int(port), nil
+}
+
+// options returns the description of the agents of a cluster.
+func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k *connect.Kubernetes) (agent.Options, store.ArchiveID, error) {
+	id, uid, err := o.ArchiveIdentity(ctx, cluster.Name, k)
+	if err != nil {
+		return agent.Options{}, id, err
+	}
+	if err := id.Validate(); err != nil {
+		return agent.Options{}, id, cli.BadArchiveName(err)
+	}
+	files := nodeFilesOf(cluster)
+	if files == nil {
+		return agent.Options{}, id, cli.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
+			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
+				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
+	}
+	if nodes := facts.AgentsEtcd(cluster).Nodes; o.node != "" && !slices.Contains(nodes, o.node) {
+		return agent.Options{}, id, cli.Usagef("--node %s has no member of etcd %s", o.node, cluster.Name).Hint(
+			"choose one of %s: %s", strings.Join(nodes, ", "), rerun.Set("--node", rerun.Node))
+	}
+	ca, err := source.ReadCA(o.CAFile)
+	if err != nil {
+		return agent.Options{}, id, err
+	}
+	if o.SignKey != "" && o.signFrom == "" {
+		o.Noticef("warning: the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
+			o.SignKey, command.Quote(o.space), command.Quote(o.SignKey))
+	}
+	metrics, _ := metricsPort(o.Metrics) // checked before
+	return agent.Options{
+		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
+		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node,
+		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca),
+		Args: o.args(cluster, id.Name, id.Etcd, uid),
+	}, id, nil
+}
+
+// agentsCluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
+// found would get no agent.
+func agentsCluster(ctx context.Context, t *cli.Target) (discover.Cluster, *connect.Kubernetes, error) {
+	k, err := t.Find(ctx)
+	if err != nil {
+		return discover.Cluster{}, nil, err
+	}
+	cluster, err := k.One()
+	if err != nil {
+		return discover.Cluster{}, nil, err
+	}
+	for _, note := range k.Notes {
+		t.Noticef("note: %s", note)
+	}
+	return cluster, k, nil
+}
+
+// nodeFilesOf returns the certificate files of any member: they have the same paths on all nodes of a cluster.
+func nodeFilesOf(c discover.Cluster) *discover.NodeFiles {
+	for _, pod := range c.Pods {
+		if pod.NodeFiles != nil {
+			return pod.NodeFiles
+		}
+	}
+	return nil
+}
+
+// usualPort returns the port of an etcd's agents. status --on-node relies on the main one's.
+func usualPort(c discover.Cluster) int {
+	if c.Name == "main" {
+		return agent.DefaultPort
+	}
+	return agent.DefaultPort - 1
+}
+
+// args returns the arguments of the backup, which runs without Kubernetes.
+func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
+	args := []string{"--endpoints", ownMember(c), "--archive", o.place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	if uid != "" {
+		args = append(args, "--cluster-uid", uid)
+	}
+	args = append(args, "--every", shortDuration(o.Every), "--flush", shortDuration(o.Flush), "--prove-every", shortDuration(o.proveEvery),
+		"--spool-max", o.SpoolMax, "--rate", o.Rate)
+	for _, r := range o.Recipients {
+		for _, key := range publicKeys(r) {
+			args = append(args, "--recipient", key)
+		}
+	}
+	if o.NoEncryption {
+		args = append(args, "--no-encryption")
+	}
+	if o.Metrics != "" {
+		args = append(args, "--metrics", o.Metrics)
+	}
+	return append(args, o.Keep.Args()...)
+}
+
+// shortDuration writes a duration without its zero parts: 30m, and not 30m0s.
+func shortDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// ownMember returns the URL at which a pod on a node's network reaches that node's member.
+func ownMember(c discover.Cluster) string {
+	if len(c.Pods) == 0 {
+		return ""
+	}
+	scheme := "http://"
+	if c.Pods[0].TLS {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Pods[0].ClientPort))
+}
+
+// publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
+// exist in the pod. Both have already been parsed.
+func publicKeys(recipient string) (keys []string) {
+	content, err := os.ReadFile(recipient)
+	if err != nil {
+		return []string{recipient}
+	}
+	for _, line := range strings.Split(string(content), "\n") {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			keys = append(keys, line)
+		}
+	}
+	return keys
+}

@@ -1,0 +1,221 @@
+package agentcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const installExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  kubectl etcd agent install s3://bucket/etcd
+
+  # Change a setting, or upgrade to this version; all other settings stay
+  kubectl etcd agent install --keep-within 7d --keep-daily 30`
+
+const installLong = `Starts the continuous backup on the control plane nodes, and ends when the first backup was read back.
+
+It tries the store, shows its plan, and asks. It creates the private key archive-key.txt, unless that
+file exists or you give --recipient. It copies your keys for the store into a Secret, unless you give
+--env-from or --service-account. Without an image, it copies this program to the nodes.
+
+By default, every change is kept for 48 hours, and one full backup per day for 14 days.
+
+Run it again to change settings, to upgrade, after a node has joined, or to replace the single agent
+of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are;
+all --keep rules count as one setting.
+
+LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
+or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
+
+// installOptions are the options of "kubectl etcd agent install".
+type installOptions struct {
+	agentOptions
+	flags                         *pflag.FlagSet
+	yes, copyCredentials, untried bool
+
+	key archiveKey
+}
+
+func newAgentInstallCommand(s *cli.Session) *cobra.Command {
+	return (&installOptions{agentOptions: newAgentOptions(s)}).command()
+}
+
+func (o *installOptions) command() *cobra.Command {
+	c := &cobra.Command{
+		Use: "install [LOCATION]", Short: "Start or change the continuous backup", Long: installLong, Example: installExample,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	o.flags = c.Flags()
+	cli.AddYes(o.flags, &o.yes)
+	o.flags.BoolVar(&o.DryRun, "dry-run", false, "try the store and show the plan, and change nothing")
+	o.flags.StringVar(&o.image, "image", o.ReleaseImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
+	o.flags.StringArrayVar(&o.Identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+cli.IdentityEnv+")")
+	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
+	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
+	o.addAgentFlags(o.flags)
+	o.addDefrag(o.flags, "add a CronJob that defragments the members that need it")
+	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
+	o.AddArchiveFlags(settings)
+	settings.VisitAll(func(f *pflag.Flag) {
+		if f.Usage = strings.TrimPrefix(f.Usage, "with --follow: "); !slices.Contains([]string{"follow", "dry-run", "scratch-dir", "cluster-uid"}, f.Name) {
+			o.flags.AddFlag(f)
+		}
+	})
+	o.AddFlags(o.flags)
+	return c
+}
+
+func (o *installOptions) complete(args []string) error {
+	if len(args) > 0 && o.Location != "" {
+		return cli.AgainWithout(cli.Usagef("both %s and --archive name a location: leave out one", cli.WithoutPassword(args[0])), "--archive", "--yes")
+	}
+	if len(args) > 0 {
+		o.Location = args[0]
+	}
+	if o.copyCredentials && (o.envFrom != "" || o.serviceAccount != "") {
+		return cli.AgainWithout(cli.Usagef("--copy-credentials can't be combined with --env-from or --service-account: leave out one"), "--copy-credentials", "--yes")
+	}
+	return completeInCluster(&o.Target)
+}
+
+func (o *installOptions) run(ctx context.Context) (err error) {
+	site, err := o.openSite(ctx, o.flags)
+	if err != nil {
+		return err
+	}
+	defer site.close(ctx)
+	if err := o.settle(site); err != nil {
+		return err
+	}
+	request, err := o.request(ctx, site)
+	if bucket := request.Store.Bucket; bucket != nil {
+		defer func() { err = errors.Join(err, bucket.Close()) }()
+	}
+	if err != nil {
+		return err
+	}
+	plan, err := site.Plan(ctx, request, site.installed)
+	if err != nil {
+		return err
+	}
+	if o.DryRun && o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan})
+	}
+	screen := o.PlanScreen()
+	o.viewPlan(screen, site, plan, replacedSettings(site.installed, request.Options))
+	cli.UpkeepFlags{DryRun: o.DryRun}.NothingDone(screen, false, nil)
+	if err := screen.Flush(); err != nil || o.DryRun {
+		return err
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()), o.yes); err != nil {
+		return err
+	}
+	if err := o.key.save(o.Session); err != nil {
+		return err
+	}
+	result, err := site.Install(ctx, plan)
+	if err != nil {
+		if ctx.Err() != nil {
+			o.NoticeWrapped("note: the nodes may already have the program, and agents may run. Run this again to finish")
+		}
+		return site.explain(err)
+	}
+	return o.print(result)
+}
+
+// request tries the store, and returns what to install. The caller closes its bucket, also after an error.
+func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.Request, err error) {
+	options, id, err := o.options(ctx, site.cluster, site.k)
+	if err != nil {
+		return r, err
+	}
+	if o.CAFile == "" {
+		options.StoreCA = site.installed.Options().StoreCA
+	}
+	r = agent.Request{
+		Options: options, Program: o.NodeProgram(o.Program), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
+		CopyIfNotPulled: !o.flags.Changed("image"), HasKey: o.NoEncryption || len(o.key.identities) > 0,
+	}
+	if r.Program != "" && !o.flags.Changed("image") {
+		r.Options.Image = ""
+	}
+	if o.defrag {
+		if err := refuseOwnedDefrag(site.cluster); err != nil {
+			return r, err
+		}
+		r.DefragSchedule, r.DefragArgs = o.schedule, o.defragArgs(o.flags, site.cluster)
+	}
+	o.NoticeTTY("trying the store %s", o.place)
+	r.Store, err = site.TryStore(ctx, agent.StoreRequest{Location: o.place, Options: options, Untried: o.untried, NeverDeletes: o.Keep.All})
+	if err != nil {
+		return r, o.explainStore(err)
+	}
+	if r.Store.Bucket == nil {
+		return r, nil
+	}
+	if r.Archive, err = store.NewArchive(r.Store.Bucket, id, store.Keys{Identities: o.key.identities}); err != nil {
+		return r, err
+	}
+	if earlier, _ := r.Archive.Timelines(ctx); len(earlier) > 0 && o.key.fresh != nil {
+		r.Store.Warnings = append(r.Store.Warnings, "the archive has earlier backups, which the new key doesn't open: keep their key too")
+	}
+	return r, nil
+}
+
+// explainStore adds the hints that only install has to a failure of the store.
+func (o *installOptions) explainStore(err error) error {
+	hints := cli.StoreRules.Hints(cli.Failure{Err: err})
+	switch {
+	case errors.Is(err, store.ErrUnreachable):
+		hints = append(hints, command.Textf("if only the nodes can reach it: %s", rerun.Add("--skip-store-check")))
+	case errors.Is(err, store.ErrNoKeys), errors.Is(err, store.ErrNoStaticKeys):
+		hints = append(hints, otherCredentials...)
+	case hints != nil && o.envFrom != "" && !o.flags.Changed("env-from"):
+		hints = append(hints, command.Textf("these were the installed agent's keys; to replace them with yours: %s", rerun.Add("--copy-credentials")))
+	case hints == nil:
+		return err
+	}
+	return cli.WithHints(fmt.Errorf("%w; nothing was changed", err), hints...)
+}
+
+// otherCredentials are the ways to give an agent credentials that are not the caller's.
+var otherCredentials = []command.Text{
+	command.Textf("to use keys in a Secret: %s", rerun.Set("--env-from", rerun.Secret).Without("--copy-credentials")),
+	command.Textf("to use a workload identity: %s", rerun.Set("--service-account", rerun.Account).Without("--copy-credentials")),
+}
+
+func (o *installOptions) print(result *agent.Result) error {
+	if o.Format.Structured() {
+		if err := o.Format.Print(o.Out, render.Object{Kind: "AgentInstallation", Name: result.Plan.Name, Value: result}); err != nil {
+			return err
+		}
+	} else {
+		screen := o.Screen()
+		o.viewInstalled(screen, result)
+		if err := screen.Flush(); err != nil {
+			return err
+		}
+	}
+	if len(result.Missing) > 0 {
+		return cli.ExitWith(cli.ExitFindings)
+	}
+	return nil
+}

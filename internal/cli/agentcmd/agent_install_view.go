@@ -1,0 +1,90 @@
+package agentcmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// viewPlan shows what install will do.
+func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan, replaced []string) {
+	verb := "install"
+	if p.Updates || p.Replaces {
+		verb = "update"
+	}
+	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name), Tone: render.Strong})
+	views.Fact(s, "archive", "%s", o.place)
+	views.Fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
+	views.Fact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
+	views.Fact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
+	if len(replaced) > 0 {
+		views.Fact(s, "no longer", "%s", strings.Join(replaced, ", "))
+	}
+	if o.Metrics != "" {
+		views.Fact(s, "metrics", "on %s of each node, without a login", o.Metrics)
+	}
+	switch {
+	case p.Secret != "":
+		views.Fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
+	case o.envFrom != "":
+		views.Fact(s, "login", "the keys in Secret %s", o.envFrom)
+	case o.serviceAccount != "":
+		views.Fact(s, "login", "service account %s; only the agents can try it", o.serviceAccount)
+	}
+	views.Fact(s, "agents", "DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", "))
+	if p.FolderNode != "" {
+		views.Fact(s, "folder", "privileged pods check whether the nodes share it; if not, only %s gets an agent", p.FolderNode)
+	}
+	switch {
+	case p.Program != "":
+		views.Fact(s, "program", "temporary privileged pods copy it to %s on each node", nodeprogram.Home)
+	case o.flags.Changed("image"):
+		views.Fact(s, "image", "%s", p.Image)
+	default:
+		views.Fact(s, "image", "%s; if the nodes can't pull it, privileged pods copy this program to them", p.Image)
+	}
+	if p.Replaces {
+		views.Fact(s, "replaces", "Deployment %s, once the new agents write", p.Name)
+	}
+	if p.Defrag != "" {
+		views.Fact(s, "defrag", "a CronJob with the schedule %s", p.Defrag)
+	} else if p.RemovesDefrag {
+		views.Fact(s, "defrag", "its CronJob is deleted")
+	}
+	for _, node := range p.LeftOut {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": node " + node + " or its member of etcd is not ready: run this again when it is"})
+	}
+	for _, warning := range p.Warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+	}
+}
+
+// viewInstalled shows what install has achieved, and ends with its verdict.
+func (o *installOptions) viewInstalled(s *render.Screen, r *agent.Result) {
+	s.Line()
+	if writer, ok := r.Backup.Writer(); ok {
+		views.Fact(s, "writer", "%s", writer.Node)
+	}
+	if r.Proof != nil && r.Proof.Outcome == agent.Passed {
+		views.Fact(s, "proof", "%s", proofLine(r.Proof))
+	}
+	switch {
+	case r.ReadBack == agent.WithKey && !o.NoEncryption:
+		views.Fact(s, "key", "%s opens the backup. Keep it away from the cluster: without it, no backup can be read", o.key.file)
+	case !o.NoEncryption:
+		views.Fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
+	}
+	for _, text := range slices.Concat(r.Warnings, r.Missing) {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + text})
+	}
+	if len(r.Missing) > 0 {
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", but see the warnings", Tone: render.Strong})
+		return
+	}
+	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", and the backup was read back", Tone: render.Strong})
+}

@@ -1,0 +1,137 @@
+package agentcmd
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const manifestExample = `  # Back up continuously into an object store; then apply the file
+  kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml
+
+  # Defragment on Sundays at 3:17, if a member needs it
+  kubectl etcd agent manifest --defrag --schedule "17 3 * * 0" --image IMAGE > defrag.yaml
+
+  # Back up into a folder that is mounted on a node
+  kubectl etcd agent manifest --archive /mnt/etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml`
+
+const manifestLong = `Prints the YAML of the agents' DaemonSet, for GitOps. It is what agent install applies, but it needs
+an image, and nothing is tried or read back.
+
+A folder as archive ties the agent to one node, unless you say with --shared-folder that all control
+plane nodes have mounted the same storage there.
+
+With --defrag the output is a CronJob, by default named kubectl-etcd-defrag, that runs defrag --auto
+on a schedule. Most runs find nothing to do.`
+
+// manifestOptions are the options of "kubectl etcd agent manifest".
+type manifestOptions struct {
+	agentOptions
+	sharedFolder bool
+}
+
+func newAgentManifestCommand(s *cli.Session) *cobra.Command {
+	o := &manifestOptions{agentOptions: newAgentOptions(s)}
+	c := &cobra.Command{
+		Use: "manifest [CLUSTER]", Short: "Print the YAML of the backup agent", Long: manifestLong, Example: manifestExample,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if o.image == "" {
+				return cli.Usagef("--image is missing: build the image with make image in this program's source, and push it to your registry").Hints(
+					command.Textf("run this: %s", rerun.Set("--image", rerun.Image)),
+					command.Textf("or install the agent without an image: %s", cli.InstallAgent))
+			}
+			if o.defrag {
+				return o.runDefrag(c.Context(), c.Flags(), args)
+			}
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context(), c.Flags().Changed("agent-port"))
+		},
+	}
+	flags := c.Flags()
+	flags.StringVar(&o.image, "image", o.ReleaseImage, "container `IMAGE` that contains kubectl-etcd")
+	flags.BoolVar(&o.sharedFolder, "shared-folder", false, "run an agent on each node, because all share the archive's folder")
+	o.addAgentFlags(flags)
+	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
+	o.AddArchiveFlags(flags)
+	o.AddFlags(flags)
+	return c
+}
+
+func (o *manifestOptions) complete(args []string) (err error) {
+	if args, err = cli.TakePlace(args, &o.Location, &o.Location); err != nil {
+		return err
+	}
+	if err := o.Target.Complete(args); err != nil {
+		return err
+	}
+	if err := o.completeAgent(); err != nil || o.DryRun {
+		return err
+	}
+	_, err = o.WriterKeys(o.ArchiveFlags)
+	return err
+}
+
+func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
+	cluster, k, err := agentsCluster(ctx, &o.Target)
+	if err != nil {
+		return err
+	}
+	if !portGiven {
+		o.port = usualPort(cluster)
+	}
+	options, _, err := o.options(ctx, cluster, k)
+	if err != nil {
+		return err
+	}
+	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
+		options.Node = cluster.Pods[0].Node
+		pods, _ := facts.AgentsEtcd(cluster).Pods(ctx, k.Client.CoreV1())
+		if pods = facts.AgentsEtcd(cluster).Own(pods); len(pods) == 1 && pods[0].Spec.NodeName != "" {
+			options.Node = pods[0].Spec.NodeName // it has the archive
+		}
+		o.Noticef("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)
+	}
+	var env map[string]string
+	if o.envFrom != "" {
+		env, _ = agent.SecretEnv(ctx, k.Client.CoreV1(), o.space, o.envFrom) // it may be created later
+	}
+	if options.ClusterDNS = agent.InCluster(ctx, k.Client.CoreV1(), o.place, o.space, env); options.ClusterDNS {
+		o.Noticef("warning: %s", agent.InClusterWarning)
+	}
+	return o.printYAML([]runtime.Object{agent.DaemonSet(options)})
+}
+
+func (o *agentOptions) printYAML(objects []runtime.Object) error {
+	var out bytes.Buffer
+	for i, object := range objects {
+		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
+		if err != nil {
+			return fmt.Errorf("print manifest: %w", err)
+		}
+		delete(fields, "status")
+		b, err := yaml.Marshal(fields)
+		if err != nil {
+			return fmt.Errorf("print manifest: %w", err)
+		}
+		if i > 0 {
+			out.WriteString("---\n")
+		}
+		out.Write(b)
+	}
+	_, err := render.Raw(o.Out).Write(out.Bytes())
+	return err
+}

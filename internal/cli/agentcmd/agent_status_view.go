@@ -1,0 +1,86 @@
+package agentcmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+var agentColumns = []render.Column{{Title: "NODE", Min: 8}, {Title: "AGENT"}, {Title: "POD", Min: 12, Hide: 1}, {Title: "VERSION", Hide: 2}}
+
+// viewAgents shows the agents of a backup, how far it is, and the verdict.
+func viewAgents(s *render.Screen, b agent.Backup, flags command.Flags) {
+	if len(b.Agents) > 0 {
+		table := render.Table{Columns: agentColumns}
+		for _, a := range b.Agents {
+			version := ""
+			if a.Report != nil {
+				version = a.Report.Version
+			}
+			table.Rows = append(table.Rows, []render.Cell{{Text: views.Dash(a.Node)}, agentRole(s, a), {Text: a.Pod}, {Text: views.Dash(version)}})
+		}
+		s.Table(table)
+		s.Line()
+	}
+	if writer, ok := b.Writer(); ok {
+		viewWriter(s, writer.Report)
+		s.Line()
+	}
+	state, summary := views.BackupState(s, b)
+	s.Say(2, state, render.Cell{Text: ": " + summary, Tone: render.Strong})
+	for _, reason := range b.Reasons {
+		s.Item(reason, render.Plain)
+	}
+	views.Fix(s, views.BackupFix(b).With(flags))
+}
+
+func agentRole(s *render.Screen, a agent.Agent) render.Cell {
+	switch r := a.Report; {
+	case a.Down != "":
+		return s.State("down", render.Bad)
+	case r == nil:
+		return s.State("unknown", render.Dim)
+	case r.Writes && r.Problem == "":
+		return s.State("writer", render.Good)
+	case r.Writes:
+		return s.State("writer", render.Warn)
+	case r.Ready:
+		return s.State("standby", render.Good)
+	}
+	return s.State("failing", render.Bad)
+}
+
+func viewWriter(s *render.Screen, r *agent.Report) {
+	views.Fact(s, "archive", "%s, under the name %s", r.Archive, r.Name)
+	if r.Stored != nil {
+		views.Fact(s, "stored", "up to revision %d, %s", r.Stored.Revision, views.Ago(r.Stored.Age))
+	}
+	if r.Waiting > 0 {
+		views.Fact(s, "waiting", "%s with changes, on the disk of %s", etcd.Count(r.Waiting, "file"), r.Node)
+	}
+	if r.Base != nil {
+		views.Fact(s, "full", "last %s, every %s", views.Ago(r.Base.Age), shortDuration(r.Every))
+	}
+	switch p := r.Proofs; {
+	case p.Off:
+		views.Fact(s, "proof", "turned off")
+	case p.Failing():
+		views.Fact(s, "proof", "failed %s", views.Ago(p.Failed.Age))
+	case p.Passed != nil:
+		views.Fact(s, "proof", "passed %s: %s", views.Ago(p.Passed.Age), proofLine(p.Passed))
+	default:
+		views.Fact(s, "proof", "none yet")
+	}
+	if r.Problem != "" {
+		views.Fact(s, "error", "%s", r.Problem)
+	}
+}
+
+func proofLine(p *agent.Proof) string {
+	return fmt.Sprintf("revision %d has the same hash as on %s", p.Revision, strings.Join(p.Agree, ", "))
+}

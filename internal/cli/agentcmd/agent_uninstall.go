@@ -1,0 +1,111 @@
+package agentcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secret,
+the CronJob that defragments, and the program on the nodes.
+
+The archive and your private key stay, so you can still restore from them.`
+
+// uninstallOptions are the options of "kubectl etcd agent uninstall".
+type uninstallOptions struct {
+	agentOptions
+	yes bool
+}
+
+func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
+	o := &uninstallOptions{agentOptions: newAgentOptions(s)}
+	c := &cobra.Command{
+		Use: "uninstall", Short: "Stop the continuous backup; the archive stays", Long: uninstallLong,
+		Example: "  # See what would be removed\n  kubectl etcd agent uninstall --dry-run", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := completeInCluster(&o.Target); err != nil {
+				return err
+			}
+			return o.run(c.Context(), c.Flags())
+		},
+	}
+	cli.AddYes(c.Flags(), &o.yes)
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
+	o.addAgentName(c.Flags())
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error {
+	site, err := o.openSite(ctx, flags)
+	if err != nil {
+		return err
+	}
+	defer site.close(ctx)
+	plan := site.PlanRemoval(site.installed)
+	if len(plan.Objects) == 0 {
+		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
+	}
+	plan.Warnings = site.WaitingChanges(ctx, site.installed)
+	screen := o.PlanScreen()
+	viewRemoval(screen, site.cluster.Name, plan)
+	cli.UpkeepFlags{DryRun: o.DryRun}.NothingDone(screen, false, nil)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if o.DryRun {
+		return o.print(plan, "")
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("Stop backing up etcd %q of context %q?", site.cluster.Name, o.ContextName()), o.yes); err != nil {
+		return err
+	}
+	if plan.Left, err = site.Uninstall(ctx, site.installed); err != nil {
+		if ctx.Err() != nil {
+			o.NoticeWrapped("note: the backup may have stopped. Run this again to finish, or start the backup again with agent install")
+		}
+		return site.explain(err)
+	}
+	return o.print(plan, "the agent is removed; the archive stays")
+}
+
+func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
+	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: stop the continuous backup of etcd %q", etcdName), Tone: render.Strong})
+	views.Fact(s, "deletes", "%s in namespace %s", strings.Join(plan.Objects, ", "), plan.Namespace)
+	if plan.Program != "" {
+		views.Fact(s, "program", "temporary privileged pods remove it from %s on each node", plan.Program)
+	}
+	views.Fact(s, "keeps", "the archive, and your private key")
+	for _, warning := range plan.Warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+	}
+}
+
+// print shows the result. It has no verdict after a dry run.
+func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error) {
+	if len(plan.Left) > 0 {
+		err = cli.ExitWith(cli.ExitFindings)
+	}
+	if o.Format.Structured() {
+		return cmp.Or(o.Format.Print(o.Out, render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}), err)
+	}
+	s := o.Screen()
+	switch {
+	case err != nil:
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+		for _, text := range plan.Left {
+			s.Item(text, render.Plain)
+		}
+	case verdict != "":
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+	}
+	return cmp.Or(s.Flush(), err)
+}

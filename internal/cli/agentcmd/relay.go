@@ -1,0 +1,105 @@
+package agentcmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+)
+
+// Idle timeouts of the relay: one while its caller is connected, and one after all the
+// caller's connections have closed.
+const (
+	relayIdle  = 60 * time.Second
+	relayAlone = 20 * time.Second
+)
+
+const relayExample = `  # What a relay pod runs; --relay fills in the values
+  kubectl-etcd relay --caller sha256/… --member 10.0.0.1:2379 --cacert /etcd/ca --cert /etcd/cert --key /etcd/key`
+
+// relayServerOptions are the options of "kubectl-etcd relay", which runs in a pod on a member's node.
+type relayServerOptions struct {
+	*cli.Session
+	caller   string
+	listen   string
+	lifetime time.Duration
+	files    connect.Files
+	members  []string
+	peers    []string
+
+	pin relay.Pin
+}
+
+// NewRelayCommand builds "kubectl etcd relay", which other commands start.
+func NewRelayCommand(s *cli.Session) *cobra.Command {
+	o := &relayServerOptions{Session: s}
+	c := &cobra.Command{
+		Use:     "relay",
+		Short:   "The node's end of the tunnel, run in a pod by --relay",
+		Example: relayExample,
+		Hidden:  true,
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := o.complete(); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().StringVar(&o.caller, "caller", "", "`PIN` of the only key that may connect")
+	c.Flags().StringVar(&o.listen, "listen", net.JoinHostPort("127.0.0.1", strconv.Itoa(relay.Port)), "`ADDRESS` to listen on")
+	c.Flags().DurationVar(&o.lifetime, "lifetime", time.Hour, "when to end at the latest")
+	c.Flags().StringVar(&o.files.CA, "cacert", "", "CA certificate `FILE` of the members")
+	c.Flags().StringVar(&o.files.Cert, "cert", "", "client certificate `FILE`")
+	c.Flags().StringVar(&o.files.Key, "key", "", "client private key `FILE`")
+	c.Flags().StringSliceVar(&o.members, "member", nil, "address that streams may go to")
+	c.Flags().StringSliceVar(&o.peers, "peer", nil, "address that may be probed")
+	return c
+}
+
+func (o *relayServerOptions) complete() (err error) {
+	if o.pin, err = relay.ParsePin(o.caller); err != nil {
+		return cli.RunThis(cli.Usagef("--caller: %w", err), rerun.Set("--caller", rerun.Any))
+	}
+	if o.files.CA == "" || o.files.Cert == "" || o.files.Key == "" {
+		return cli.RunThis(cli.Usagef("--cacert, --cert and --key are missing: add all three"), rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File))
+	}
+	return nil
+}
+
+// run serves until the relay is no longer used. It prints only its key.
+func (o *relayServerOptions) run(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, o.lifetime)
+	defer cancel()
+	certificate, err := o.files.Read()
+	if err != nil {
+		return err
+	}
+	config, err := certificate.TLSConfig(time.Now())
+	if err != nil {
+		return err
+	}
+	key, err := relay.NewKey()
+	if err != nil {
+		return err
+	}
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", o.listen)
+	if err != nil {
+		return fmt.Errorf("listen: %w", err)
+	}
+	if _, err := fmt.Fprintln(o.Out, relay.LogLine(key.Pin())); err != nil {
+		return err
+	}
+	server := &relay.Server{
+		Key: key, Caller: o.pin, Members: o.members, Peers: o.peers, TLS: config, Idle: relayIdle, Alone: relayAlone,
+	}
+	return server.Serve(ctx, listener)
+}

@@ -1,0 +1,22 @@
+package agentcmd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+)
+
+// Ctrl-C cancels a prompt.
+func TestConfirmInterrupted(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	in, _ := io.Pipe()
+	s.In = in
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := s.Confirm(ctx, "?"); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,199 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"filippo.io/age"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Environment variables that correspond to the archive flags.
+const (
+	ArchiveEnv   = "KUBECTL_ETCD_ARCHIVE"
+	RecipientEnv = "KUBECTL_ETCD_RECIPIENT"
+	IdentityEnv  = "KUBECTL_ETCD_IDENTITY"
+	SignKeyEnv   = "KUBECTL_ETCD_SIGN_KEY"
+	CAFileEnv    = "KUBECTL_ETCD_CA_FILE"
+	TrustedEnv   = "KUBECTL_ETCD_TRUSTED_WRITER"
+)
+
+// ArchiveFlags say where an archive is, how it is encrypted, and who signs it.
+type ArchiveFlags struct {
+	Location     string
+	ArchiveName  string
+	CAFile       string
+	Recipients   []string
+	NoEncryption bool
+	SignKey      string
+	Identities   []string
+	Trusted      []string
+	Timeline     string
+	ScratchDir   string
+}
+
+func (f *ArchiveFlags) AddPlace(flags *pflag.FlagSet) {
+	flags.StringVar(&f.Location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+ArchiveEnv+")")
+	flags.StringVar(&f.ArchiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
+	flags.StringVar(&f.CAFile, "ca-file", "", "CA `FILE` of the archive's object store (or "+CAFileEnv+")")
+}
+
+func (f *ArchiveFlags) AddWriter(flags *pflag.FlagSet) {
+	f.AddPlace(flags)
+	flags.StringArrayVar(&f.Recipients, "recipient", nil, "encrypt with this public `KEY`, or file of keys; repeat it for several (or "+RecipientEnv+")")
+	flags.BoolVar(&f.NoEncryption, "no-encryption", false, "store the archive unencrypted, including all Secrets")
+}
+
+func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
+	f.AddPlace(flags)
+	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the archive; repeat it for several (or "+IdentityEnv+")")
+	flags.StringArrayVar(&f.Trusted, "trusted-writer", nil, "accept only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+TrustedEnv+")")
+	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
+}
+
+func (f *ArchiveFlags) AddScratch(flags *pflag.FlagSet) {
+	flags.StringVar(&f.ScratchDir, "scratch-dir", "", "`DIR` for temporary files, which are encrypted (default the user's cache)")
+}
+
+// Take fills in unset flags from the environment.
+func (f *ArchiveFlags) Take(getenv func(string) string) {
+	if f.Location == "" {
+		f.Location = getenv(ArchiveEnv)
+	}
+	if f.CAFile == "" {
+		f.CAFile = getenv(CAFileEnv)
+	}
+	if len(f.Recipients) == 0 && !f.NoEncryption {
+		f.Recipients = splitList(getenv(RecipientEnv))
+	}
+	if len(f.Identities) == 0 {
+		f.Identities = splitList(getenv(IdentityEnv))
+	}
+	if f.SignKey == "" {
+		f.SignKey = getenv(SignKeyEnv)
+	}
+	if len(f.Trusted) == 0 {
+		f.Trusted = splitList(getenv(TrustedEnv))
+	}
+}
+
+// ReadAgain lists the given flags that make another command read the same archive.
+func (f *ArchiveFlags) ReadAgain() []string { return ArchiveArgs(f.archive()) }
+
+func splitList(text string) (list []string) {
+	for _, part := range strings.Split(text, ",") {
+		if part = strings.TrimSpace(part); part != "" {
+			list = append(list, part)
+		}
+	}
+	return list
+}
+
+// signerHint is for a writer's key that can't be used.
+var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
+
+// WriterKeys reads the public keys to encrypt to, and the private key to sign with.
+func (s *Session) WriterKeys(f ArchiveFlags) (keys store.Keys, err error) {
+	if keys.Recipients, err = s.WriterRecipients(f); err != nil || f.SignKey == "" {
+		return keys, err
+	}
+	if keys.Signer, err = store.ReadSigner(f.SignKey); err != nil {
+		return keys, WithHints(err, signerHint)
+	}
+	return keys, nil
+}
+
+// WriterRecipients returns the keys to encrypt for. It returns none only with --no-encryption.
+func (s *Session) WriterRecipients(f ArchiveFlags) ([]age.Recipient, error) {
+	if f.NoEncryption {
+		if len(f.Recipients) > 0 {
+			return nil, AgainWithout(Usagef("--no-encryption and --recipient can't be combined: leave out --no-encryption"), "--no-encryption")
+		}
+		return nil, nil
+	}
+	if len(f.Recipients) == 0 {
+		return nil, Usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)").Hints(
+			command.Textf("create a key, and keep the file away from the archive: %s", createKey),
+			command.Textf("then pass the public key that it prints: %s", rerun.Set("--recipient", rerun.Key)))
+	}
+	recipients, err := store.ParseRecipients(f.Recipients)
+	if err != nil {
+		return nil, BadRecipient(err)
+	}
+	if len(recipients) == 1 {
+		s.Noticef("warning: if you lose this one private key, the archive can't be read; create a second key, and add it with --recipient: %s",
+			command.New(command.Nothing, "keygen", "-f", "second-key.txt"))
+	}
+	return recipients, nil
+}
+
+// BadRecipient returns the usage error for a value of --recipient that can't be used.
+func BadRecipient(err error) error {
+	return Usage(err).Hint("pass a public key (age1…), or a file that contains one: %s", rerun.Set("--recipient", rerun.Key))
+}
+
+// BadArchiveName returns the usage error for a name that no new archive can have.
+func BadArchiveName(err error) error {
+	return Usage(err).Hint("choose another name: %s", rerun.Set("--archive-name", rerun.ArchiveName))
+}
+
+// AskPassphrase prompts for a passphrase at a terminal, without echoing it.
+func (s *Session) AskPassphrase(file string) (string, error) {
+	in, ok := s.In.(*os.File)
+	if !ok || !render.Detect(s.ErrOut, s.Getenv, s.Colors).TTY {
+		return "", errors.New("it is protected by a passphrase, and there is no terminal to ask for it")
+	}
+	_, _ = fmt.Fprintf(s.ErrOut, "passphrase of %s: ", render.Clean(file))
+	word, err := term.ReadPassword(int(in.Fd()))
+	_, _ = fmt.Fprintln(s.ErrOut)
+	return string(word), err
+}
+
+// archiveAgain is the command line that the user typed, for one archive.
+func archiveAgain(id store.ArchiveID) rerun.Line {
+	return rerun.Set("--archive-name", rerun.From(&id.Name)).Set("--etcd", rerun.From(&id.Etcd))
+}
+
+// SeeDamage lists what is damaged in an archive.
+var SeeDamage = command.New(command.Archive, "verify")
+
+// SignPublicHint is for a signed archive that is read without a trusted writer.
+var SignPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))
+
+// Archived returns the archive's contents for a cluster.
+func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Cluster) health.Fact[health.Archive] {
+	unknown := health.Unknown[health.Archive]
+	if f.Location == "" {
+		return unknown("no --archive was given")
+	}
+	quiet := *s
+	quiet.ErrOut = &bytes.Buffer{} // the check names the archive
+	etcdName := c.Name
+	if c.Transport == connect.Direct {
+		etcdName = "" // with --endpoints the name is an address
+	}
+	a, err := quiet.OpenListing(ctx, *f, etcdName)
+	if err != nil {
+		return unknown(etcd.Shorten(err))
+	}
+	defer func() { _ = a.Close() }() // it was only read
+	found, err := facts.Archive(ctx, a.Archive)
+	if err != nil {
+		return unknown(etcd.Shorten(err))
+	}
+	return health.Known(found)
+}

@@ -1,0 +1,246 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// MinEvery is the shortest time between full backups, because each of them reads the whole database.
+const MinEvery = 5 * time.Minute
+
+// archiving holds the flags for a backup into an archive.
+type archiving struct {
+	cli.ArchiveFlags
+	Follow      bool
+	writes      bool // this process takes the backups, and doesn't make a manifest for another one
+	DryRun      bool
+	Every       time.Duration
+	Flush       time.Duration
+	SpoolMax    string
+	Rate        string
+	Metrics     string
+	uid         string
+	archiveEtcd string
+	Keep        keepFlags
+
+	SpoolBytes, RateBytes int64
+	Writer                store.Keys
+}
+
+// toArchive reports whether the backup goes into an archive.
+func (o *Options) toArchive() bool { return o.file == "" && o.Location != "" }
+
+// completeArchive checks the flags for an archive.
+func (o *Options) completeArchive() (err error) {
+	given, signs := o.Location != "", o.SignKey != ""
+	if o.file == "" {
+		o.Take(o.Getenv)
+	}
+	switch {
+	case given && o.file != "":
+		return cli.AgainWithout(cli.Usagef("-f and --archive can't be combined: use -f for a single snapshot, --archive for an archive"), "--file", o.file)
+	case o.DryRun && o.Location == "":
+		return cli.AgainWithout(cli.Usagef("--dry-run works only with --archive: leave out --dry-run"), "--dry-run")
+	case o.Follow && o.Location == "":
+		return o.intoArchive(cli.Usagef("--follow works only with an archive: add --archive LOCATION"))
+	case signs && !o.toArchive():
+		return o.intoArchive(cli.Usagef("--sign-key works only with an archive: add --archive LOCATION"))
+	case !o.toArchive():
+		return nil
+	}
+	if o.Follow {
+		if err := o.LinesOnly("--follow"); err != nil {
+			return err
+		}
+	}
+	if err := o.CompleteSchedule(); err != nil {
+		return err
+	}
+	if o.DryRun {
+		return nil
+	}
+	if o.Follow && o.Keep.Rules.IsZero() && !o.Keep.All {
+		return cli.Usagef("--follow adds a full backup every %s, so it needs a retention rule", o.Every).Hint(
+			"run this, or use --keep-all to delete nothing: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number))
+	}
+	o.Writer, err = o.WriterKeys(o.ArchiveFlags)
+	return err
+}
+
+// CompleteSchedule checks how often and how fast backups are taken, and which are kept.
+func (o *Options) CompleteSchedule() (err error) {
+	switch {
+	case o.Every < MinEvery:
+		return cli.RunThis(cli.Usagef("--every %s is too short, because a full backup reads the whole database; use at least %s", o.Every, MinEvery), rerun.Set("--every", rerun.Duration))
+	case o.Flush < time.Second:
+		return cli.RunThis(cli.Usagef("--flush %s is too short: use at least 1s", o.Flush), rerun.Set("--flush", rerun.Duration))
+	}
+	if o.SpoolBytes, err = cli.ParseBytes(o.SpoolMax); err != nil {
+		return cli.RunThis(cli.Usagef("--spool-max: %w", err), rerun.Set("--spool-max", rerun.Size))
+	}
+	if o.RateBytes, err = cli.ParseBytes(o.Rate); err != nil {
+		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
+	}
+	if o.writes {
+		return o.Keep.completeRunning(o.Session)
+	}
+	return o.Keep.complete()
+}
+
+// intoArchive adds to err the command line that backs up into an archive.
+func (o *Options) intoArchive(m cli.Mistake) error {
+	return m.Hint("run this: %s", rerun.Set("--archive", rerun.Location).Without("--file", o.file))
+}
+
+// runArchive takes one full backup, or follows all changes.
+func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (err error) {
+	if o.DryRun {
+		return o.outlook(ctx, c, sources)
+	}
+	options, closeArchive, err := o.archiveOptions(ctx, c, sources)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeArchive()) }()
+	if o.Follow {
+		return o.followInto(ctx, options)
+	}
+	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "base")
+	defer progress.Done()
+	options.OnNotice = func(n backup.Notice) {
+		switch {
+		case n.Progress != nil:
+			showBackupEvent(progress, *n.Progress)
+		case n.Timeline != nil:
+			progress.Say(timelineText(n.Timeline))
+		case n.Warning != "":
+			progress.Say("warning: " + n.Warning)
+		}
+	}
+	notice, err := backup.TakeBase(ctx, options)
+	if err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	progress.Done()
+	return o.printBase(options.Archive, notice)
+}
+
+// archiveOptions opens the archive and returns the options for the backup.
+func (o *Options) archiveOptions(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (backup.ArchiveOptions, func() error, error) {
+	id, uid, err := o.ArchiveIdentity(ctx, c.Name, c.Kubernetes)
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, err
+	}
+	bucket, err := source.CreateBucket(ctx, o.SourceSpec(o.ArchiveFlags, ""))
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, err
+	}
+	archive, err := store.NewArchive(bucket, id, o.Writer)
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, errors.Join(cli.BadArchiveName(err), bucket.Close())
+	}
+	dir, err := source.ScratchDir(o.ScratchDir)
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, errors.Join(err, bucket.Close())
+	}
+	o.Noticef("backing up to archive %s in %s", id, bucket)
+	return backup.ArchiveOptions{
+		Archive: archive, Sources: sources, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
+		ScratchDir: dir, SpoolMax: o.SpoolBytes, Rate: o.RateBytes,
+		Snapshot: o.snapshotOptions(c),
+		Now:      o.Now, Random: rand.Uint32,
+	}, bucket.Close, nil
+}
+
+// ArchiveIdentity returns the archive's name, and the UID that identifies the Kubernetes cluster.
+func (o *Options) ArchiveIdentity(ctx context.Context, etcdName string, k *connect.Kubernetes) (store.ArchiveID, string, error) {
+	id := store.ArchiveID{Name: o.ArchiveName, Etcd: etcdName}
+	if len(o.URLs) > 0 {
+		id.Etcd = "main"
+	}
+	if o.archiveEtcd != "" {
+		id.Etcd = o.archiveEtcd
+	}
+	if len(o.URLs) > 0 || o.OnNode {
+		if id.Name == "" {
+			return id, "", cli.RunThis(cli.Usagef("--archive-name is missing: without Kubernetes, the cluster's name is unknown"), rerun.Set("--archive-name", rerun.ArchiveName))
+		}
+		return id, o.uid, nil
+	}
+	uid, err := k.UID(ctx)
+	switch {
+	case err != nil && id.Name == "":
+		return id, "", cli.WithHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err), "choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
+	case err != nil:
+		o.Noticef("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
+		return id, "", nil
+	case id.Name == "":
+		id.Name = archiveFolder(kubeClusterName(o.Session), uid)
+	}
+	return id, uid, nil
+}
+
+// kubeClusterName returns the cluster's name in the kubeconfig.
+func kubeClusterName(s *cli.Session) string {
+	if name := *s.Kube.ClusterName; name != "" {
+		return name
+	}
+	raw, err := s.Kube.ToRawKubeConfigLoader().RawConfig()
+	if err != nil {
+		return "cluster"
+	}
+	name := *s.Kube.Context
+	if name == "" {
+		name = raw.CurrentContext
+	}
+	if context := raw.Contexts[name]; context != nil {
+		return context.Cluster
+	}
+	return "cluster"
+}
+
+func archiveFolder(cluster, uid string) string {
+	safe := strings.Trim(SafeName(cluster), "-._")
+	if safe == "" {
+		safe = "cluster"
+	}
+	return safe[:min(len(safe), 100)] + "-" + uid[:min(len(uid), 8)]
+}
+
+func (o *Options) printBase(a *store.Archive, b *backup.BaseNotice) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "ArchiveBase", Name: b.Mark.Revision.String(), Value: b})
+	}
+	s := o.Screen()
+	verdict := s.State("ok", render.Good)
+	if len(b.Warnings) > 0 {
+		verdict = s.State("warning", render.Warn)
+	}
+	s.Say(2, verdict, render.Cell{Text: ": base in " + a.Location(), Tone: render.Strong})
+	for _, warning := range b.Warnings {
+		views.Fact(s, "warning", "%s", warning)
+	}
+	views.Fact(s, "revision", "%d; every one from %d on can be restored", b.Info.Last, max(b.Info.Floor, 1))
+	views.Fact(s, "keys", "%d, %d leases", b.Info.Keys, b.Info.Leases)
+	views.Fact(s, "size", "%s, stored as %s", render.Bytes(b.Info.Size), render.Bytes(b.Info.StoredSize))
+	views.Fact(s, "member", "%s, etcd %s", b.Info.Member, views.Dash(b.Info.ServerVersion))
+	views.Fact(s, "timeline", "%s", b.Timeline)
+	views.Fact(s, "took", "%s", render.Duration(b.Info.Finished.Sub(b.Info.Started)))
+	s.Line()
+	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.SeeBackups.With(o.HintFlags), Tone: render.Strong})
+	return s.Flush()
+}

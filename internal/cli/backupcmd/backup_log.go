@@ -1,0 +1,153 @@
+package backupcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+func timelineText(n *backup.TimelineNotice) string {
+	t := n.Timeline
+	if !n.Opened {
+		return fmt.Sprintf("goes on in timeline %s", t.ID)
+	}
+	text := fmt.Sprintf("opened timeline %s (%s)", t.ID, t.Reason)
+	if t.Reason != store.First {
+		text += ": " + t.Detail
+	}
+	return text
+}
+
+// followInto backs up all changes until it is stopped, and logs a line for every event.
+func (o *Options) followInto(ctx context.Context, options backup.ArchiveOptions) (err error) {
+	log := &FollowLog{Out: render.Raw(o.Out), JSON: o.Format.Structured(), Every: o.Every}
+	watch, err := startMetrics(o.Metrics, options.Archive.ID().String())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, watch.close()) }()
+	o.Endless = true
+	err = backup.Follow(ctx, o.Observed(options, log, watch))
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		if err.Error() != context.Canceled.Error() { // there is another error, too
+			log.Line(o.Now(), "error", err.Error(), nil)
+		}
+		log.Line(o.Now(), "stopped", "", map[string]any{})
+		return context.Canceled
+	}
+	return err
+}
+
+// Observed returns the options with the log, the metrics, and the pruning after each base.
+func (o *Options) Observed(options backup.ArchiveOptions, log *FollowLog, watch *Metrics) backup.ArchiveOptions {
+	options.OnNotice = func(n backup.Notice) {
+		watch.see(n)
+		log.see(n)
+	}
+	if !o.Keep.All {
+		options.AfterBase = func(ctx context.Context) error {
+			return o.Keep.apply(ctx, options.Archive.Own(), o.Now(), log.pruned)
+		}
+	}
+	return options
+}
+
+// FollowLog writes a line for every event.
+type FollowLog struct {
+	Out   io.Writer
+	JSON  bool
+	Every time.Duration
+
+	mu sync.Mutex // for out
+}
+
+func (l *FollowLog) see(n backup.Notice) {
+	switch {
+	case n.Segment != nil:
+		s := n.Segment.Summary
+		span := fmt.Sprintf("revisions %d to %d", s.First, s.Last)
+		if s.First == s.Last {
+			span = fmt.Sprintf("revision %d", s.First)
+		}
+		text := fmt.Sprintf("%s, %s, %s, captured up to %s", span, etcd.Count(s.Events, "event"), render.Bytes(n.Segment.Bytes), render.Time(s.LastTime))
+		if n.Segment.Waiting > 0 {
+			text += fmt.Sprintf(", %d more wait", n.Segment.Waiting)
+		}
+		l.Line(n.Time, "segment", text, map[string]any{"first": s.First, "last": s.Last, "events": s.Events, "bytes": n.Segment.Bytes, "waiting": n.Segment.Waiting, "until": s.LastTime})
+	case n.Base != nil:
+		i := n.Base.Info
+		l.Line(n.Time, "base", fmt.Sprintf("revision %d, %d keys, %s stored as %s, from %s in %s; the next in %s",
+			i.Last, i.Keys, render.Bytes(i.Size), render.Bytes(i.StoredSize), i.Member, render.Duration(i.Finished.Sub(i.Started)), l.Every),
+			map[string]any{"last": i.Last, "floor": i.Floor, "size": i.Size, "storedSize": i.StoredSize, "member": i.Member})
+		for _, warning := range n.Base.Warnings {
+			l.Line(n.Time, "warning", warning, nil)
+		}
+	case n.Idle != nil:
+		l.Line(n.Time, "idle", fmt.Sprintf("nothing after revision %d up to %s", n.Idle.Revision, render.Time(n.Idle.Time)), map[string]any{"last": n.Idle.Revision, "until": n.Idle.Time})
+	case n.Timeline != nil:
+		l.Line(n.Time, "timeline", timelineText(n.Timeline), map[string]any{"timeline": n.Timeline.Timeline.ID, "opened": n.Timeline.Opened})
+	case n.Warning != "":
+		l.Line(n.Time, "warning", n.Warning, nil)
+	case n.Err != nil:
+		l.Line(n.Time, "error", n.Err.Error(), nil)
+	case n.Capture != nil:
+		l.capture(n)
+	}
+}
+
+func (l *FollowLog) capture(n backup.Notice) {
+	e := n.Capture
+	switch {
+	case e.Disagree:
+		l.Line(n.Time, "critical", e.Warning, nil)
+	case e.Warning != "":
+		l.Line(n.Time, "warning", e.Warning, nil)
+	case e.Lost != nil:
+		l.Line(n.Time, "lost", e.Lost.Error(), nil)
+	case e.Connected != "":
+		l.Line(n.Time, "follow", fmt.Sprintf("through %s, which is at revision %d", e.Connected, e.Head), map[string]any{"member": e.Connected, "head": e.Head})
+	case !e.Attested.IsZero():
+		l.Line(n.Time, "attested", fmt.Sprintf("revision %d: %d of %d members have the hash %d", e.Attested.Revision, e.Agree, e.Voters, e.Attested.Hash),
+			map[string]any{"revision": e.Attested.Revision, "agree": e.Agree, "voters": e.Voters, "hash": e.Attested.Hash})
+	}
+}
+
+func (l *FollowLog) pruned(p *store.Pruning) {
+	for _, line := range leftAlone(p) {
+		l.Line(time.Now(), "warning", "not pruned and not counted: "+line, nil)
+	}
+	for _, warning := range p.Warnings {
+		l.Line(time.Now(), "warning", warning, nil)
+	}
+	if p.Empty() {
+		return
+	}
+	l.Line(time.Now(), "pruned", fmt.Sprintf("%d objects, %s", len(p.Names), render.Bytes(p.Bytes)), map[string]any{"objects": len(p.Names), "bytes": p.Bytes})
+}
+
+func (l *FollowLog) Line(at time.Time, what, text string, fields map[string]any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.JSON {
+		_, _ = fmt.Fprintln(l.Out, strings.TrimRight(fmt.Sprintf("%s  %-9s %s", render.Time(at), what, render.Message(text)), " "))
+		return
+	}
+	entry := map[string]any{"time": at.UTC().Format(time.RFC3339Nano), "event": what, "text": text}
+	for name, value := range fields {
+		entry[name] = value
+	}
+	b, err := json.Marshal(entry)
+	if err == nil {
+		_, _ = l.Out.Write(append(b, '\n'))
+	}
+}

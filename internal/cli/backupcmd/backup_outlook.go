@@ -1,0 +1,51 @@
+package backupcmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// outlookSample is how long --dry-run watches the changes.
+const outlookSample = 10 * time.Second
+
+// outlook measures the load and the size of a continuous backup.
+func (o *Options) outlook(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "base")
+	defer progress.Done()
+	progress.Say("measuring: reading a full backup without storing it, then watching changes for " + outlookSample.String())
+	out, err := backup.Measure(ctx, backup.ArchiveOptions{
+		Sources: sources, Every: o.Every, Flush: o.Flush, Now: o.Now,
+		Snapshot: o.snapshotOptions(c),
+		OnNotice: func(n backup.Notice) {
+			if n.Progress != nil {
+				showBackupEvent(progress, *n.Progress)
+			}
+		},
+	}, outlookSample)
+	if err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	progress.Done()
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "BackupOutlook", Name: c.Name, Value: out})
+	}
+	s := o.Screen()
+	viewOutlook(s, out, o.Every, o.Flush)
+	return s.Flush()
+}
+
+func viewOutlook(s *render.Screen, out *backup.Outlook, every, flush time.Duration) {
+	s.Line(render.Cell{Text: "plan: a base every " + every.String() + ", the changes every " + flush.String(), Tone: render.Strong})
+	views.Fact(s, "base", "%s from %s in %s, about %s compressed", render.Bytes(out.BaseSize), out.Member, render.Duration(out.Base), render.Bytes(out.BaseStored))
+	views.Fact(s, "meanwhile", "linearizable reads p99 %s, and %s without; the database may grow by %s", render.Duration(out.ReadsDuring), render.Duration(out.ReadsBefore), render.Bytes(out.Growth))
+	views.Fact(s, "changes", "%.1f revisions and %.1f events a second, over %s", out.RevisionsPerSecond, out.EventsPerSecond, out.Sampled)
+	views.Fact(s, "a day", "%s of bases and %s of changes, before anything is pruned", render.Bytes(out.BasesPerDay), render.Bytes(out.SegmentsPerDay))
+	views.Fact(s, "loss", "at most %s, plus the time of one upload", out.WorstLoss)
+	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
+}

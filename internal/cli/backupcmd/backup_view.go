@@ -1,0 +1,54 @@
+package backupcmd
+
+import (
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// viewBackup shows the result, what the file contains, and the command that restores it.
+func viewBackup(s *render.Screen, r *backup.Report) {
+	where := r.Path
+	if where == "" {
+		where = "standard output"
+	}
+	verdict := s.State("ok", render.Good)
+	if len(r.Warnings) > 0 {
+		verdict = s.State("warning", render.Warn)
+	}
+	s.Say(2, verdict, render.Cell{Text: ": snapshot in " + where, Tone: render.Strong})
+	for _, warning := range r.Warnings {
+		views.Fact(s, "warning", "%s", warning)
+	}
+	views.Fact(s, "size", "%s (%d bytes)", render.Bytes(r.Size), r.Size)
+	if c := r.Contents; c != nil {
+		views.Fact(s, "revision", "%d (%s)", c.Revision, compacted(c.CompactRevision))
+		views.Fact(s, "keys", "%d (%d with their history)", c.Keys, c.Records)
+		views.Fact(s, "hash", "%x (as etcdutl snapshot status prints it)", c.Hash)
+		views.Fact(s, "hashKV", "%d (as a member's HashKV answers at that revision)", c.HashKV)
+		views.Fact(s, "storage", "%s", views.Dash(c.StorageVersion))
+	}
+	if r.SHA256 != "" {
+		views.Fact(s, "sha256", "%s", r.SHA256)
+	}
+	views.Fact(s, "member", "%s (%s) of cluster %s, etcd %s", r.Member, r.MemberID.String(), r.ClusterID.String(), views.Dash(r.ServerVersion))
+	views.Fact(s, "took", "%s; for that long etcd could not reuse freed pages", render.Duration(r.Duration))
+	if r.Tries > 1 {
+		views.Fact(s, "tries", "%d", r.Tries)
+	}
+	if r.Path != "" {
+		s.Line()
+		s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.RestoreCommand(r.Path).String(), Tone: render.Strong})
+	}
+}
+
+// compacted describes a compact revision. etcd counts from 1, and reports -1 if nothing was ever compacted.
+func compacted(revision int64) string {
+	if revision <= 0 {
+		return "never compacted"
+	}
+	return fmt.Sprintf("compacted at %d", revision)
+}

@@ -1,0 +1,262 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const backupsExample = `  # Which times can be restored?
+  kubectl etcd backups --archive archive
+
+  # List every full backup
+  kubectl etcd backups --archive archive -o wide`
+
+const backupsLong = `Shows which times can be restored from an archive, and where there are gaps.
+
+No private key is needed, because file names and metadata are not encrypted.`
+
+// backupsOptions are the options of "kubectl etcd backups".
+type backupsOptions struct {
+	*cli.Session
+	cli.ArchiveFlags
+	etcd string
+	now  func() time.Time
+}
+
+// NewBackupsCommand builds "kubectl etcd backups".
+func NewBackupsCommand(s *cli.Session) *cobra.Command {
+	o := &backupsOptions{Session: s, now: time.Now}
+	c := &cobra.Command{
+		Use: "backups", Short: "Show which times can be restored from an archive",
+		Long: backupsLong, Example: backupsExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.run(c.Context())
+		},
+	}
+	o.AddPlace(c.Flags())
+	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	return c
+}
+
+// history is one timeline of the archive, for -o json and for the view.
+type history struct {
+	store.Timeline
+	Spans        []store.Span    `json:"restorable"`
+	Gaps         []gap           `json:"gaps,omitempty"`
+	Bases        []baseRow       `json:"bases"`
+	Segments     int             `json:"segments"`
+	Bytes        int64           `json:"bytes"`
+	Last         int64           `json:"lastRevision"`
+	LastTime     time.Time       `json:"lastTime,omitzero"`
+	Verified     *store.Verified `json:"verified,omitempty"`
+	Damaged      []string        `json:"damaged,omitempty"`
+	Uncommitted  []string        `json:"uncommitted,omitempty"`
+	Unrecognized []string        `json:"strange,omitempty"`
+}
+
+// gap is a range of revisions that can't be restored.
+type gap struct {
+	First  segment.Revision `json:"first"`
+	Last   segment.Revision `json:"last"`
+	Pruned bool             `json:"pruned"`
+}
+
+type baseRow struct {
+	Revision   int64     `json:"revision"`
+	Floor      int64     `json:"floor"`
+	Time       time.Time `json:"time"`
+	Keys       int       `json:"keys"`
+	Size       int64     `json:"size"`
+	StoredSize int64     `json:"storedSize"`
+	Member     string    `json:"member"`
+	Version    string    `json:"serverVersion"`
+	Sealed     bool      `json:"encrypted"`
+}
+
+func (o *backupsOptions) run(ctx context.Context) (err error) {
+	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	spec.Archive.Identities, spec.Archive.Trusted = nil, nil // it lists everything, and needs no key
+	a, err := source.OpenArchive(ctx, spec)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, a.Close()) }()
+	timelines, damage, err := a.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	var list []history
+	for _, t := range timelines {
+		h, err := readHistory(ctx, a.Archive, t)
+		if err != nil {
+			return err
+		}
+		list = append(list, h)
+	}
+	if len(list) == 0 && damage == nil {
+		return cli.WithHint(fmt.Errorf("archive %s is empty: %w", a.Location(), store.ErrNotFound), "take a first backup: %s", cli.TakeBase)
+	}
+	return errors.Join(o.print(list), damage)
+}
+
+func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (history, error) {
+	c, err := source.Trusted(ctx, a, t)
+	if err != nil {
+		return history{}, err
+	}
+	h := history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{}}
+	h.Gaps = gapsOf(h.Spans, c.Pruned)
+	last, at := c.Latest()
+	h.Last, h.LastTime = int64(last), at
+	for _, b := range c.Bases {
+		h.Bases = append(h.Bases, baseRow{
+			int64(b.Info.Last), int64(b.Info.Floor), b.Time, b.Info.Keys, b.Info.Size, b.Info.StoredSize, b.Info.Member, b.Info.ServerVersion, b.Sealed,
+		})
+	}
+	for _, err := range c.Damaged {
+		h.Damaged = append(h.Damaged, err.Error())
+	}
+	if trace, ok := c.Beyond(); ok && trace.Lost && len(h.Damaged) == 0 {
+		h.Damaged = append(h.Damaged, fmt.Sprintf("%s, but changes before it are missing", trace))
+	}
+	h.Verified, err = a.LastVerified(ctx, t.ID)
+	if errors.Is(err, store.ErrDamaged) {
+		h.Damaged, h.Verified, err = append(h.Damaged, err.Error()), nil, nil
+	}
+	return h, err
+}
+
+func gapsOf(spans []store.Span, pruned []store.Hole) (gaps []gap) {
+	for i := 1; i < len(spans); i++ {
+		g := gap{First: spans[i-1].Last + 1, Last: spans[i].First - 1}
+		for _, hole := range pruned {
+			if hole.First <= g.First && g.Last <= hole.Last {
+				g.Pruned = true
+			}
+		}
+		gaps = append(gaps, g)
+	}
+	return gaps
+}
+
+func (o *backupsOptions) print(list []history) error {
+	if o.Format.Structured() {
+		items := render.List{Kind: "ArchiveTimelineList"}
+		for _, h := range list {
+			items.Items = append(items.Items, render.Object{Kind: "ArchiveTimeline", Name: string(h.ID), Value: h})
+		}
+		return o.Format.Print(o.Out, items)
+	}
+	s := o.Screen()
+	for i, h := range list {
+		if i > 0 {
+			s.Line()
+		}
+		o.view(s, h)
+	}
+	return s.Flush()
+}
+
+// view shows the latest time to which a timeline can be restored, its ranges, and
+// what is damaged.
+func (o *backupsOptions) view(s *render.Screen, h history) {
+	state, text := s.State("ok", render.Good), ""
+	switch {
+	case len(h.Damaged) > 0:
+		state = s.State("damaged", render.Bad)
+	case h.Last == 0:
+		state = s.State("empty", render.Warn)
+	case h.Verified != nil && h.Verified.Faults > 0:
+		state = s.State("faults", render.Warn)
+	case store.Ahead(h.LastTime, o.now()):
+		state = s.State("wrong clock", render.Warn)
+	case len(h.Gaps) > 0:
+		state = s.State("gaps", render.Warn)
+	}
+	switch {
+	case h.Last == 0:
+	case store.Ahead(h.LastTime, o.now()):
+		text = fmt.Sprintf(": can be restored up to revision %d; its time, %s, is in the future", h.Last, render.Time(h.LastTime))
+	default:
+		text = fmt.Sprintf(": can be restored up to revision %d, %s (%s ago)", h.Last, render.Time(h.LastTime), render.Duration(o.now().Sub(h.LastTime).Round(time.Second)))
+	}
+	s.Say(2, state, render.Cell{Text: text, Tone: render.Strong})
+	views.Fact(s, "timeline", "%s, opened as %s", h.ID, h.Reason)
+	if h.Parent != "" {
+		views.Fact(s, "parent", "%s, which ends at revision %d: %s", h.Parent, h.After, h.Detail)
+	}
+	views.Fact(s, "holds", "%s, %s, %s", etcd.Count(len(h.Bases), "base"), etcd.Count(h.Segments, "segment"), render.Bytes(h.Bytes))
+	views.Fact(s, "read back", "%s", verifiedText(h.Verified).With(o.HintFlags).Mark(render.Whole))
+	for _, damage := range h.Damaged {
+		views.Fact(s, "damaged", "%s", damage)
+	}
+	if len(h.Uncommitted) > 0 {
+		views.Fact(s, "unfinished", "%s: bases that were not finished, or are being written", strings.Join(h.Uncommitted, ", "))
+	}
+	picture(s, h)
+	if s.Wide {
+		s.Line()
+		s.Table(basesTable(h))
+	}
+}
+
+func verifiedText(v *store.Verified) command.Text {
+	switch {
+	case v == nil:
+		return command.Textf("never: %s", command.New(command.Archive, "verify"))
+	case v.Faults > 0:
+		return command.Textf("%s, with %d faults", render.Time(v.At), v.Faults)
+	case v.Deep:
+		return command.Textf("%s: restored and compared, to revision %d", render.Time(v.At), v.Last)
+	case v.Opened:
+		return command.Textf("%s: decrypted, to revision %d", render.Time(v.At), v.Last)
+	}
+	return command.Textf("%s: as stored, not decrypted, to revision %d", render.Time(v.At), v.Last)
+}
+
+// picture shows one line for each range that can be restored, and for each gap.
+func picture(s *render.Screen, h history) {
+	for i, span := range h.Spans {
+		if i > 0 {
+			g := h.Gaps[i-1]
+			why := "not captured"
+			if g.Pruned {
+				why = "pruned"
+			}
+			s.Say(4, render.Cell{Text: "  "}, s.State(fmt.Sprintf("gap       %d to %d: %s", g.First, g.Last, why), render.Warn))
+		}
+		from := fmt.Sprintf("%d", span.First)
+		if !span.From.IsZero() {
+			from += " (" + render.Time(span.From) + ")"
+		}
+		s.Say(4, render.Cell{Text: "  "}, s.State(fmt.Sprintf("every moment from revision %s to %d (%s)", from, span.Last, render.Time(span.To)), render.Good))
+	}
+}
+
+func basesTable(h history) render.Table {
+	table := render.Table{Columns: []render.Column{
+		{Title: "BASE", Right: true}, {Title: "BACK TO", Right: true}, {Title: "TIME"}, {Title: "KEYS", Right: true, Hide: 2},
+		{Title: "SIZE", Right: true, Hide: 1}, {Title: "STORED", Right: true}, {Title: "MEMBER", Hide: 3}, {Title: "ETCD", Hide: 4},
+	}}
+	for _, b := range h.Bases {
+		table.Rows = append(table.Rows, []render.Cell{
+			{Text: fmt.Sprint(b.Revision)}, {Text: fmt.Sprint(max(b.Floor, 1))}, {Text: render.Time(b.Time)}, {Text: fmt.Sprint(b.Keys)},
+			{Text: render.Bytes(b.Size)}, {Text: render.Bytes(b.StoredSize)}, {Text: b.Member}, {Text: views.Dash(b.Version)},
+		})
+	}
+	return table
+}

@@ -1,0 +1,50 @@
+package backupcmd
+
+import (
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+func TestTailLeadsToUndelete(t *testing.T) {
+	for name, test := range map[string]struct{ deleted, namespace, archive, output, want string }{
+		"an owner":           {deleted: "deployments/shop/web replicasets/shop/web-1 pods/shop/web-1-a", want: "deployments/web -n shop"},
+		"a namespace":        {deleted: "secrets/shop/a namespaces/shop secrets/blog/b", want: "namespaces/shop"},
+		"a hidden namespace": {deleted: "secrets/shop/a namespaces/shop namespaces/blog", namespace: "shop", want: "namespaces/shop"},
+		"a definition":       {deleted: "apiextensions.k8s.io/customresourcedefinitions/carts.a.io secrets/shop/a", want: "customresourcedefinitions.apiextensions.k8s.io/carts.a.io"},
+		"quotes":             {deleted: "clusterroles/a;b", archive: "my backups", want: "'clusterroles/a;b' --archive 'my backups'"},
+		"transient":          {deleted: "events/shop/a leases/shop/a"},
+		"not shown":          {deleted: "secrets/blog/b", namespace: "shop"},
+		"JSON":               {deleted: "namespaces/shop", output: "json"},
+	} {
+		s, _, errOut := clitest.NewSession(nil)
+		s.Output, s.Color, s.HintFlags.Cluster = test.output, "never", []string{"--context", "prod"}
+		if err := s.Complete(); err != nil {
+			t.Fatal(err)
+		}
+		o := &tailOptions{Target: cli.NewTarget(s), namespace: test.namespace, spec: source.Spec{Archive: source.Archive{Location: test.archive}}}
+		for key := range strings.FieldsSeq(test.deleted) {
+			record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("/registry/" + key)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := o.print(segment.Change{Events: []segment.Event{{Tombstone: true, Record: record}}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o.hintUndelete()
+		if test.want != "" {
+			test.want += " --context prod\n"
+		}
+		if _, got, _ := strings.Cut(errOut.String(), "kubectl etcd undelete "); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, errOut, test.want)
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const verifyExample = `  # Read, decrypt and check the whole archive
+  kubectl etcd verify --archive archive --identity archive-key.txt
+
+  # Restore it as well, and compare it with the hashes that the cluster reported
+  kubectl etcd verify --archive archive --identity archive-key.txt --deep
+
+  # Check as much as possible without the private key
+  kubectl etcd verify --archive archive`
+
+const verifyLong = `Checks that an archive can be restored: reads everything back, and looks for damage and gaps.
+It also fails if there is no full backup to check.
+
+Without --identity only the encrypted files are checked, not their contents.
+
+--deep also restores the archive in --scratch-dir, and compares the result with every hash that the
+members of the cluster reported.`
+
+// verifyOptions are the options of "kubectl etcd verify".
+type verifyOptions struct {
+	*cli.Session
+	cli.ArchiveFlags
+	etcd    string
+	deep    bool
+	scratch string
+	now     func() time.Time
+}
+
+// NewVerifyCommand builds "kubectl etcd verify".
+func NewVerifyCommand(s *cli.Session) *cobra.Command {
+	o := &verifyOptions{Session: s, now: time.Now}
+	c := &cobra.Command{
+		Use: "verify", Short: "Check that an archive can be restored",
+		Long: verifyLong, Example: verifyExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.run(c.Context())
+		},
+	}
+	o.AddReader(c.Flags())
+	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	c.Flags().BoolVar(&o.deep, "deep", false, "restore in --scratch-dir, too, and compare with the cluster's hashes")
+	c.Flags().StringVar(&o.scratch, "scratch-dir", ".", "with --deep: `DIR` for the temporary database")
+	return c
+}
+
+func (o *verifyOptions) run(ctx context.Context) (err error) {
+	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	a, err := source.OpenArchive(ctx, spec)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, a.Close()) }()
+	timelines, damage, err := a.List(ctx, spec.Archive.Timeline)
+	if err != nil {
+		return err
+	}
+	var list []*restore.Verification
+	for _, t := range timelines {
+		v, err := o.verify(ctx, a.Archive, t, len(spec.Archive.Identities) > 0)
+		if err != nil {
+			return err
+		}
+		list = append(list, v)
+	}
+	if err := errors.Join(o.print(list), damage, faulty(list)); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(list, func(v *restore.Verification) bool { return v.Bases > 0 }) {
+		return cli.WithHint(fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase),
+			"see what the archive contains: %s", cli.SeeBackups)
+	}
+	return nil
+}
+
+func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline, hasKey bool) (*restore.Verification, error) {
+	c, err := a.Contents(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	sealed := !hasKey && encrypted(c)
+	if sealed && o.deep {
+		return nil, cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
+	}
+	v, err := restore.Verify(ctx, a, c, restore.VerifyOptions{
+		Sealed: sealed, Deep: o.deep, ScratchDir: o.scratch, OnStep: func(step string) { o.Log.Info(step) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range c.Uncommitted {
+		o.Noticef("warning: %s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+			name, t.ID, cli.SeeBackups.With(o.HintFlags))
+	}
+	if v.Bases == 0 && len(v.Faults) == 0 || lacksKey(v) {
+		return v, nil // a record would make it look verified, or damaged
+	}
+	last, _ := c.Latest()
+	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: v.Deep, Last: last, Faults: len(v.Faults)}
+	if err := a.NoteVerified(ctx, t.ID, note); err != nil {
+		o.Noticef("note: the result could not be recorded in the archive; nothing to do: %v", err)
+	}
+	return v, nil
+}
+
+// lacksKey reports whether another private key may be all that is missing.
+func lacksKey(v *restore.Verification) bool { return v.OtherKey > 0 && v.OtherKey == len(v.Faults) }
+
+// encrypted reports whether any object is encrypted.
+func encrypted(c *store.Contents) bool {
+	for _, b := range c.Bases {
+		if b.Sealed {
+			return true
+		}
+	}
+	for _, s := range c.Segments {
+		if s.Sealed {
+			return true
+		}
+	}
+	return false
+}
+
+// faulty returns an error if anything is damaged.
+func faulty(list []*restore.Verification) error {
+	count := 0
+	for _, v := range list {
+		count += len(v.Faults)
+	}
+	if count == 0 {
+		return nil
+	}
+	return cli.ExitWith(cli.ExitDamaged)
+}
+
+func (o *verifyOptions) print(list []*restore.Verification) error {
+	if o.Format.Structured() {
+		items := render.List{Kind: "ArchiveVerificationList"}
+		for _, v := range list {
+			items.Items = append(items.Items, render.Object{Kind: "ArchiveVerification", Name: string(v.Timeline), Value: v})
+		}
+		return o.Format.Print(o.Out, items)
+	}
+	s := o.Screen()
+	for i, v := range list {
+		if i > 0 {
+			s.Line()
+		}
+		viewVerification(s, v)
+	}
+	return s.Flush()
+}
+
+func viewVerification(s *render.Screen, v *restore.Verification) {
+	how := "decrypted and read"
+	if !v.Opened {
+		how = "read as stored, not decrypted"
+	}
+	faults := v.Faults
+	switch {
+	case lacksKey(v):
+		faults = faults[:min(len(faults), 3)]
+		s.Say(2, s.State("not verified", render.Bad), render.Cell{Tone: render.Strong,
+			Text: fmt.Sprintf(": your keys don't open %s in timeline %s", etcd.Count(v.OtherKey, "object"), v.Timeline)})
+	case len(v.Faults) > 0:
+		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
+	case v.Bases == 0:
+		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
+	default:
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
+	}
+	for _, f := range faults {
+		s.Item(f.Object+": "+f.Error, render.Bad)
+	}
+	if v.OtherKey > 0 {
+		views.Fact(s, "key", "repeat --identity for each key that the archive has had; what none of them opens is damaged")
+	}
+	views.Fact(s, "read", "%s, %s, %s", etcd.Count(v.Bases, "base"), etcd.Count(v.Segments, "segment"), render.Bytes(v.Bytes))
+	if v.Opened {
+		views.Fact(s, "revisions", "%d in segments, each one above the one before", v.Changes)
+	}
+	if len(v.Faults) == 0 {
+		views.Origin(s, v.Origin)
+	}
+	for _, span := range v.Spans {
+		views.Fact(s, "restores", "%d to %d", span.First, span.Last)
+	}
+	if len(v.Spans) == 0 {
+		views.Fact(s, "restores", "nothing: there is no complete full backup")
+	}
+	if v.Deep {
+		for _, p := range v.Proofs {
+			views.Proof(s, &p, p.Revision)
+		}
+		if len(v.Proofs) == 0 {
+			views.Fact(s, "hashes", "none to compare with: the cluster was not compacted while it was followed")
+		}
+	}
+}

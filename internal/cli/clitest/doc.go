@@ -1,0 +1,2 @@
+// Package clitest helps the tests of commands.
+package clitest

@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// Exit codes, the same for every command.
+const (
+	ExitOK          = 0
+	ExitError       = 1
+	ExitUsage       = 2
+	ExitFindings    = 3
+	ExitNotFound    = 4
+	ExitDamaged     = 5
+	exitUnreachable = 6
+	ExitGivenUp     = 7
+	ExitInterrupted = 130
+)
+
+const ExitCodesHelp = `  0 ok   1 error   2 usage   3 findings at or above --fail-on   4 no etcd found
+  5 archive or snapshot damaged   6 API server unreachable   7 recovery refused or given up
+  130 interrupted
+`
+
+func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []string) int {
+	root.SetArgs(timeAfterAt(args))
+	root.SetIn(s.In)
+	root.SetOut(s.Out)
+	root.SetErr(s.ErrOut)
+	ran, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return ExitOK
+	}
+	f := s.Explain(err, ran.CommandPath())
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		f = Fault{Message: "interrupted", Code: ExitInterrupted}
+		if s.Endless {
+			f.Message = ""
+		}
+	}
+	s.report(f)
+	return f.Code
+}
+
+// report writes an error and its next steps. If there is no message, the command has already shown it.
+func (s *Session) report(f Fault) {
+	if f.Message == "" {
+		return
+	}
+	s.Colors, _ = render.ParseColor(s.Color) // a usage error occurs before the flags are parsed
+	screen := s.ScreenOn(s.ErrOut)
+	labelled(screen, "error: ", f.Message, render.Bad)
+	for _, hint := range f.Hints {
+		labelled(screen, "hint: ", hint, render.Strong)
+	}
+	_ = screen.Flush()
+}
+
+// labelled adds text with its line breaks unchanged, because it may contain a command to copy.
+func labelled(s *render.Screen, label, text string, tone render.Tone) {
+	for i, line := range strings.Split(render.Message(text), "\n") {
+		if i == 0 {
+			s.Line(render.Cell{Text: label, Tone: tone}, render.Cell{Text: line})
+			continue
+		}
+		s.Line(render.Cell{Text: line})
+	}
+}
+
+// ExitWith sets the exit code of a command that has already shown its result.
+type ExitWith int
+
+func (e ExitWith) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

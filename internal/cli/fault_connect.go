@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+)
+
+// ConnectRules are for the errors of package connect.
+var ConnectRules = rules{
+	as(func(err *connect.SeveralError) []command.Text {
+		return Texts("choose one: %s", rerun.Set("--etcd", rerun.From(&err.Clusters[0])))
+	}),
+	as(func(err *connect.UnknownError) []command.Text {
+		return Texts("choose one of %s: %s", strings.Join(err.Clusters, ", "), rerun.Set("--etcd", rerun.From(&err.Clusters[0])).Without(err.Name))
+	}),
+	as(func(err *connect.MissingRightsError) (hints []command.Text) {
+		for _, right := range err.Rights {
+			hints = append(hints, command.Textf("ask your administrator for this permission; check it with: %s", CanI(right)))
+		}
+		return hints
+	}),
+	as(func(err *connect.NoSecretError) []command.Text {
+		return Texts("list them: kubectl get secrets -n %s", command.Quote(err.Namespace))
+	}),
+	is(connect.ErrNeedsRoot, "run the command with sudo: sudo kubectl-etcd status --on-node"),
+	is(connect.ErrNeedsCertificate, "use the certificate of a control plane node (with --relay instead of --helper, its key stays there): %s", useHelper).
+		and(command.Textf("or use your own certificate files: %s", useOwnFiles)),
+	is(connect.ErrNodeFiles, "use your own certificate files: %s", useOwnFiles),
+	is(connect.ErrHelperImage, "choose an image that contains cat, such as busybox: %s", rerun.Set("--helper-image", rerun.Image)),
+	whyNodeCertificatesFail,
+	is(connect.ErrNodeCertificates, "%s", certFilesHint),
+	ofType[*connect.CertificateError]("%s", certFilesHint),
+}
+
+// whyNodeCertificatesFail is for their cause, which is usually that one has expired.
+func whyNodeCertificatesFail(f Failure) []command.Text {
+	if !f.is(connect.ErrNodeCertificates) {
+		return nil
+	}
+	return PlainRules.Hints(f)
+}
+
+// CanI returns the kubectl command that checks a permission. A subresource needs its flag: in "can-i create
+// pods/portforward" kubectl takes "portforward" for a pod's name and answers a different question (kubectl's
+// pkg/cmd/auth/cani.go, v0.37.2).
+func CanI(r connect.Right) string {
+	resource, sub, hasSub := strings.Cut(r.Resource, "/")
+	if r.Name != "" {
+		resource += "/" + r.Name
+	}
+	argv := []string{"kubectl", "auth", "can-i", r.Verb, resource}
+	if hasSub {
+		argv = append(argv, "--subresource="+sub)
+	}
+	if r.Namespace == "" {
+		return command.Join(append(argv, "-A"))
+	}
+	return command.Join(append(argv, "-n", r.Namespace))
+}

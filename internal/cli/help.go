@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// helpWidth is the maximum width of help texts.
+const helpWidth = 100
+
+// HelpScreen returns the screen for help texts. On a pipe they look as in docs/commands.md.
+func (s *Session) HelpScreen(w io.Writer) *render.Screen {
+	s.Colors, _ = render.ParseColor(s.Color) // --help runs before the flags are parsed
+	screen := s.ScreenOn(w)
+	if screen.Width == 0 || screen.Width > helpWidth {
+		screen.Width = helpWidth
+	}
+	return screen
+}
+
+// lessUsed are the flags that only "kubectl etcd help COMMAND" shows.
+var lessUsed = []string{
+	"abort-at-quota", "agent-name", "agent-namespace", "archive-etcd", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
+	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
+	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
+	"override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
+	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
+}
+
+// writeHelp writes the help of a command: all of it, or what fits on one screen.
+func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
+	about, examples := c.Long, strings.Split(c.Example, "\n\n")
+	if about == "" {
+		about = c.Short + "."
+	}
+	if !all {
+		about, _, _ = strings.Cut(about, "\n\n")
+		examples = examples[:min(len(examples), 3)]
+	}
+	writeParagraphs(s, about)
+	title(s, "Usage")
+	s.Line(render.Cell{Text: "  " + UsageLine(c)})
+	if c.Example != "" {
+		title(s, "Examples")
+		writeLines(s, strings.Join(examples, "\n\n"))
+	}
+	writeCommands(s, c)
+	switch {
+	case !c.HasParent():
+		s.Line(render.Cell{Text: "When quorum is lost: " + recoveryCommand})
+	case all:
+		writeFlags(s, c)
+		WriteExitCodes(s)
+	default:
+		writeCommonFlags(s, c)
+	}
+}
+
+func WriteExitCodes(s *render.Screen) {
+	title(s, "Exit codes")
+	writeLines(s, strings.TrimRight(ExitCodesHelp, "\n"))
+}
+
+func title(s *render.Screen, text string) {
+	s.Line()
+	s.Line(render.Cell{Text: text + ":", Tone: render.Strong})
+}
+
+// writeLines writes examples unchanged. Comments are dimmed.
+func writeLines(s *render.Screen, text string) {
+	for _, line := range strings.Split(text, "\n") {
+		tone := render.Plain
+		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+			tone = render.Dim
+		}
+		s.Line(render.Cell{Text: line, Tone: tone})
+	}
+}
+
+// writeParagraphs wraps the text, which has line breaks for helpWidth, to fit the terminal.
+func writeParagraphs(s *render.Screen, text string) {
+	if !s.TTY {
+		writeLines(s, text)
+		return
+	}
+	for i, paragraph := range strings.Split(text, "\n\n") {
+		if i > 0 {
+			s.Line()
+		}
+		s.Text(0, paragraph, render.Plain)
+	}
+}
+
+func UsageLine(c *cobra.Command) string {
+	if c.HasParent() && (!c.HasAvailableSubCommands() || TakesArguments(c)) {
+		return c.UseLine()
+	}
+	return c.CommandPath() + " COMMAND [flags]"
+}
+
+// TakesArguments reports whether a command does something itself, even if it has subcommands.
+func TakesArguments(c *cobra.Command) bool { return c.Use != c.Name() }
+
+func writeCommands(s *render.Screen, c *cobra.Command) {
+	if !c.HasAvailableSubCommands() {
+		return
+	}
+	rest, longest := "More", 0
+	if len(c.Groups()) == 0 {
+		rest = "Commands"
+	}
+	for _, child := range c.Commands() {
+		if child.IsAvailableCommand() {
+			longest = max(longest, len(child.Name()))
+		}
+	}
+	for _, group := range append(c.Groups(), &cobra.Group{Title: rest}) {
+		empty := true
+		for _, child := range c.Commands() {
+			if child.GroupID != group.ID || !child.IsAvailableCommand() {
+				continue
+			}
+			if empty {
+				title(s, group.Title)
+			}
+			empty = false
+			s.Term(2, longest+2, child.Name(), child.Short)
+		}
+	}
+	s.Line()
+	s.Line(render.Cell{Text: c.CommandPath() + " COMMAND --help shows how to use it."})
+}
+
+func writeFlags(s *render.Screen, c *cobra.Command) {
+	own, target := FlagsOf(c)
+	WriteSection(s, "Flags", own)
+	WriteSection(s, ConnectTitle, target)
+	WriteSection(s, SharedTitle, c.InheritedFlags())
+}
+
+const (
+	ConnectTitle = "Flags to choose an etcd and connect to it"
+	SharedTitle  = "Flags of every command"
+)
+
+func WriteSection(s *render.Screen, heading string, flags *pflag.FlagSet) {
+	if usages := flags.FlagUsagesWrapped(s.Width); usages != "" {
+		title(s, heading)
+		writeLines(s, strings.TrimRight(usages, "\n"))
+	}
+}
+
+// writeCommonFlags lists the common flags, and says how to see the others.
+func writeCommonFlags(s *render.Screen, c *cobra.Command) {
+	own, target := FlagsOf(c)
+	common := pflag.NewFlagSet("common", pflag.ContinueOnError)
+	own.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(lessUsed, f.Name) {
+			common.AddFlag(f)
+		}
+	})
+	WriteSection(s, "Flags", common)
+	s.Line()
+	if target.HasFlags() {
+		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+CommandName+" options", render.Plain)
+	}
+	s.Line(render.Cell{Text: "All flags, details and exit codes: " + strings.Replace(c.CommandPath(), CommandName, CommandName+" help", 1)})
+}
+
+// FlagsOf returns a command's own flags, and the flags that choose the target.
+func FlagsOf(c *cobra.Command) (own, target *pflag.FlagSet) {
+	own = pflag.NewFlagSet("own", pflag.ContinueOnError)
+	target = pflag.NewFlagSet("target", pflag.ContinueOnError)
+	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if _, about := f.Annotations[TargetGroup]; about {
+			target.AddFlag(f)
+		} else if f.Name != "help" {
+			own.AddFlag(f)
+		}
+	})
+	return own, target
+}

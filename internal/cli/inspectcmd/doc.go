@@ -1,0 +1,2 @@
+// Package inspectcmd has the commands that look at a running etcd: status, health and tune.
+package inspectcmd

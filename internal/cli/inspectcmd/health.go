@@ -1,0 +1,229 @@
+package inspectcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const healthExample = `  # What is wrong, why, and how to fix it
+  kubectl etcd health
+
+  # One line for each finding, without waiting for a second measurement
+  kubectl etcd health --sample 0 -o short
+
+  # Every check with its numbers, including those that cost etcd time
+  kubectl etcd health --deep -o wide --fail-on never
+
+  # For scripts: two checks, another limit, exit code 3 on a warning
+  kubectl etcd health --check H02,H08 --set learner-age=5m --fail-on warning -o json`
+
+const healthLong = `Checks etcd and how the API servers use it. Shows the worst problem first, each with its fix.
+
+It changes nothing. What could not be measured is listed with the reason, and never counts as passed.
+With a client certificate or --relay more can be measured. docs/checks.md explains each check.
+
+Some checks compare two measurements; --sample sets the time between them. --deep also compares the
+hashes of all members and reads every key once.`
+
+// healthOptions are the options of "kubectl etcd health".
+type healthOptions struct {
+	cli.Target
+	cli.ArchiveFlags
+	checks, skip, set []string
+	failOn            string
+	sample            time.Duration
+	deep              bool
+	now               func() time.Time
+
+	chosen []health.Check
+	limits health.Limits
+	level  health.Level // fail at this level or above; empty: never
+}
+
+// clusterHealth is the health of one cluster, for -o json and for the view.
+type clusterHealth struct {
+	Cluster   string            `json:"cluster"`
+	Namespace string            `json:"namespace,omitempty"`
+	Distro    string            `json:"distro,omitempty"`
+	Way       connect.Transport `json:"way"`
+	health.Report
+	Notes []string `json:"notes,omitempty"`
+}
+
+// NewHealthCommand builds "kubectl etcd health".
+func NewHealthCommand(s *cli.Session) *cobra.Command {
+	return (&healthOptions{Target: cli.NewTarget(s), now: time.Now}).command()
+}
+
+func (o *healthOptions) command() *cobra.Command {
+	c := &cobra.Command{
+		Use: "health [CLUSTER]", Short: "Find problems and how to fix them",
+		Long: healthLong, Example: healthExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		Annotations: map[string]string{cli.SpecialFormat: "short"},
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	flags := c.Flags()
+	flags.StringSliceVar(&o.checks, "check", nil, "run only these `CHECKS`, such as H01,H20")
+	flags.StringSliceVar(&o.skip, "skip", nil, "skip these `CHECKS`")
+	flags.StringArrayVar(&o.set, "set", nil, "change a limit: `NAME=VALUE`, such as fsync-p99=20ms; repeat it for several")
+	flags.StringVar(&o.failOn, "fail-on", string(health.Critical), "exit with code 3 from this `SEVERITY` on: info, warning, critical, never")
+	flags.DurationVar(&o.sample, "sample", 10*time.Second, "`TIME` between the two measurements of counters; 0 to measure once")
+	flags.BoolVar(&o.deep, "deep", false, "compare the members' hashes and read every key, too")
+	o.AddPlace(flags)
+	flags.StringArrayVar(&o.Trusted, "trusted-writer", nil, "count only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
+	o.AddFlags(flags)
+	return c
+}
+
+func (o *healthOptions) complete(args []string) (err error) {
+	if err := o.Target.Complete(args); err != nil {
+		return err
+	}
+	o.Take(o.Getenv)
+	if o.sample < 0 {
+		return cli.RunThis(cli.Usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
+	}
+	switch level := health.Level(o.failOn); level {
+	case health.Info, health.Warning, health.Critical:
+		o.level = level
+	case "never":
+	default:
+		return cli.RunThis(cli.Usagef("--fail-on %q is not valid: use info, warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
+	}
+	if o.chosen, err = chooseChecks(o.checks, o.skip); err != nil {
+		return err
+	}
+	o.limits = health.DefaultLimits()
+	for _, setting := range o.set {
+		if o.limits, err = o.limits.With(setting); err != nil {
+			return cli.RunThis(cli.Usagef("--set: %w", err), rerun.Set("--set", rerun.Setting))
+		}
+	}
+	return nil
+}
+
+// chooseChecks returns the checks that --check and --skip select.
+func chooseChecks(only, skip []string) ([]health.Check, error) {
+	all := health.Checks()
+	known := func(id string) bool {
+		return slices.ContainsFunc(all, func(c health.Check) bool { return strings.EqualFold(c.ID, id) })
+	}
+	for _, id := range slices.Concat(only, skip) {
+		if !known(id) {
+			return nil, cli.Usagef("there is no check %q", id).Hint("choose one from this list: %s", command.New(command.Cluster, "health", "-o", "wide"))
+		}
+	}
+	named := func(list []string, id string) bool {
+		return slices.ContainsFunc(list, func(name string) bool { return strings.EqualFold(name, id) })
+	}
+	chosen := slices.DeleteFunc(all, func(c health.Check) bool {
+		return len(only) > 0 && !named(only, c.ID) || named(skip, c.ID)
+	})
+	if len(chosen) == 0 {
+		return nil, cli.AgainWithout(cli.Usagef("no check is left after --check and --skip: leave out --skip"), "--skip")
+	}
+	return chosen, nil
+}
+
+func (o *healthOptions) run(ctx context.Context) (err error) {
+	reached, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, connect.Close(reached)) }()
+	if o.sample > 0 {
+		o.NoticeTTY("measuring twice, %s apart (--sample)", render.Duration(o.sample))
+	}
+	clusters := make([]clusterHealth, len(reached))
+	var group errgroup.Group
+	for i, c := range reached {
+		group.Go(func() error {
+			clusters[i] = o.judge(ctx, c)
+			return nil
+		})
+	}
+	_ = group.Wait()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for i, c := range reached {
+		if err := c.Refused(ctx); err != nil && !clusters[i].answered() {
+			return err
+		}
+	}
+	if err := o.print(clusters); err != nil {
+		return err
+	}
+	return o.verdict(clusters)
+}
+
+func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {
+	facts := health.Collect(ctx, o.sources(c))
+	report := health.Judge(facts, o.chosen, o.limits)
+	for i, result := range report.Results {
+		report.Results[i].Remedy = result.Remedy.With(o.HintFlagsFor(c.Cluster))
+	}
+	report.Fix = o.FixFor(c, report.State, report.Fix)
+	return clusterHealth{
+		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
+		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(facts)),
+	}
+}
+
+// unlistedSilence returns the errors of unresponsive endpoints that are in no member list. No check and no
+// row shows them.
+func unlistedSilence(f *health.Facts) (notes []string) {
+	for _, m := range f.Members {
+		if m.View.Member == nil && m.View.Status == nil {
+			notes = append(notes, fmt.Sprintf("%s does not answer: %s", m.Name(), m.View.Error))
+		}
+	}
+	return notes
+}
+
+// answered reports whether any member answered.
+func (c clusterHealth) answered() bool {
+	return c.Counts[health.Unmeasured] < len(c.Results)
+}
+
+func (o *healthOptions) print(clusters []clusterHealth) error {
+	if o.Format.Structured() {
+		list := render.List{Kind: "ClusterHealthList"}
+		for _, c := range clusters {
+			list.Items = append(list.Items, render.Object{Kind: "ClusterHealth", Name: c.Cluster, Value: c})
+		}
+		return o.Format.Print(o.Out, list)
+	}
+	screen := o.Screen()
+	viewHealth(screen, clusters, o.Format.Special == "short")
+	return screen.Flush()
+}
+
+// verdict returns exit code 3 if a cluster has findings at or above --fail-on, or if nothing could be measured.
+func (o *healthOptions) verdict(clusters []clusterHealth) error {
+	for _, c := range clusters {
+		if o.level != "" && (c.Level.AtLeast(o.level) || c.Level == health.Unmeasured) {
+			return cli.ExitWith(cli.ExitFindings)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,36 @@
+package inspectcmd
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// sources returns the functions that collect the facts for health.
+func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
+	s := health.Sources{
+		Timeout: o.Timeout, Sample: o.sample, Deep: o.deep, Now: o.now,
+		WithoutKubernetes: "etcd was reached without Kubernetes",
+		Archive:           func(ctx context.Context) health.Fact[health.Archive] { return o.Archived(ctx, o.Session, c) },
+	}
+	s.Members = facts.Members(c)
+	if c.Kubernetes != nil {
+		k := &facts.Kubernetes{Cluster: c, Deep: o.deep, Timeout: o.Timeout}
+		k.Agents = func(ctx context.Context) []health.Agent {
+			return facts.Agents(facts.AskAgents(ctx, c.Kubernetes, c.Cluster, o.Timeout), describeBackup)
+		}
+		s.Kubernetes = k.Collect
+	}
+	return s
+}
+
+// describeBackup returns the state of a continuous backup with its reasons, and the fix.
+func describeBackup(b agent.Backup) (string, command.Text) {
+	return strings.Join(append([]string{views.BackupSummary(b)}, b.Reasons...), "; "), views.BackupFix(b)
+}

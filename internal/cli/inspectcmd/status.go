@@ -1,0 +1,335 @@
+package inspectcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const statusExample = `  # Is etcd healthy?
+  kubectl etcd status
+
+  # On a control plane node, as root, when the API server is down
+  kubectl etcd status --on-node
+
+  # Without Kubernetes
+  kubectl etcd status --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key
+
+  # For scripts: exit code 3 on a warning
+  kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'`
+
+const statusLong = `Shows every etcd member, what is wrong, and how to fix it.
+
+It changes nothing and needs no client certificate: etcdctl in the members' pods answers. With a
+certificate (--cacert, --cert, --key, the ETCDCTL_ variables or a Secret) the latency is measured, too.
+ETCDCTL_ENDPOINTS is ignored; use --endpoints.
+
+To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
+
+A certificate that expires within 30 days is a warning, within 7 days critical. A continuous backup
+that is late, stopped or damaged is a warning.
+
+With --on-node the API server is not needed: the members are found through the files on the node
+(kubeadm and RKE2).
+
+In -o json durations are seconds, and sizes are bytes.`
+
+// statusOptions are the options of "kubectl etcd status".
+type statusOptions struct {
+	cli.Target
+	watch    bool
+	interval time.Duration
+	failOn   string
+}
+
+// clusterStatus is the status of one cluster, for -o json and for the view.
+type clusterStatus struct {
+	Cluster   string            `json:"cluster"`
+	Namespace string            `json:"namespace,omitempty"`
+	Distro    string            `json:"distro,omitempty"`
+	Owner     string            `json:"owner,omitempty"`
+	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper"
+	etcd.Overview
+	Spread time.Duration `json:"spread"` // between the first and the last member's answer
+	Notes  []string      `json:"notes,omitempty"`
+	// Backups are the continuous backups. There is none if that can't be looked up, as with --endpoints.
+	Backups []agent.Backup `json:"backups,omitempty"`
+}
+
+// NewStatusCommand builds "kubectl etcd status".
+func NewStatusCommand(s *cli.Session) *cobra.Command {
+	return (&statusOptions{Target: cli.NewTarget(s)}).command()
+}
+
+func (o *statusOptions) command() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "status [CLUSTER]",
+		Short:   "Show whether etcd is healthy, and how to fix it",
+		Long:    statusLong,
+		Example: statusExample,
+		GroupID: cli.GroupLook,
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			if c.Flags().Changed("interval") && !o.watch {
+				return cli.RunThis(cli.Usagef("--interval works only with --watch: add --watch"), rerun.Add("--watch"))
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh until stopped")
+	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
+	c.Flags().StringVar(&o.failOn, "fail-on", string(etcd.LevelCritical), "exit with code 3 from this `SEVERITY` on: warning, critical, never")
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func (o *statusOptions) complete(args []string) error {
+	if err := o.Target.Complete(args); err != nil {
+		return err
+	}
+	switch o.failOn {
+	case string(etcd.LevelWarning), string(etcd.LevelCritical), "never":
+	default:
+		return cli.RunThis(cli.Usagef("--fail-on %q is not valid: use warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
+	}
+	if o.interval <= 0 {
+		return cli.RunThis(cli.Usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
+	}
+	return nil
+}
+
+func (o *statusOptions) run(ctx context.Context) (err error) {
+	reached, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, connect.Close(reached)) }()
+	if o.watch {
+		return o.repeat(ctx, reached)
+	}
+	clusters, err := o.observe(ctx, reached)
+	if err != nil {
+		return err
+	}
+	o.noteDeletion(ctx, reached)
+	if err := o.print(clusters, false); err != nil {
+		return err
+	}
+	o.hint(clusters)
+	return o.verdict(clusters)
+}
+
+// noteDeletion points a user at a terminal to undelete while a namespace is being deleted.
+func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Cluster) {
+	i := slices.IndexFunc(reached, cli.OwnEtcd)
+	if i < 0 || o.Format.Structured() || !render.Detect(o.ErrOut, o.Getenv, o.Colors).TTY {
+		return
+	}
+	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
+		undo := cli.UndeleteCommand(registry.Object{Resource: "namespaces", Name: namespace})
+		o.Noticef("%s", command.Textf("note: namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo).With(o.HintFlagsFor(reached[i].Cluster)))
+	}
+}
+
+// repeat shows the status again and again, until ctx ends.
+func (o *statusOptions) repeat(ctx context.Context, reached []*connect.Cluster) error {
+	tick := time.NewTicker(o.interval)
+	defer tick.Stop()
+	for {
+		clusters, err := o.observe(ctx, reached)
+		if ctx.Err() != nil {
+			return cli.ExitWith(cli.ExitInterrupted)
+		}
+		if err != nil {
+			return err
+		}
+		if err := o.print(clusters, true); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return cli.ExitWith(cli.ExitInterrupted)
+		case <-tick.C:
+		}
+	}
+}
+
+// observe asks all clusters in parallel.
+func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster) ([]clusterStatus, error) {
+	clusters := make([]clusterStatus, len(reached))
+	var group errgroup.Group
+	for i, c := range reached {
+		group.Go(func() error {
+			backups := make(chan []agent.Backup, 1)
+			group.Go(func() error { backups <- backupsOf(ctx, &o.Target, c); return nil })
+			overview, err := c.Observe(ctx, o.Timeout)
+			overview.Verdict.Fix = o.FixFor(c, overview.Verdict.State, overview.Verdict.Fix)
+			clusters[i] = newClusterStatus(c, overview)
+			clusters[i].Backups = <-backups
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if k := reached[0].Kubernetes; k != nil && o.Name == "" {
+		return withPodless(clusters, k.Podless), nil
+	}
+	return clusters, nil
+}
+
+// withPodless adds the etcds that the API servers use and that could not be asked: a missing one as a cluster without
+// members, an external one as a note.
+func withPodless(clusters []clusterStatus, podless []discover.Podless) []clusterStatus {
+	for _, p := range podless {
+		if !p.Missing {
+			clusters[0].Notes = append(slices.Clip(clusters[0].Notes), fmt.Sprintf("%s; %s", p, p.Fix()))
+			continue
+		}
+		clusters = append(clusters, clusterStatus{Cluster: p.Name, Namespace: clusters[0].Namespace, Way: clusters[0].Way, Overview: etcd.Overview{
+			At: clusters[0].At, Members: []etcd.MemberView{},
+			Verdict: etcd.Verdict{Level: etcd.LevelCritical, State: etcd.Unknown, Summary: p.String(), Fix: p.Fix()},
+		}})
+	}
+	return clusters
+}
+
+// backupsOf returns the state of the continuous backups of the control plane's own etcd.
+func backupsOf(ctx context.Context, t *cli.Target, c *connect.Cluster) []agent.Backup {
+	switch {
+	case c.Kubernetes != nil && c.ControlPlane:
+		if backups := facts.AskAgents(ctx, c.Kubernetes, c.Cluster, t.Timeout); c.Name == "main" || backups[0].Name != "" {
+			return backups
+		}
+	case c.Node != nil && c.Name == "main" && t.NodeRoot == "/":
+		ctx, cancel := context.WithTimeout(ctx, t.Timeout)
+		defer cancel()
+		if here, ok := agent.AskHere(ctx, agent.DefaultPort); ok {
+			return agent.Judge([]agent.Agent{here})
+		}
+	}
+	return nil
+}
+
+func newClusterStatus(c *connect.Cluster, overview etcd.Overview) clusterStatus {
+	var first, last time.Time
+	for _, m := range overview.Members {
+		if m.Status == nil || m.Status.At.IsZero() {
+			continue
+		}
+		if at := m.Status.At; first.IsZero() || at.Before(first) {
+			first = at
+		}
+		if at := m.Status.At; at.After(last) {
+			last = at
+		}
+	}
+	return clusterStatus{
+		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Owner: c.Owner.Kind,
+		Way: c.Transport, Overview: overview, Spread: last.Sub(first), Notes: c.Notes,
+	}
+}
+
+func (c clusterStatus) answers() int {
+	count := 0
+	for _, m := range c.Members {
+		if m.Status != nil {
+			count++
+		}
+	}
+	return count
+}
+
+func (o *statusOptions) print(clusters []clusterStatus, watching bool) error {
+	if o.Format.Structured() {
+		list := render.List{Kind: "ClusterStatusList"}
+		for _, c := range clusters {
+			list.Items = append(list.Items, render.Object{Kind: "ClusterStatus", Name: c.Cluster, Value: c})
+		}
+		return o.Format.Print(o.Out, list)
+	}
+	screen := o.Screen()
+	if watching {
+		screen.Redraw()
+		screen.Line(render.Cell{Text: render.Time(time.Now()), Tone: render.Dim})
+	}
+	viewStatus(screen, clusters)
+	return screen.Flush()
+}
+
+// hint prints the next step if no member of a cluster could be asked. The rows show the errors, which usually
+// share one cause.
+func (o *statusOptions) hint(clusters []clusterStatus) {
+	for _, c := range clusters {
+		if c.answers() > 0 {
+			continue
+		}
+		for _, m := range c.Members {
+			if m.Err == nil {
+				continue
+			}
+			one := *o.Session // explain stores hint flags
+			one.HintFlags = o.HintFlagsFor(discover.Cluster{Namespace: c.Namespace, Name: c.Cluster})
+			hints := one.Explain(m.Err, cli.CommandName+" status").Hints
+			if len(hints) == 0 && c.Way != connect.OnNode {
+				hints = []string{cli.OnNodeHint.String()} // this works whatever the cause is
+			}
+			for _, hint := range hints {
+				o.Noticef("hint: %s", hint)
+			}
+			break
+		}
+	}
+}
+
+// verdict returns exit code 3 if a cluster has problems at or above --fail-on.
+func (o *statusOptions) verdict(clusters []clusterStatus) error {
+	for _, c := range clusters {
+		level := c.Verdict.Level
+		if level == etcd.LevelOK && slices.ContainsFunc(c.Backups, func(b agent.Backup) bool { return b.State.Fails() }) {
+			level = etcd.LevelWarning
+		}
+		if o.failOn != "never" && (level == etcd.LevelCritical || level == etcd.LevelWarning && o.failOn == string(etcd.LevelWarning)) {
+			return cli.ExitWith(cli.ExitFindings)
+		}
+	}
+	return nil
+}
+
+// terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.
+// It returns "" if there is none, or if the API server doesn't answer promptly.
+func terminatingNamespace(ctx context.Context, client connect.Client, now time.Time) (name string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	list, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Terminating", ResourceVersion: "0"})
+	if err != nil {
+		return ""
+	}
+	since := now.Add(-cli.CompactionInterval)
+	for _, namespace := range list.Items {
+		if at := namespace.DeletionTimestamp; at != nil && at.After(since) {
+			name, since = namespace.Name, at.Time
+		}
+	}
+	return name
+}

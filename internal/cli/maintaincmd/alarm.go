@@ -1,0 +1,289 @@
+package maintaincmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const alarmExample = `  # List the active alarms
+  kubectl etcd alarm list
+
+  # Can NOSPACE be disarmed? If not, the output says what to do first
+  kubectl etcd alarm disarm --dry-run`
+
+const alarmListExample = `  # List the active alarms, the members that raised them, and what each means
+  kubectl etcd alarm list
+
+  # Print only the types, for scripts
+  kubectl etcd alarm list -o jsonpath='{.items[*].alarms[*].type}'`
+
+const alarmDisarmExample = `  # Can NOSPACE be disarmed? If not, the output says what to do first
+  kubectl etcd alarm disarm --dry-run
+
+  # Disarm it; refused while a database uses 90% of its quota or more
+  kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key`
+
+const alarmDisarmLong = `Disarms NOSPACE, so that etcd accepts writes again.
+
+etcd raises NOSPACE when a database reaches its quota, and raises it again at once if there is still no
+room. Every database must therefore be below 90% of its quota first: run compact, then defrag.
+
+CORRUPT stays active. It means that a member has different data, and disarming it repairs nothing.
+After you have rebuilt that member, use --disarm-corrupt.`
+
+// NewAlarmCommand builds "kubectl etcd alarm".
+func NewAlarmCommand(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use: "alarm", Short: "List and disarm alarms, such as \"database full\" (NOSPACE)",
+		Example: alarmExample, GroupID: cli.GroupMaintain, Args: cli.OnlyCommands,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newAlarmListCommand(s), newAlarmDisarmCommand(s))
+	return c
+}
+
+// alarmListOptions are the options of "kubectl etcd alarm list".
+type alarmListOptions struct{ cli.Target }
+
+// clusterAlarms are the alarms of one cluster, for -o json and for the view.
+type clusterAlarms struct {
+	Cluster   string     `json:"cluster"`
+	Namespace string     `json:"namespace,omitempty"`
+	Alarms    []alarmRow `json:"alarms"`
+	// Unknown says why there may be more alarms.
+	Unknown string `json:"unknown,omitempty"`
+}
+
+type alarmRow struct {
+	etcd.Alarm
+	Member string       `json:"member"` // its name; "the whole cluster" for member 0
+	Means  command.Text `json:"means"`
+}
+
+func newAlarmListCommand(s *cli.Session) *cobra.Command {
+	o := &alarmListOptions{cli.NewTarget(s)}
+	c := &cobra.Command{
+		Use: "list [CLUSTER]", Short: "List the active alarms",
+		Example: alarmListExample, Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.Complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func (o *alarmListOptions) run(ctx context.Context) error {
+	list, unknown := render.List{Kind: "ClusterAlarmsList"}, false
+	var all []clusterAlarms
+	err := o.ObserveEach(ctx, func(c *connect.Cluster, overview etcd.Overview) {
+		alarms := listAlarms(overview)
+		for i, alarm := range alarms.Alarms {
+			alarms.Alarms[i].Means = alarm.Means.With(o.HintFlagsFor(c.Cluster))
+		}
+		alarms.Cluster, alarms.Namespace = c.Name, c.Namespace
+		unknown = unknown || alarms.Unknown != ""
+		all = append(all, alarms)
+		list.Items = append(list.Items, render.Object{Kind: "ClusterAlarms", Name: alarms.Cluster, Value: alarms})
+	})
+	if err != nil {
+		return err
+	}
+	if err := o.print(all, list); err != nil {
+		return err
+	}
+	if unknown {
+		return cli.WithHint(errors.New("no member reported its alarms"), "see which members are down: %s", cli.SeeStatus)
+	}
+	return nil
+}
+
+func (o *alarmListOptions) print(all []clusterAlarms, list render.List) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, list)
+	}
+	screen := o.Screen()
+	for i, c := range all {
+		if i > 0 {
+			screen.Line()
+		}
+		if len(all) > 1 {
+			screen.Line(render.Cell{Text: strings.TrimPrefix(c.Namespace+"/"+c.Cluster, "/"), Tone: render.Strong})
+		}
+		viewAlarms(screen, c)
+	}
+	return screen.Flush()
+}
+
+// listAlarms returns all alarms of an overview. Every member that answers knows all of them.
+func listAlarms(overview etcd.Overview) clusterAlarms {
+	c := clusterAlarms{Alarms: []alarmRow{}}
+	for _, m := range overview.Members {
+		for _, kind := range m.Alarms {
+			c.Alarms = append(c.Alarms, newAlarmRow(etcd.Alarm{MemberID: m.ID(), Type: kind}, cmp.Or(m.Pod, m.Name)))
+		}
+	}
+	for _, alarm := range overview.Alarms {
+		name := "the whole cluster"
+		if alarm.MemberID != 0 {
+			name = alarm.MemberID.String() + ", which is not in the member list"
+		}
+		c.Alarms = append(c.Alarms, newAlarmRow(alarm, name))
+	}
+	slices.SortStableFunc(c.Alarms, func(a, b alarmRow) int { return cmp.Compare(a.Type, b.Type) }) // CORRUPT first
+	if !answersAny(overview) {
+		c.Unknown = "no member answers"
+	}
+	return c
+}
+
+func newAlarmRow(alarm etcd.Alarm, member string) alarmRow {
+	row := alarmRow{Alarm: alarm, Member: member}
+	switch alarm.Type {
+	case maintain.NoSpace:
+		row.Means = command.Textf("etcd accepts only reads and deletions until there is free space; see how to get it: %s", command.New(command.Cluster, "alarm", "disarm", "--dry-run"))
+	case maintain.Corrupt:
+		row.Means = command.Textf("a member has different data; find it: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
+	}
+	return row
+}
+
+func viewAlarms(s *render.Screen, c clusterAlarms) {
+	if len(c.Alarms) == 0 {
+		if c.Unknown != "" {
+			s.Say(2, s.State("not known", render.Dim), render.Cell{Text: ": " + c.Unknown, Tone: render.Strong})
+			return
+		}
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": no alarm is active in etcd " + c.Cluster, Tone: render.Strong})
+		return
+	}
+	table := render.Table{Columns: []render.Column{{Title: "ALARM"}, {Title: "MEMBER", Min: 12}, {Title: "MEANS", Below: true}}}
+	for _, a := range c.Alarms {
+		table.Rows = append(table.Rows, []render.Cell{s.State(a.Type, render.Bad), {Text: a.Member}, {Text: views.Dash(a.Means.Mark(render.Whole))}})
+	}
+	s.Table(table)
+}
+
+// alarmDisarmOptions are the options of "kubectl etcd alarm disarm".
+type alarmDisarmOptions struct {
+	cli.Target
+	cli.UpkeepFlags
+	plan maintain.DisarmOptions
+}
+
+// disarming is the plan of "alarm disarm" and its result.
+type disarming struct {
+	Cluster   string              `json:"cluster"`
+	Namespace string              `json:"namespace,omitempty"`
+	Plan      maintain.DisarmPlan `json:"plan"`
+	Disarmed  []etcd.Alarm        `json:"disarmed,omitempty"`
+}
+
+func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
+	o := &alarmDisarmOptions{Target: cli.NewTarget(s)}
+	c := &cobra.Command{
+		Use: "disarm [CLUSTER]", Short: "Let a full etcd accept writes again",
+		Long: alarmDisarmLong, Example: alarmDisarmExample, Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.Complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&o.plan.Force, "force", false, "disarm NOSPACE even if a database uses 90% of its quota or more")
+	c.Flags().BoolVar(&o.plan.Corrupt, "disarm-corrupt", false, "disarm CORRUPT, too; only after you have rebuilt the damaged member")
+	o.AddConsent(c.Flags())
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
+	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "disarm alarms of", cli.UpkeepAdvice)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	overview, err := c.Observe(ctx, o.Timeout)
+	if err != nil {
+		return err
+	}
+	done := disarming{Cluster: c.Name, Namespace: c.Namespace, Plan: maintain.PlanDisarm(overview, o.plan)}
+	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings, done.Plan.Before)
+	refusals := done.Plan.Refusals
+	if o.DryRun || len(done.Plan.Alarms) == 0 || len(refusals) > 0 {
+		if err := o.print(done); err != nil || len(refusals) == 0 {
+			return err
+		}
+		return cli.Refused("not disarmed", refusals)
+	}
+	screen := o.PlanScreen()
+	viewDisarming(screen, done)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("disarm %s of %s?", alarmTypes(done.Plan.Alarms), o.Place(c)), o.Yes); err != nil {
+		return err
+	}
+	done.Disarmed, err = maintain.Disarm(ctx, c.Sources(), done.Plan, o.Timeout)
+	return errors.Join(o.print(done), err)
+}
+
+func alarmTypes(alarms []etcd.Alarm) string {
+	var types []string
+	for _, alarm := range alarms {
+		types = append(types, alarm.Type)
+	}
+	slices.Sort(types)
+	return strings.Join(slices.Compact(types), ", ")
+}
+
+func (o *alarmDisarmOptions) print(done disarming) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "AlarmDisarming", Name: done.Cluster, Value: done})
+	}
+	screen := o.Screen()
+	viewDisarming(screen, done)
+	o.NothingDone(screen, len(done.Plan.Alarms) == 0, done.Plan.Refusals)
+	return screen.Flush()
+}
+
+func viewDisarming(s *render.Screen, done disarming) {
+	p := done.Plan
+	switch {
+	case len(done.Disarmed) > 0:
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": disarmed " + alarmTypes(done.Disarmed), Tone: render.Strong})
+		return
+	case len(p.Alarms) > 0:
+		s.Line(render.Cell{Text: fmt.Sprintf("plan: disarm %s of etcd %s", alarmTypes(p.Alarms), done.Cluster), Tone: render.Strong})
+		for _, alarm := range p.Alarms {
+			s.Item(fmt.Sprintf("%s, raised by member %s", alarm.Type, alarm.MemberID), render.Plain)
+		}
+	case len(p.Refusals) == 0:
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": there is no alarm to disarm in etcd " + done.Cluster, Tone: render.Strong})
+	}
+	views.Refusals(s, p.Refusals, p.Warnings)
+	for i, first := range p.Before {
+		if i == 0 {
+			s.Line(render.Cell{Text: "do this first, in this order:", Tone: render.Strong})
+		}
+		s.Line(render.Cell{Text: "  " + first.String()})
+	}
+}

@@ -1,0 +1,198 @@
+package maintaincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const compactExample = `  # Delete all history older than five minutes; show the plan first
+  kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key
+
+  # Delete the history before a revision, and wait until the database has finished
+  kubectl etcd compact --revision 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key`
+
+const compactLong = `Deletes etcd's history before a revision or a time. Current objects stay.
+
+This frees space inside the databases; kubectl etcd defrag returns it to the disk. Kubernetes' API
+servers compact etcd every five minutes, so you need this only when the database is full or when they
+don't.
+
+etcd stores no times. --keep 5m finds the revision with the help of Kubernetes' Leases, which contain
+the time of each renewal. Without Leases, use --revision.
+
+The newest revision is refused when Kubernetes uses this etcd: every running list and watch would have
+to start again.`
+
+// compactOptions are the options of "kubectl etcd compact".
+type compactOptions struct {
+	cli.Target
+	cli.UpkeepFlags
+	revision int64
+	keep     time.Duration
+	physical bool
+	now      func() time.Time
+}
+
+// compaction is the plan of "compact" and its result.
+type compaction struct {
+	Cluster    string               `json:"cluster"`
+	Namespace  string               `json:"namespace,omitempty"`
+	Kubernetes bool                 `json:"kubernetes"`
+	Plan       maintain.CompactPlan `json:"plan"`
+	Done       bool                 `json:"done"`
+	Next       string               `json:"next,omitempty"` // command
+}
+
+// NewCompactCommand builds "kubectl etcd compact".
+func NewCompactCommand(s *cli.Session) *cobra.Command {
+	return (&compactOptions{Target: cli.NewTarget(s), now: time.Now}).command()
+}
+
+func (o *compactOptions) command() *cobra.Command {
+	c := &cobra.Command{
+		Use: "compact [CLUSTER]", Short: "Delete etcd's old history",
+		Long: compactLong, Example: compactExample, GroupID: cli.GroupMaintain, Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(c.Flags(), args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	flags := c.Flags()
+	flags.Int64Var(&o.revision, "revision", 0, "delete the history before this `REVISION`")
+	flags.DurationVar(&o.keep, "keep", 0, "delete the history older than this `TIME`, such as 5m")
+	flags.BoolVar(&o.physical, "physical", false, "wait until the database has finished")
+	o.AddConsent(flags)
+	o.AddFlags(flags)
+	return c
+}
+
+// keepMinutes asks for how much history to keep.
+var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--revision")
+
+func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
+	if err := o.Target.Complete(args); err != nil {
+		return err
+	}
+	switch byRevision, byTime := flags.Changed("revision"), flags.Changed("keep"); {
+	case byRevision == byTime:
+		return cli.Usagef("use either --keep or --revision, to say what to keep").Hint("run this: %s", keepMinutes)
+	case byRevision && o.revision < 1:
+		return cli.Usagef("--revision must be 1 or more").Hint("run this: %s", keepMinutes)
+	case byTime && o.keep < time.Minute:
+		return cli.RunThis(cli.Usagef("--keep must be 1m or more"), rerun.Set("--keep", rerun.Duration))
+	}
+	return nil
+}
+
+func (o *compactOptions) run(ctx context.Context) (err error) {
+	f := o.UpkeepFlags
+	f.DryRun = false // the plan needs more than etcdctl in a pod can read
+	c, err := o.ConnectToChange(ctx, f, "compact", cli.UpkeepAdvice)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	done, err := o.plan(ctx, c)
+	if err != nil {
+		return err
+	}
+	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
+	refusals := done.Plan.Refusals
+	if o.DryRun || done.Plan.Idle || len(refusals) > 0 {
+		if err := o.print(done); err != nil || len(refusals) == 0 {
+			return err
+		}
+		return cli.Refused("not compacted", refusals)
+	}
+	screen := o.PlanScreen()
+	viewCompaction(screen, done)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("compact %s to revision %d?", o.Place(c), done.Plan.Revision), o.Yes); err != nil {
+		return err
+	}
+	if err := maintain.Compact(ctx, c.Sources(), done.Plan, o.Timeout); err != nil {
+		return err
+	}
+	done.Done, done.Next = true, command.New(command.Cluster, "defrag").With(o.HintFlags)
+	return o.print(done)
+}
+
+func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compaction, error) {
+	done := compaction{Cluster: c.Name, Namespace: c.Namespace}
+	overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
+	client := c.Reader(ctx, o.Timeout)
+	if client == nil {
+		return done, errors.Join(ctx.Err(), c.Refused(ctx), silentError(overview))
+	}
+	found, err := facts.Compact{Cluster: c, Client: client, Keep: o.keep, Now: o.now}.Collect(ctx, overview)
+	if err != nil {
+		return done, err
+	}
+	revision := o.revision
+	if o.keep > 0 {
+		revision = found.Moment.Revision
+	}
+	done.Kubernetes, done.Plan = found.Kubernetes, maintain.PlanCompact(found, revision, o.physical)
+	return done, nil
+}
+
+// silentError returns why no member answers.
+func silentError(overview etcd.Overview) error {
+	errs := []error{cli.ErrNoVoter}
+	for _, m := range overview.Members {
+		if m.Err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", m.Name, m.Err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (o *compactOptions) print(done compaction) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Compaction", Name: done.Cluster, Value: done})
+	}
+	screen := o.Screen()
+	viewCompaction(screen, done)
+	o.NothingDone(screen, done.Plan.Idle, done.Plan.Refusals)
+	return screen.Flush()
+}
+
+func viewCompaction(s *render.Screen, done compaction) {
+	p := done.Plan
+	switch {
+	case done.Done:
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": compacted to revision %d", p.Revision), Tone: render.Strong})
+		s.Line(render.Cell{Text: "next, to return the free space to the disk: " + done.Next})
+		return
+	case p.Idle:
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": nothing to compact: revision %d is compacted already, up to %d", p.Revision, p.Compacted), Tone: render.Strong})
+		return
+	}
+	s.Line(render.Cell{Text: fmt.Sprintf("plan: compact etcd %s to revision %d", done.Cluster, p.Revision), Tone: render.Strong})
+	views.Fact(s, "newest", "revision %d: the last %d stay", p.Head, max(p.Head-p.Revision, 0))
+	views.Fact(s, "so far", "compacted to %d: %d go", p.Compacted, p.Revision-p.Compacted)
+	if m := p.Moment; m != nil {
+		views.Fact(s, "that was", "%s, by %s", render.Time(m.At), m.By)
+	}
+	views.Refusals(s, p.Refusals, p.Warnings)
+}

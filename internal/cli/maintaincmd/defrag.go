@@ -1,0 +1,258 @@
+package maintaincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const defragExample = `  # Show the order of the members, how much space is freed, and how long each pauses
+  kubectl etcd defrag --dry-run
+
+  # Defragment all members, one at a time, the leader last; asks first
+  kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key
+
+  # On a schedule: only members that need it
+  kubectl etcd defrag --auto --yes --archive archive
+
+  # With limits of your own for which members need it
+  kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json`
+
+const defragLong = `Returns free space in etcd's databases to the disk, one member at a time, the leader last.
+
+A member does not answer while it is defragmented. Cluster health is checked before each member;
+defrag stops at the first problem. If you interrupt it, it stops after the current member. A second run
+is refused while one is active, except when etcd has no space left for the lock (NOSPACE).
+
+It refuses to start when a member is unhealthy, when the cluster can't do without one (see --force),
+with the alarm CORRUPT, while a learner joins or a snapshot is taken, before etcd 3.5.6, and when the
+pause could make the kubelet restart etcd. The pause is estimated from earlier ones or from
+--disk-speed, otherwise from 20 MiB per second.
+
+etcd reuses free space on its own. You need this only when the database is near its quota, or when the
+file is too large for the disk or the backups. --auto skips members that don't need it. Afterwards
+NOSPACE is disarmed if every database is below 90% of its quota.`
+
+// defragOptions are the options of "kubectl etcd defrag".
+type defragOptions struct {
+	cli.Target
+	cli.ArchiveFlags
+	cli.UpkeepFlags
+	auto, force                 bool
+	minFree, minShare, minQuota string
+	diskSpeed                   string
+	settle, healthyWithin       time.Duration
+	plan                        maintain.DefragOptions
+	now                         func() time.Time
+}
+
+// defragmentation is the plan of "defrag" and its result.
+type defragmentation struct {
+	Cluster   string              `json:"cluster"`
+	Namespace string              `json:"namespace,omitempty"`
+	Way       connect.Transport   `json:"way,omitempty"`
+	Plan      maintain.DefragPlan `json:"plan"`
+	// Takes is the estimated total time; Waits is the part spent waiting between members.
+	Takes  time.Duration          `json:"takes"`
+	Waits  time.Duration          `json:"waits"`
+	Report *maintain.DefragReport `json:"report,omitempty"`
+	Notes  []string               `json:"notes,omitempty"`
+}
+
+// NewDefragCommand builds "kubectl etcd defrag".
+func NewDefragCommand(s *cli.Session) *cobra.Command {
+	return (&defragOptions{Target: cli.NewTarget(s), now: time.Now}).command()
+}
+
+func (o *defragOptions) command() *cobra.Command {
+	c := &cobra.Command{
+		Use: "defrag [CLUSTER]", Short: "Free disk space, one member at a time",
+		Long: defragLong, Example: defragExample, GroupID: cli.GroupMaintain, Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(c.Flags(), args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	rule, flags := maintain.DefaultRule(), c.Flags()
+	flags.BoolVar(&o.auto, "auto", false, "skip members that don't need it")
+	flags.StringVar(&o.minFree, "min-free", fmt.Sprintf("%dMiB", rule.MinFree>>20), "with --auto: free `SPACE` in the file from which on a member needs it (half of it near the quota)")
+	flags.StringVar(&o.minShare, "min-fragmentation", percent(rule.MinFragmentation), "with --auto: free `SHARE` of the file from which on a member needs it")
+	flags.StringVar(&o.minQuota, "min-quota-usage", percent(rule.MinQuotaUsage), "with --auto: `SHARE` of the quota from which on a database counts as nearly full")
+	flags.StringVar(&o.diskSpeed, "disk-speed", "", "`SPEED` of the disks per second, such as 200MiB (default from earlier runs, otherwise 20MiB)")
+	flags.DurationVar(&o.plan.MaxPause, "max-pause", 0, "refuse if a member would pause for longer (default half the time of its liveness probe)")
+	flags.BoolVar(&o.force, "force", false, "allow an outage: defragment even if etcd stops answering meanwhile")
+	flags.DurationVar(&o.settle, "settle", 36*time.Second, "`TIME` to wait between members, so that Kubernetes' clients can renew their leases")
+	flags.DurationVar(&o.healthyWithin, "healthy-within", time.Minute, "maximum `TIME` for a member to become healthy again")
+	o.AddConsent(flags)
+	o.AddPlace(flags)
+	o.AddFlags(flags)
+	return c
+}
+
+func percent(share float64) string { return fmt.Sprintf("%g%%", 100*share) }
+
+func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error) {
+	if err := o.Target.Complete(args); err != nil {
+		return err
+	}
+	o.Take(o.Getenv)
+	o.plan.Force, o.plan.ByRule = o.force, o.auto
+	for _, name := range []string{"min-free", "min-fragmentation", "min-quota-usage"} {
+		o.plan.ByRule = o.plan.ByRule || flags.Changed(name)
+	}
+	if o.plan.Rule.MinFree, err = cli.ParseBytes(o.minFree); err != nil {
+		return cli.RunThis(cli.Usagef("--min-free %w", err), rerun.Set("--min-free", rerun.Size))
+	}
+	if o.plan.Rule.MinFragmentation, err = cli.ParseShare(o.minShare); err != nil {
+		return cli.RunThis(cli.Usagef("--min-fragmentation %w", err), rerun.Set("--min-fragmentation", rerun.Percent))
+	}
+	if o.plan.Rule.MinQuotaUsage, err = cli.ParseShare(o.minQuota); err != nil {
+		return cli.RunThis(cli.Usagef("--min-quota-usage %w", err), rerun.Set("--min-quota-usage", rerun.Percent))
+	}
+	if o.diskSpeed != "" {
+		speed, err := cli.ParseBytes(o.diskSpeed)
+		if err != nil || speed <= 0 {
+			return cli.RunThis(cli.Usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), rerun.Set("--disk-speed", rerun.Size))
+		}
+		o.plan.Speed = float64(speed)
+	}
+	if o.settle < 0 || o.plan.MaxPause < 0 || o.healthyWithin <= 0 {
+		return cli.AgainWithout(cli.Usagef("--settle and --max-pause can't be negative, and --healthy-within must be more than 0"), "--settle", "--max-pause", "--healthy-within")
+	}
+	return nil
+}
+
+func (o *defragOptions) run(ctx context.Context) (err error) {
+	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "defragment", cli.UpkeepAdvice)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	facts, err := o.collector(c).Collect(ctx)
+	if err != nil {
+		return err
+	}
+	done := defragmentation{
+		Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes,
+		Plan: maintain.PlanDefrag(facts, o.plan),
+	}
+	done.Takes, done.Waits = o.estimate(done.Plan)
+	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
+	refusals := done.Plan.Refusals
+	if o.DryRun || done.Plan.Empty() || len(refusals) > 0 {
+		if err := o.print(done); err != nil || len(refusals) == 0 {
+			return err
+		}
+		return cli.Refused("not defragmented", refusals)
+	}
+	return o.carryOut(ctx, c, facts, done)
+}
+
+// estimate returns how long a plan takes, and how much of that is waiting between members.
+func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Duration) {
+	members := 0
+	for _, step := range plan.Steps {
+		if step.Action == maintain.ActionDefrag {
+			takes += step.Pause
+			members++
+		}
+	}
+	waits = time.Duration(max(members-1, 0)) * o.settle
+	return takes + waits, waits
+}
+
+// carryOut shows the plan, asks for confirmation, and runs it.
+func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts maintain.DefragFacts, done defragmentation) error {
+	screen := o.PlanScreen()
+	viewDefragPlan(screen, done)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	question := fmt.Sprintf("defragment %s of %s?", strings.Join(defragged(done.Plan), ", "), o.Place(c))
+	if err := o.Agreed(ctx, question, o.Yes); err != nil {
+		return err
+	}
+	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
+		Timeout: o.Timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
+		Busy: func(ctx context.Context, id etcd.ID) []string {
+			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
+		},
+	})
+	done.Report = &report
+	return errors.Join(o.print(done), resumeHints(err))
+}
+
+// resumeHints adds the next steps to the error of a run that ended early.
+func resumeHints(err error) error {
+	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while waiting for confirmation
+		return err
+	}
+	if stopped, ok := errors.AsType[*maintain.StoppedError](err); ok {
+		return cli.WithHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
+	}
+	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus),
+		command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto")))
+}
+
+// defragged returns the names of the members that a plan defragments, in order.
+func defragged(plan maintain.DefragPlan) (names []string) {
+	for _, step := range plan.Steps {
+		if step.Action == maintain.ActionDefrag {
+			names = append(names, step.Member)
+		}
+	}
+	return names
+}
+
+func answersAny(overview etcd.Overview) bool {
+	for _, m := range overview.Members {
+		if m.Status != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// showEvent reports progress on stderr.
+func (o *defragOptions) showEvent(e maintain.DefragEvent) {
+	number := fmt.Sprintf("%d/%d", e.Number, e.Of)
+	switch e.Phase {
+	case maintain.PhaseBegins:
+		o.Noticef("%s %s", number, stepText(e.Step))
+	case maintain.PhaseSettles:
+		o.Noticef("%s waiting %s before the next member", number, render.Duration(o.settle))
+	case maintain.PhaseUncancelable:
+		o.Noticef("stopping after %s: a running defragmentation can't be cancelled", e.Step.Member)
+	case maintain.PhaseDone:
+		o.Noticef("%s %s is healthy: %s freed, it paused for %s", number, e.Member.Member, render.Bytes(e.Member.Reclaimed), render.Duration(e.Member.Pause))
+	}
+}
+
+func (o *defragOptions) print(done defragmentation) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Defragmentation", Name: done.Cluster, Value: done})
+	}
+	screen := o.Screen()
+	if done.Report != nil {
+		viewDefragReport(screen, done)
+	} else {
+		viewDefragPlan(screen, done)
+	}
+	o.NothingDone(screen, done.Plan.Empty(), done.Plan.Refusals)
+	return screen.Flush()
+}

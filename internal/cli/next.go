@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// InstallAgent is the command that starts a continuous backup.
+var InstallAgent = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
+
+var SeeAgents = command.New(command.Kubernetes, "agent", "status")
+
+// RestoreCommand returns the command that restores path.
+func RestoreCommand(path string) command.Command {
+	return command.New(command.Nothing, "restore", "--from-file", path, "--out-dir", "restored")
+}
+
+var (
+	RecoverySteps   = command.New(command.Nothing, "help", "recovery")
+	recoveryByHand  = command.New(command.Nothing, "help", "recovery-by-hand")
+	recoveryCommand = RecoverySteps.String()
+)
+
+// defragOnNode is for users without a client certificate: while etcd is full, no pod can be created to get one.
+var defragOnNode = command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "defrag", "--on-node", "--etcd", "main"))
+
+// FixFor returns the fix of a verdict in a form that works with the user's access to c.
+func (t *Target) FixFor(c *connect.Cluster, state etcd.State, fix command.Text) command.Text {
+	if state == etcd.ReadOnly && c.Transport == connect.Exec && OwnEtcd(c) && !c.Owner.Managed {
+		return defragOnNode
+	}
+	return fix.With(t.HintFlagsFor(c.Cluster))
+}
+
+// UndeleteCommand returns the command that brings back an object, with more flags.
+func UndeleteCommand(o registry.Object, flags ...string) command.Command {
+	bringBack := []string{"undelete", o.ResourceName() + "/" + o.Name}
+	if o.Namespace != "" {
+		bringBack = append(bringBack, "-n", o.Namespace)
+	}
+	bringBack = append(bringBack, flags...)
+	return command.New(command.Cluster, bringBack...)
+}
+
+// DeletionRank says how likely a user is to want a deleted object back. It is 0 if undelete can't bring it
+// back.
+func DeletionRank(o registry.Object) int {
+	switch resource := o.ResourceName(); {
+	case o.Name == "" || undelete.IsTransient(resource):
+		return 0
+	case slices.Contains([]string{"pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ipaddresses"}, resource):
+		return 1 // usually deleted by a controller
+	case resource == "namespaces" || resource == "customresourcedefinitions.apiextensions.k8s.io":
+		return 3 // brings back its contents too
+	}
+	return 2
+}
+
+// OwnEtcd reports whether an etcd stores the objects of the kubeconfig's cluster, and not its Events or a tenant's.
+func OwnEtcd(c *connect.Cluster) bool {
+	return c.Kubernetes != nil && c.Name == "main" && (c.Namespace == "" || c.Namespace == metav1.NamespaceSystem)
+}
+
+// CompactionInterval is the default interval at which API servers compact etcd. They keep the revisions of
+// one interval.
+const CompactionInterval = 5 * time.Minute

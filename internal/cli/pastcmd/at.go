@@ -1,0 +1,193 @@
+package pastcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
+)
+
+const atExample = `  # List the pods of two minutes ago
+  kubectl etcd at 2m -- kubectl get pods -A
+
+  # Start a shell in which kubectl shows the cluster at 14:03; exit returns to now
+  kubectl etcd at 14:03
+
+  # Look further back than etcd remembers, with an archive
+  kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A
+
+  # Look into a snapshot file
+  kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A
+
+  # Serve it for another program: prints the path of a kubeconfig, and runs until Ctrl-C
+  kubectl etcd at 2m --serve`
+
+const atLong = `Runs kubectl, or any other client, against the cluster as it was at an earlier time. It is read-only.
+Without a command it starts a shell.
+
+The time can be a time of day (14:03), an age (1h), a timestamp such as 2026-07-25T14:30:00Z, or an
+etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reaches further back.`
+
+// atOptions are the options of "kubectl etcd at".
+type atOptions struct {
+	cli.Target
+	cli.ArchiveFlags
+	serve     bool
+	file      string
+	namespace string
+	now       func() time.Time
+
+	spec    source.Spec
+	moment  source.Moment
+	command []string // empty for a shell
+}
+
+// NewAtCommand builds "kubectl etcd at".
+func NewAtCommand(s *cli.Session) *cobra.Command {
+	o := &atOptions{Target: cli.NewTarget(s), now: time.Now}
+	c := &cobra.Command{
+		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
+		Long: atLong, Example: atExample, GroupID: cli.GroupLook, Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args, c.ArgsLenAtDash()); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
+	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
+	c.Flags().StringVar(&o.file, "from-file", "", "snapshot `FILE` to read; a time after it means its end")
+	o.AddReader(c.Flags())
+	o.AddScratch(c.Flags())
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func (o *atOptions) complete(args []string, dash int) (err error) {
+	o.command = args[1:]
+	switch {
+	case dash == 0:
+		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
+	case len(o.command) > 0 && dash != 1:
+		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command))
+	case o.file != "" && o.Location != "":
+		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
+	case len(o.command) > 0 && o.serve:
+		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
+	}
+	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
+		err = o.moment.CheckPast()
+	}
+	if err != nil {
+		return cli.RunThis(cli.Usage(err), atLine(rerun.Moment, o.command))
+	}
+	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
+	o.spec.Path = o.file
+	return o.Target.Complete(nil)
+}
+
+// atLine returns the user's command line with a moment, and with the command to run then, which may be empty.
+func atLine(moment rerun.Value, argv []string) rerun.Line {
+	if len(argv) == 0 {
+		return rerun.For(moment)
+	}
+	return rerun.For(append([]rerun.Value{moment, rerun.Dash}, rerun.Each(argv)...)...)
+}
+
+func (o *atOptions) run(ctx context.Context) (err error) {
+	// Ctrl-C cancels the search for the revision. After that, it goes to the running command.
+	searching, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	detach := context.AfterFunc(ctx, cancel)
+	namespace, _, err := o.Kube.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return fmt.Errorf("read the context's namespace: %w", err)
+	}
+	if !o.spec.NamesBackup() {
+		var c *connect.Cluster
+		if c, err = openToRead(searching, &o.Target, "main"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, c.Close()) }()
+		if err := o.readFrom(searching, c); err != nil {
+			return err
+		}
+	}
+	var server *serve.Server
+	state, err := source.Open(searching, o.spec, o.moment, func(state *source.State) (err error) {
+		server, err = serve.Start(searching, serve.Options{
+			Source: state.Source, Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
+			Name: o.momentName(), Namespace: cmp.Or(o.namespace, namespace),
+		})
+		return err
+	})
+	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
+		return cli.WithHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, server.Close(), state.Close()) }()
+	if o.serve {
+		o.Endless = true
+		_, _ = fmt.Fprintln(o.Out, server.Kubeconfig())
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	detach()
+	child, err := server.Command(o.command...)
+	if err != nil {
+		return err
+	}
+	if len(o.command) == 0 {
+		o.Noticef("this shell sees the cluster as it was at %s, revision %d; to leave it, type: exit", server.Name, server.Revision)
+	}
+	child.Stdin, child.Stdout, child.Stderr = o.In, o.Out, o.ErrOut
+	code, err := server.Run(child)
+	if err == nil && code != 0 {
+		return cli.ExitWith(code)
+	}
+	return err
+}
+
+// readFrom makes the running etcd the source.
+func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
+	if types := inOtherEtcds(c); len(types) > 0 {
+		o.Noticef("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
+	}
+	live, err := readerOf(ctx, &o.Target, c)
+	if err != nil {
+		return err
+	}
+	if prefix := facts.KeyPrefix(c); prefix != "" {
+		o.spec.Prefix = prefix + "/"
+	}
+	o.AddEtcd(&o.spec, c, live)
+	return nil
+}
+
+// momentName returns what the shell's prompt calls the moment.
+func (o *atOptions) momentName() string {
+	switch at := o.moment.Time(); {
+	case at.IsZero():
+		return fmt.Sprintf("revision %d", o.moment.Revision())
+	case o.now().Sub(at) >= 24*time.Hour:
+		return at.Local().Format(time.DateTime)
+	default:
+		return at.Local().Format(time.TimeOnly)
+	}
+}

@@ -1,0 +1,156 @@
+package pastcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const historyExample = `  # What changed in a Deployment in the last minutes?
+  kubectl etcd history deployment/web -n shop
+
+  # Include changes of its status
+  kubectl etcd history deployment/web -n shop --status
+
+  # Look further back, with an archive
+  kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --from 1d`
+
+const historyLong = `Shows when an object changed, which fields, and by which client. etcd itself remembers the last 5 to 10
+minutes; an archive reaches further back.
+
+The client is the name that it reports, such as kubectl-edit. Users are only in the API server's audit
+log. Values of Secrets are not shown.`
+
+// historyOptions are the options of "kubectl etcd history".
+type historyOptions struct {
+	objectOptions
+	status bool
+	from   string
+}
+
+// NewHistoryCommand builds "kubectl etcd history".
+func NewHistoryCommand(s *cli.Session) *cobra.Command {
+	o := &historyOptions{objectOptions: newObjectOptions(s)}
+	c := &cobra.Command{
+		Use: "history TYPE/NAME", Short: "Show when an object changed, what, and by which client",
+		Long: historyLong, Example: historyExample, GroupID: cli.GroupLook, Args: cobra.RangeArgs(1, 2),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			if o.moment, err = cli.EarlierFlag("--from", o.from, o.now()); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	flags := c.Flags()
+	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
+	flags.BoolVar(&o.status, "status", false, "include changes of only the status")
+	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the changes from; it contains the minutes before it")
+	flags.StringVar(&o.from, "from", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
+	o.AddReader(flags)
+	o.AddScratch(flags)
+	o.addDecryption(flags)
+	o.AddFlags(flags)
+	return c
+}
+
+// objectHistory is the command's result.
+type objectHistory struct {
+	Object  string      `json:"object"`
+	From    int64       `json:"from"` // the oldest revision that was read
+	To      int64       `json:"to"`
+	Changes []past.Edit `json:"changes"`
+}
+
+func (o *historyOptions) run(ctx context.Context) (err error) {
+	cluster, err := o.connectToRead(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	target, err := o.resolve(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	if o.spec.Prefix = target.Prefix(); !o.spec.NamesBackup() {
+		live, err := o.etcd(ctx, cluster)
+		if err != nil {
+			return err
+		}
+		o.AddEtcd(&o.spec, cluster, live)
+	}
+	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
+	if errors.Is(err, past.ErrForgotten) && !o.moment.IsZero() && !o.spec.NamesArchive() {
+		return cli.WithHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--from")),
+			command.Textf("an archive reaches further back: %s", rerun.Set("--archive", rerun.Location).Without("--from-file")))
+	}
+	if err != nil {
+		return err
+	}
+	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]past.Edit{}, edits.List...)}
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found})
+	}
+	screen := o.Screen()
+	viewHistory(screen, found)
+	if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
+		o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
+	}
+	return screen.Flush()
+}
+
+func viewHistory(s *render.Screen, found objectHistory) {
+	if len(found.Changes) == 0 {
+		s.Line(render.Cell{Text: fmt.Sprintf("no change of %s between revisions %d and %d", found.Object, found.From, found.To)})
+		return
+	}
+	for _, edit := range found.Changes {
+		when := fmt.Sprintf("%-20s", "time not recorded")
+		if !edit.At.IsZero() {
+			when = render.Time(edit.At)
+		}
+		line := fmt.Sprintf("  revision %d  %s", edit.Revision, edit.Action)
+		if edit.By != "" {
+			line += " by " + edit.By
+		}
+		if edit.Encrypted {
+			line += " (its value is encrypted)"
+		}
+		s.Line(render.Cell{Text: when, Tone: render.Dim}, render.Cell{Text: line})
+		for _, field := range edit.Fields {
+			s.Text(4, fmt.Sprintf("%s  %s → %s", field.Path, shortValue(field.Old), shortValue(field.New)), render.Plain)
+		}
+	}
+}
+
+// shortValue returns a field's value as one short line.
+func shortValue(value any) string {
+	if value == nil {
+		return "none"
+	}
+	switch value.(type) {
+	case map[string]any, []any:
+		text, _ := json.Marshal(value) // it was decoded from JSON
+		value = string(text)
+	}
+	const most = 80
+	text := strings.ReplaceAll(fmt.Sprint(value), "\n", "⏎")
+	if runes := []rune(text); len(runes) > most {
+		text = string(runes[:most]) + "…"
+	}
+	return text
+}

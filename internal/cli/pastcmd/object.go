@@ -1,0 +1,255 @@
+package pastcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// objectOptions are the options for an object and the time at which to read it.
+type objectOptions struct {
+	cli.Target
+	cli.ArchiveFlags
+	namespace  string
+	everywhere bool // --all-namespaces
+	at         string
+	file       string
+	decryption
+
+	object schema.GroupResource
+	named  string // empty for several objects of the type, for example with "undelete -l"
+	spec   source.Spec
+	moment source.Moment // zero without --at
+	now    func() time.Time
+}
+
+func newObjectOptions(s *cli.Session) objectOptions {
+	return objectOptions{Target: cli.NewTarget(s), now: time.Now}
+}
+
+// addObject adds the flags. at is the description of --at.
+func (o *objectOptions) addObject(flags *pflag.FlagSet, at string) {
+	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
+	flags.StringVar(&o.at, "at", "", at)
+	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the earlier state from")
+	o.addDecryption(flags)
+	o.AddReader(flags)
+	o.AddScratch(flags)
+	o.AddFlags(flags)
+}
+
+// decryption has the keys for values that API servers have encrypted.
+type decryption struct {
+	config string
+	keys   registry.Keys // nil without --encryption-config
+}
+
+func (d *decryption) addDecryption(flags *pflag.FlagSet) {
+	flags.StringVar(&d.config, "encryption-config", "", "read encrypted values with the keys in the API server's EncryptionConfiguration `FILE`")
+}
+
+func (d *decryption) readKeys() error {
+	if d.config == "" {
+		return nil
+	}
+	content, err := os.ReadFile(d.config)
+	if err != nil {
+		return fmt.Errorf("read encryption keys: %w", err)
+	}
+	if d.keys, err = registry.ParseKeys(content); err != nil {
+		return fmt.Errorf("%s: %w", d.config, err)
+	}
+	return nil
+}
+
+func (o *objectOptions) complete(args []string) error {
+	kind, name, both := strings.Cut(args[0], "/")
+	if len(args) == 2 && !both {
+		name, both = args[1], true
+	} else if len(args) == 2 {
+		return cli.AgainWithout(cli.Usagef("%q and %q: name one object at a time", args[0], args[1]), args[1])
+	}
+	if !both || kind == "" || name == "" || strings.Contains(name, "/") {
+		return cli.Usagef("%q is not TYPE/NAME, such as namespace/shop", args[0]).Hint("run this: %s", rerun.For(rerun.Object))
+	}
+	o.named = name
+	return o.completeType(kind)
+}
+
+func (o *objectOptions) completeType(kind string) error {
+	if o.file != "" && o.Location != "" {
+		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
+	}
+	var err error
+	if o.moment, err = cli.EarlierFlag("--at", o.at, o.now()); err != nil {
+		return err
+	}
+	o.object = schema.ParseGroupResource(kind)
+	if err := o.Target.Complete(nil); err != nil {
+		return err
+	}
+	if err := o.readKeys(); err != nil {
+		return err
+	}
+	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
+	o.spec.Path, o.spec.Keys = o.file, o.keys
+	return nil
+}
+
+// always lists the types that can be resolved without asking the API server.
+var always = map[string]schema.GroupResource{
+	"ns": {Resource: "namespaces"}, "namespace": {Resource: "namespaces"}, "namespaces": {Resource: "namespaces"},
+	"crd":                       {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+	"crds":                      {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+	"customresourcedefinition":  {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+	"customresourcedefinitions": {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+}
+
+// resolve returns the target for the TYPE/NAME that the user gave.
+func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (undelete.Target, error) {
+	prefix := facts.KeyPrefix(cluster)
+	if prefix == "" {
+		client, err := readerOf(ctx, &o.Target, cluster)
+		if err != nil {
+			return undelete.Target{}, err
+		}
+		if prefix, err = past.FindPrefix(ctx, client); err != nil {
+			return undelete.Target{}, err
+		}
+	}
+	if known, ok := always[o.object.Resource]; ok && (o.object.Group == "" || o.object.Group == known.Group) {
+		return undelete.NewTarget(prefix, known.Group, registry.Object{Resource: known.Resource, Name: o.named}), nil
+	}
+	mapper, err := o.Kube.ToRESTMapper()
+	if err != nil {
+		return undelete.Target{}, fmt.Errorf("ask for the API's resources: %w", err)
+	}
+	resource, err := mapper.ResourceFor(o.object.WithVersion(""))
+	if meta.IsNoMatchError(err) {
+		return undelete.Target{}, cli.WithHint(fmt.Errorf("the API server has no resource type %q", o.object),
+			"find the right name: kubectl api-resources; if its CustomResourceDefinition was deleted, bring that back first: %s", command.New(command.Cluster, "undelete", "crd/NAME"))
+	}
+	if err != nil {
+		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
+	}
+	kind, err := mapper.KindFor(resource)
+	if err != nil {
+		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
+	}
+	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
+	if err != nil {
+		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
+	}
+	object := registry.Object{Resource: resource.Resource, Name: o.named}
+	if mapping.Scope.Name() == meta.RESTScopeNameNamespace && !o.everywhere {
+		if object.Namespace = o.namespace; object.Namespace == "" {
+			if object.Namespace, _, err = o.Kube.ToRawKubeConfigLoader().Namespace(); err != nil {
+				return undelete.Target{}, fmt.Errorf("read the context's namespace: %w", err)
+			}
+		}
+	}
+	return undelete.NewTarget(prefix, resource.Group, object), nil
+}
+
+// openEarlier calls read with the earlier state of a target, as source.Open does. What is read may get into the cluster.
+func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, live past.Source, target undelete.Target, read func(*source.State) error) (*source.State, error) {
+	o.spec.Prefix, o.spec.WritesBack = target.Prefix(), true
+	o.AddEtcd(&o.spec, c, live)
+	return source.Open(ctx, o.spec, o.moment, read)
+}
+
+// connectToRead opens the etcd that has the object, to read it with or without a certificate.
+func (o *objectOptions) connectToRead(ctx context.Context) (*connect.Cluster, error) {
+	if o.isEvent() {
+		return openToRead(ctx, &o.Target, "events")
+	}
+	return openToRead(ctx, &o.Target, "main")
+}
+
+func (o *objectOptions) isEvent() bool {
+	return slices.Contains([]string{"ev", "event", "events"}, o.object.Resource)
+}
+
+// openToRead opens the one etcd that the flags name. If they name none, and there are several, it opens the one
+// called name.
+func openToRead(ctx context.Context, t *cli.Target, name string) (*connect.Cluster, error) {
+	options, err := t.ConnectOptions()
+	if err != nil {
+		return nil, err
+	}
+	options.ReadOnly = true
+	cluster, err := connect.OpenOne(ctx, options)
+	var several *connect.SeveralError
+	if errors.As(err, &several) && options.Name == "" && slices.Contains(several.Clusters, name) {
+		options.Name = name
+		return connect.OpenOne(ctx, options)
+	}
+	return cluster, err
+}
+
+// inOtherEtcds returns the types of objects that the API servers store in an etcd other than the main
+// one.
+func inOtherEtcds(c *connect.Cluster) (types []string) {
+	if c.Kubernetes == nil || c.Name != "main" {
+		return nil
+	}
+	for _, server := range c.Kubernetes.APIServers {
+		for resource := range server.EtcdOverrides { // "/events", "coordination.k8s.io/leases"
+			types = append(types, path.Base(resource))
+		}
+	}
+	slices.Sort(types)
+	return slices.Compact(types)
+}
+
+// readerOf returns a client for one member that decrypts what it reads.
+func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (undelete.Etcd, error) {
+	client, err := readerOf(ctx, &o.Target, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		past.Source
+		undelete.Writer
+	}{past.Decrypt(client, o.keys), client}, nil
+}
+
+// readerOf returns a client for one member.
+func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (undelete.Etcd, error) {
+	if client := cluster.Reader(ctx, t.Timeout); client != nil {
+		return past.Live{Client: client}, nil
+	}
+	for _, m := range cluster.Members {
+		if m.Etcdctl == nil {
+			continue
+		}
+		through := past.Exec{Run: m.Etcdctl}
+		bounded, cancel := context.WithTimeout(ctx, t.Timeout)
+		_, _, err := through.Bounds(bounded)
+		cancel()
+		if err == nil {
+			return through, nil
+		}
+		t.Log.Info("trying another member", "instead of", m.Name, "because", err)
+	}
+	return nil, errors.Join(ctx.Err(), cluster.Refused(ctx), cli.ErrNoVoter)
+}

@@ -1,0 +1,270 @@
+package pastcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/pmezard/go-difflib/difflib"
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+const diffExample = `  # What changed in the last two minutes?
+  kubectl etcd diff deployment/web -n shop --at 2m`
+
+const revertExample = `  # Undo the changes of the last two minutes
+  kubectl etcd revert configmap/settings -n shop --at 2m`
+
+// revertOptions are the options of "kubectl etcd diff" and "kubectl etcd revert".
+type revertOptions struct {
+	objectOptions
+	change bool // true for revert
+	dryRun bool
+	yes    bool
+}
+
+// NewDiffCommand builds "kubectl etcd diff".
+func NewDiffCommand(s *cli.Session) *cobra.Command {
+	o := &revertOptions{objectOptions: newObjectOptions(s)}
+	return o.command(&cobra.Command{
+		Use: "diff TYPE/NAME --at TIME", Short: "Compare an object with its earlier state", GroupID: cli.GroupLook, Example: diffExample,
+		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.",
+	})
+}
+
+// NewRevertCommand builds "kubectl etcd revert".
+func NewRevertCommand(s *cli.Session) *cobra.Command {
+	o := &revertOptions{objectOptions: newObjectOptions(s), change: true}
+	c := o.command(&cobra.Command{
+		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", GroupID: cli.GroupBackup, Example: revertExample,
+		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
+	})
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
+	cli.AddYes(c.Flags(), &o.yes)
+	return c
+}
+
+func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
+	c.Args = cobra.RangeArgs(1, 2)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if o.at == "" {
+			return cli.BadMoment(errors.New("--at is missing: say how long ago, such as 1h, or the time, such as 14:03"), "--at")
+		}
+		if err := o.complete(args); err != nil {
+			return err
+		}
+		return o.run(c.Context())
+	}
+	o.addObject(c.Flags(), "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision")
+	return c
+}
+
+func (o *revertOptions) run(ctx context.Context) (err error) {
+	cluster, err := o.connectToRead(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	target, err := o.resolve(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	live, err := o.etcd(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	state, err := o.openEarlier(ctx, cluster, live, target, func(state *source.State) error { return o.compare(ctx, state, target) })
+	if err != nil {
+		return err
+	}
+	return state.Close()
+}
+
+// compare shows the difference from the earlier state. For revert, it then changes the object
+// back.
+func (o *revertOptions) compare(ctx context.Context, earlier *source.State, target undelete.Target) error {
+	revision := earlier.Revision
+	kv, err := past.Get(ctx, earlier, target.Key(), revision)
+	if err != nil {
+		return err
+	}
+	if kv == nil {
+		return fmt.Errorf("%s did not exist at revision %d: choose a later time with --at", nameOfTarget(target), revision)
+	}
+	then, err := registry.Decode(kv.Value)
+	if err != nil {
+		return fmt.Errorf("%s at revision %d: %w", nameOfTarget(target), revision, err)
+	}
+	api, err := o.api()
+	if err != nil {
+		return err
+	}
+	err = api.Owns(ctx, earlier, target, revision)
+	if errors.Is(err, undelete.ErrOtherCluster) {
+		return cli.WithHint(err, "use the kubeconfig of that cluster: --kubeconfig FILE")
+	}
+	if err != nil {
+		return err
+	}
+	now, client, err := api.Now(ctx, then)
+	if errors.Is(err, undelete.ErrGone) {
+		undo := cli.UndeleteCommand(target.Object, o.sourceFlags()...)
+		return cli.WithHint(fmt.Errorf("%s: %w", nameOfTarget(target), err), "bring it back: %s", undo)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
+	}
+	reverted := undelete.Reverted(now, then)
+	sides, err := diffSides(now, reverted, o.change)
+	if err != nil {
+		return err
+	}
+	if sides[0].text == sides[1].text {
+		o.Noticef("nothing to do: %s is as it was at revision %d", nameOfTarget(target), revision)
+		return nil
+	}
+	if err := showDifference(ctx, o.Session, sides); err != nil || !o.change || o.dryRun {
+		return err
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("Change %s back?", nameOfTarget(target)), o.yes); err != nil {
+		return err
+	}
+	if _, err := client.Update(ctx, reverted, metav1.UpdateOptions{FieldManager: undelete.FieldManager}); err != nil {
+		return fmt.Errorf("change %s back: %w", nameOfTarget(target), err)
+	}
+	o.Noticef("done: %s is again as it was at revision %d", nameOfTarget(target), revision)
+	return nil
+}
+
+// sourceFlags returns the flags with which another command reads the same snapshot or archive.
+func (o *revertOptions) sourceFlags() []string {
+	flags := o.ReadAgain()
+	if o.spec.NamesArchive() {
+		flags = cli.ArchiveArgs(o.spec.Archive)
+	} else if o.file != "" {
+		flags = []string{"--from-file", o.file}
+	}
+	if o.config != "" {
+		flags = append(flags, "--encryption-config", o.config)
+	}
+	return flags
+}
+
+// diffSide is one of two texts to compare.
+type diffSide struct{ name, text string }
+
+// diffSides returns two objects as YAML, the earlier version first and the current one second. With revert,
+// it is the other way round. They don't show the data of Secrets, only which keys differ.
+func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, error) {
+	sides := [2]diffSide{{name: "then"}, {name: "now"}}
+	for i, object := range []*unstructured.Unstructured{then, now} {
+		shown := object.DeepCopy()
+		for _, field := range []string{"managedFields", "resourceVersion", "generation"} {
+			unstructured.RemoveNestedField(shown.Object, "metadata", field)
+		}
+		unstructured.RemoveNestedField(shown.Object, "status")
+		if shown.GetKind() == "Secret" {
+			hideData(shown, now, then, i)
+		}
+		encoded, err := yaml.Marshal(shown.Object)
+		if err != nil {
+			return sides, fmt.Errorf("write YAML: %w", err)
+		}
+		sides[i].text = string(encoded)
+	}
+	if revert {
+		sides[0], sides[1] = sides[1], sides[0]
+	}
+	return sides, nil
+}
+
+// showDifference prints a unified diff, or runs the program that "kubectl diff" would run.
+func showDifference(ctx context.Context, s *cli.Session, sides [2]diffSide) error {
+	if program := strings.Fields(s.Getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
+		if err := externalDiff(ctx, s, program, sides); err != nil {
+			return cli.WithHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
+		}
+		return nil
+	}
+	text, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
+		A: difflib.SplitLines(sides[0].text), B: difflib.SplitLines(sides[1].text), FromFile: sides[0].name, ToFile: sides[1].name, Context: 3,
+	})
+	if err != nil {
+		return err
+	}
+	screen := s.Screen()
+	viewDifference(screen, text)
+	return screen.Flush()
+}
+
+// externalDiff runs a program on two folders, as kubectl does.
+func externalDiff(ctx context.Context, s *cli.Session, program []string, sides [2]diffSide) (err error) {
+	dir, err := os.MkdirTemp("", "kubectl-etcd-diff-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	c := exec.CommandContext(ctx, program[0], program[1:]...)
+	c.Stdout, c.Stderr = s.Out, s.ErrOut
+	for _, side := range sides {
+		folder := filepath.Join(dir, side.name)
+		if err := errors.Join(os.Mkdir(folder, 0o700), os.WriteFile(filepath.Join(folder, "object.yaml"), []byte(side.text), 0o600)); err != nil {
+			return err
+		}
+		c.Args = append(c.Args, folder)
+	}
+	if err := c.Run(); c.ProcessState.ExitCode() != 1 { // 1 means that they differ
+		return err
+	}
+	return nil
+}
+
+// hideData replaces the values of a Secret. Equal values get the same text, and different values get
+// different texts.
+func hideData(shown, now, then *unstructured.Unstructured, side int) {
+	values, _, _ := unstructured.NestedMap(shown.Object, "data")
+	for key := range values {
+		a, _, _ := unstructured.NestedString(now.Object, "data", key)
+		b, _, _ := unstructured.NestedString(then.Object, "data", key)
+		values[key] = "(not shown)"
+		if a != b {
+			values[key] = []string{"(another value, not shown)", "(not shown)"}[side]
+		}
+	}
+	if values != nil {
+		_ = unstructured.SetNestedMap(shown.Object, values, "data")
+	}
+	unstructured.RemoveNestedField(shown.Object, "metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration")
+}
+
+func viewDifference(s *render.Screen, text string) {
+	for _, line := range difflib.SplitLines(text) {
+		if line = line[:max(0, len(line)-1)]; line == "" {
+			continue
+		}
+		tone := render.Plain
+		switch line[0] {
+		case '+':
+			tone = render.Good
+		case '-':
+			tone = render.Bad
+		case '@':
+			tone = render.Dim
+		}
+		s.Line(render.Cell{Text: line, Tone: tone})
+	}
+}

@@ -1,0 +1,119 @@
+package pastcmd
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// The check after the write ends with a result for each answer of the API server.
+func TestUndeleteChecksThatObjectsStay(t *testing.T) {
+	t.Parallel()
+	live := past.Live{Client: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)}
+	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	etcdtest.Put(t, live.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
+	const list = `{"apiVersion":"meta.k8s.io/v1","kind":"PartialObjectMetadataList","items":[%s]}`
+	for _, test := range []struct {
+		status       int
+		answer, want string
+	}{
+		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: all 1 objects are still there\n"},
+		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: bring them back through the API server"},
+		{http.StatusForbidden, "{}", "note: this can't check that they stay: list namespaces"},
+	} {
+		answers := map[string]string{
+			"/api": `{"versions":["v1"]}`, "/apis": "{}", "/api/v1/namespaces": test.answer,
+			"/api/v1": `{"groupVersion":"v1","resources":[{"name":"namespaces","kind":"Namespace"}]}`,
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/api/v1/namespaces" {
+				w.WriteHeader(test.status)
+			}
+			_, _ = fmt.Fprint(w, answers[r.URL.Path])
+		}))
+		defer server.Close()
+		kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+		_, err := live.Raw().Delete(t.Context(), target.Key())
+		if err = errors.Join(err, os.WriteFile(kubeconfig, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		s, out, errOut := clitest.NewSession(nil)
+		s.Kube.KubeConfig, s.Kube.APIServer, s.Kube.CacheDir = &kubeconfig, &server.URL, new(t.TempDir())
+		client := fake.NewClientset() // its garbage collector deletes at once
+		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
+		u := &undeleter{
+			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
+			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target,
+		}
+		plan, err := u.firstPlan(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, failure := clitest.RunError(t.Context(), u.bringBack(t.Context(), plan))
+		if !strings.Contains(out.String(), "namespace shop is back") || !strings.Contains(errOut.String()+failure, test.want) {
+			t.Errorf("want %q:\n%s%s%s", test.want, out, errOut, failure)
+		}
+	}
+}
+
+// Types in another etcd are named before the question, except those that never come back.
+func TestUndeleteNamesOtherEtcds(t *testing.T) {
+	server := discover.APIServer{EtcdOverrides: map[string][]string{"/events": nil, "batch/jobs": nil}}
+	k := &connect.Kubernetes{Found: discover.Found{APIServers: []discover.APIServer{server}}}
+	s, _, errOut := clitest.NewSession(nil)
+	u := &undeleter{
+		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true},
+		cluster:         &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k},
+	}
+	err := u.ask(t.Context(), &undelete.Plan{Target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})})
+	if said := errOut.String(); err != nil || !strings.Contains(said, "jobs") || strings.Contains(said, "events") {
+		t.Errorf("%v: %s", err, said)
+	}
+}
+
+// The kubeconfig of a cluster that hosts a tenant's etcd must not receive the tenant's objects.
+func TestUndeleteLeavesTheHostAlone(t *testing.T) {
+	t.Parallel()
+	tenant, _ := clitest.StartEtcds(t, etcdtest.Options{})
+	live := past.Live{Client: tenant.Open(tenant.Leader())}
+	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "tenant"}}
+	if _, err := live.Raw().Put(t.Context(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system))); err != nil {
+		t.Fatal(err)
+	}
+	for uid, used := range map[string]bool{"tenant": true, "host": false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":%q}}`, uid)
+		}))
+		defer server.Close()
+		s, _, _ := clitest.NewSession(nil)
+		s.Kube.APIServer = &server.URL
+		o, cluster := &undeleteOptions{objectOptions: newObjectOptions(s)}, &connect.Cluster{Kubernetes: &connect.Kubernetes{}}
+		err := o.checkAPI(t.Context(), cluster, live, undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+		if err != nil || (cluster.Kubernetes != nil) != used {
+			t.Errorf("the %s's API server is used: %t, %v", uid, cluster.Kubernetes != nil, err)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package pastcmd
+
+import (
+	"context"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// findPlan opens the earlier state, and plans from it.
+func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err error) {
+	if u.moment.IsZero() && u.named != "" { // of several objects, each has its own deletion
+		u.moment = source.BeforeDeletion(u.target.Key())
+	}
+	state, err := u.openEarlier(ctx, u.cluster, u.client, u.target, func(state *source.State) (err error) {
+		u.then, u.revision = state.Source, state.Revision
+		if plan, err = u.firstPlan(ctx); u.waited != nil {
+			state.Pin()
+		}
+		return u.sinceWhen(ctx, err)
+	})
+	if err != nil {
+		return nil, err
+	}
+	u.closeThen = state.Close
+	return plan, nil
+}

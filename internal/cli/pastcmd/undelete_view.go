@@ -1,0 +1,144 @@
+package pastcmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+func nameSome(objects []undelete.Object) string {
+	const some = 5
+	var names []string
+	for _, o := range objects[:min(len(objects), some)] {
+		names = append(names, o.String())
+	}
+	if len(objects) > some {
+		names = append(names, "…")
+	}
+	return strings.Join(names, ", ")
+}
+
+func (o *undeleteOptions) print(done undeletion) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done})
+	}
+	screen := o.Screen()
+	switch {
+	case done.Outcome != nil:
+		viewUndeleted(screen, done)
+	case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
+		viewUndeletePlan(screen, done.Plan)
+		screen.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
+	default:
+		viewUndeletePlan(screen, done.Plan)
+		text := "nothing was changed; run the command again without --dry-run to bring them back"
+		if at := done.Plan.DeletedAt; at != nil && !o.spec.NamesBackup() {
+			text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at.Add(cli.CompactionInterval)))
+		}
+		screen.Line(render.Cell{Text: text, Tone: render.Dim})
+	}
+	return screen.Flush()
+}
+
+func viewUndeleted(s *render.Screen, done undeletion) {
+	is := "is"
+	if done.Plan.Target.Name == "" {
+		is = "are"
+	}
+	state, back := s.State("ok", render.Good), nameOfTarget(done.Plan.Target)+" "+is+" back"
+	if len(done.Plan.StillDeleted(*done.Outcome)) > 0 {
+		state, back = s.State("incomplete", render.Bad), "brought back"
+	}
+	s.Say(2, state, render.Cell{Text: fmt.Sprintf(": %s: %s in %s", back, etcd.Count(done.Outcome.Written, "object"), render.Duration(done.Outcome.Took)), Tone: render.Strong})
+	for _, left := range done.Outcome.Conflict {
+		s.Item(left.String()+" was left alone: "+left.Reason, render.Warn)
+	}
+}
+
+// nameOfTarget returns for example "namespace shop", "deployment shop/web", or "deployments with app=web in shop".
+func nameOfTarget(target undelete.Target) string {
+	if target.Name == "" {
+		name := target.Resource + " " + target.Selector.String()
+		if target.Selector.Labels != nil {
+			name = target.Resource + " with " + target.Selector.String()
+		}
+		if target.Namespace != "" {
+			name += " in " + target.Namespace
+		}
+		return name
+	}
+	return strings.TrimSuffix(target.Resource, "s") + " " + strings.TrimPrefix(target.Namespace+"/"+target.Name, "/")
+}
+
+// viewUndeletePlan shows what comes back, what Kubernetes creates by itself, and what stays deleted.
+func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
+	when := fmt.Sprintf("as it was at revision %d", plan.Revision)
+	if plan.Revision == 0 {
+		when = "as they were before they were deleted"
+	} else if plan.DeletedAt != nil {
+		when = fmt.Sprintf("deleted %s ago, at %s", render.Duration(time.Since(*plan.DeletedAt).Round(time.Second)), render.Time(*plan.DeletedAt))
+	}
+	s.Line(render.Cell{Text: nameOfTarget(plan.Target), Tone: render.Strong}, render.Cell{Text: ": " + when})
+	row := func(name, text string) {
+		s.Say(16, render.Cell{Text: fmt.Sprintf("  %-13s ", name), Tone: render.Dim}, render.Cell{Text: text})
+	}
+	if len(plan.Objects) > 0 {
+		row("comes back", countKinds(plan.Objects))
+	}
+	if plan.Checked > 0 {
+		row("waits first", fmt.Sprintf("15 seconds, or Kubernetes' garbage collector would delete %s again", etcd.Count(plan.Checked, "object")))
+	}
+	for _, o := range plan.Objects {
+		if o.Risk != "" {
+			row("check", o.String()+": "+o.Risk)
+		}
+	}
+	if len(plan.Rebuilt) > 0 {
+		row("recreated", countKinds(objectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
+	}
+	for _, left := range plan.NewUID {
+		row("gets a new UID", left.String()+": "+left.Reason)
+	}
+	for _, left := range plan.Left {
+		row("stays deleted", left.String()+": "+left.Reason)
+	}
+	for _, note := range plan.Notes {
+		row("note", nameSome(note.Objects)+": "+note.Text)
+	}
+}
+
+func objectsOf(left []undelete.Left) []undelete.Object {
+	objects := make([]undelete.Object, len(left))
+	for i, l := range left {
+		objects[i] = l.Object
+	}
+	return objects
+}
+
+// countKinds returns for example "2 deployments, 1 namespace", the most frequent kind first.
+func countKinds(objects []undelete.Object) string {
+	counts, singular := map[string]int{}, map[string]string{}
+	for _, o := range objects {
+		counts[o.Resource]++
+		singular[o.Resource] = strings.ToLower(cmp.Or(o.Kind, o.Resource))
+	}
+	kinds := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
+	})
+	for i, kind := range kinds {
+		if counts[kind] == 1 {
+			kinds[i] = "1 " + singular[kind]
+		} else {
+			kinds[i] = fmt.Sprintf("%d %s", counts[kind], kind)
+		}
+	}
+	return strings.Join(kinds, ", ")
+}

@@ -1,0 +1,2 @@
+// Package restorecmd has the commands that bring back a whole etcd: restore, recover and export.
+package restorecmd

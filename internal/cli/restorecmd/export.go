@@ -1,0 +1,110 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const exportExample = `  # Write the newest captured state as a plain snapshot
+  kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db
+
+  # Write the state of 15 minutes ago
+  kubectl etcd export --archive archive --identity archive-key.txt --to-time -15m -f snapshot.db`
+
+const exportLong = `Writes any captured state from an archive to a plain etcd snapshot, which etcdutl accepts.
+
+The report says how far the result was proven to be identical to the cluster. The file contains every
+Secret unencrypted. It appears only when it is complete.`
+
+// exportOptions are the options of "kubectl etcd export".
+type exportOptions struct {
+	*cli.Session
+	cli.ArchiveFlags
+	momentFlags
+	etcd string
+	file string
+	now  func() time.Time
+}
+
+// NewExportCommand builds "kubectl etcd export".
+func NewExportCommand(s *cli.Session) *cobra.Command {
+	o := &exportOptions{Session: s, now: time.Now}
+	c := &cobra.Command{
+		Use: "export", Short: "Write any captured state to a plain snapshot file",
+		Long: exportLong, Example: exportExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := o.RefuseNamespace("export", o.ReadAgain()); err != nil {
+				return err
+			}
+			if o.file == "" {
+				return cli.RunThis(cli.Usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
+			}
+			moment, err := o.parseMoment(o.now())
+			if err != nil {
+				return err
+			}
+			if moment.IsZero() {
+				return noMoment()
+			}
+			return o.run(c.Context(), moment)
+		},
+	}
+	o.AddReader(c.Flags())
+	o.addMoment(c.Flags())
+	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write; it must not exist")
+	return c
+}
+
+func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err error) {
+	if _, err := os.Lstat(o.file); err == nil {
+		return fmt.Errorf("%s: %w", o.file, os.ErrExist)
+	}
+	plan, err := source.PlanArchive(ctx, o.SourceSpec(o.ArchiveFlags, o.etcd), moment)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, plan.Close()) }()
+	file, err := durable.Create(o.file, false)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	database, err := os.OpenFile(file.Temp(), os.O_RDWR, 0) // the changes are applied in place
+	if err != nil {
+		return err
+	}
+	m, err := plan.Write(ctx, database)
+	if err := errors.Join(err, database.Close()); err != nil {
+		return err
+	}
+	if err := file.Commit(); err != nil {
+		return err
+	}
+	return o.print(plan, m)
+}
+
+func (o *exportOptions) print(plan *source.Plan, m *source.Made) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m})
+	}
+	s := o.Screen()
+	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": snapshot of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
+	viewMoment(s, plan, o.now())
+	viewMade(s, m)
+	s.Line()
+	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.RestoreCommand(o.file).String(), Tone: render.Strong})
+	return s.Flush()
+}

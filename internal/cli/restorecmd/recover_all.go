@@ -1,0 +1,263 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// recoverPlan is what a recovery of all nodes is going to do.
+type recoverPlan struct {
+	Nodes   []*remote.Node  `json:"nodes"`
+	Sources []recoverSource `json:"sources,omitempty"`
+	Backup  *recover.Review `json:"backup,omitempty"`
+
+	archive *source.Plan
+}
+
+// recoverAll resumes the nodes' recovery, or plans a new one, asks for confirmation,
+// and runs it.
+func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (err error) {
+	screen := o.PlanScreen()
+	viewNodes(screen, nodes)
+	screen.Line()
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	request := o.request()
+	earlier, err := recovery.Next(nodes, request)
+	switch {
+	case errors.Is(err, recover.ErrOther):
+		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
+	case err != nil:
+		return err
+	case earlier != nil:
+		return o.resume(ctx, earlier)
+	}
+
+	shown := &recoverPlan{Nodes: nodes}
+	var archive *recovery.Archive
+	if o.source.spec.NamesArchive() {
+		if shown.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err != nil {
+			return err
+		}
+		defer shown.archive.Close() //nolint:errcheck // only read
+		archive = &recovery.Archive{Plan: shown.archive.ArchivePlan, Highest: shown.archive.Highest}
+	}
+	plan, err := recovery.Prepare(ctx, nodes, request, archive, recovery.Callbacks{
+		Send: func(ctx context.Context, to *remote.Node) (*recover.Review, error) {
+			return o.send(ctx, to, shown.archive)
+		},
+		Warn: o.warn,
+	})
+	defer func() {
+		if closeErr := plan.Close(ctx); closeErr != nil {
+			err = errors.Join(err, closeErr)
+		}
+	}()
+	if err != nil {
+		return o.explainRefusal(err)
+	}
+	shown.Backup = plan.Backup
+	for _, source := range plan.Sources {
+		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})
+	}
+	if err := o.printRecoverPlan(ctx, shown); err != nil || o.dryRun {
+		return err
+	}
+	if err := o.Agreed(ctx, o.withLost("Kubernetes stops, and starts again with "+o.sourceName(plan.Chosen())+". All later changes are lost."), o.yes); err != nil {
+		return err
+	}
+	o.allLost = !plan.CanUndo()
+	return o.finish(plan.Run(ctx, o.tell))
+}
+
+// request returns what the flags ask for.
+func (o *recoverOptions) request() recovery.Request {
+	r := recovery.Request{
+		Options: o.Options, IfNewer: o.newest, DryRun: o.dryRun, Confirmed: o.yes,
+		Timeline: o.source.Timeline, Revision: o.source.toRevision, Time: o.source.toTime,
+	}
+	if o.file != nil {
+		r.FileID = o.file.ID
+	}
+	if o.source.spec.NamesArchive() {
+		r.Archive = o.source.spec.Archive.Location
+	}
+	return r
+}
+
+// resume continues or abandons an earlier recovery, or only shows its result.
+func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) error {
+	if !earlier.UnderWay {
+		o.Noticef("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
+		return o.finish(earlier.Finish(ctx, o.tell))
+	}
+	o.Noticef("a recovery to revision %d is under way", earlier.Revision)
+	if o.dryRun {
+		return nil
+	}
+	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == recovery.NoQuestion); err != nil {
+		return err
+	}
+	return o.finish(earlier.Finish(ctx, o.tell))
+}
+
+// sourceName returns what the plan and the question call a source.
+func (o *recoverOptions) sourceName(source recovery.Source) string {
+	return map[recovery.Kind]string{
+		recovery.NodeData:     "the data of " + source.Member,
+		recovery.DamagedData:  "the damaged data of " + source.Member,
+		recovery.RunningEtcd:  "the running etcd",
+		recovery.SnapshotFile: o.source.fromFile,
+		recovery.ArchiveState: "the archive",
+		recovery.OldData:      "the data from before the recovery",
+		recovery.OlderData:    "the data from before an earlier recovery",
+	}[source.Kind]
+}
+
+// warn prints a warning about a recovery. backup is nil if none is restored.
+func (o *recoverOptions) warn(warning recovery.Warning, backup *recover.Review) {
+	switch warning {
+	case recovery.WarnAlreadyUndone:
+		o.NoticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
+	case recovery.WarnBackupMembers:
+		o.NoticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
+			strings.Join(backup.Members, ", "))
+	case recovery.WarnMovedPods:
+		o.warnOfMovedPods(backup)
+	}
+}
+
+// warnOfMovedPods says what may happen to pods if no node has newer data than the backup.
+func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
+	where := "a new or unreachable node"
+	if backup.EncryptedPods {
+		where = "another node"
+	} else {
+		o.NoticeWrapped("warning: don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced")
+	}
+	o.NoticeWrapped("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
+}
+
+// explainRefusal adds the next steps to an error of recovery.Prepare.
+func (o *recoverOptions) explainRefusal(err error) error {
+	missing, managed := new(remote.MissingError), new(recover.ManagedError)
+	switch {
+	case errors.As(err, &missing):
+		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", cli.SameAgain),
+			command.Textf("if you did not name it, add it to the nodes: %s", rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))),
+			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, missing.Members))...))))
+	case errors.As(err, &managed):
+		return ownersWay(err, cli.OverrideHint)
+	case errors.Is(err, recovery.ErrGivenUp):
+		return cli.WithHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", rerun.Without("--yes"))
+	case errors.Is(err, recover.ErrQuorum):
+		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", rerun.Set("--from-file", rerun.File))
+		if o.source.spec.NamesArchive() {
+			earlier = command.Textf("to take the whole cluster back to an earlier TIME: %s", rerun.Set("--to-time", rerun.Moment))
+		}
+		return cli.WithHints(err, undeleteInstead, earlier)
+	}
+	return err
+}
+
+var undeleteInstead = command.Textf("to bring back only what was deleted: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))
+
+// send gives a node the snapshot file, or the archive's state if archive is not nil.
+func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *source.Plan) (*recover.Review, error) {
+	o.Noticef("sending the backup to %s, and checking it there", to.Member)
+	if archive == nil {
+		return recovery.SendFile(ctx, to, o.file)
+	}
+	var review *recover.Review
+	err := archive.WithBase(ctx, func() (err error) {
+		review, err = recovery.SendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
+		return err
+	})
+	return review, err
+}
+
+func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan) error {
+	if o.dryRun && o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "RecoveryPlan", Name: "main", Value: plan})
+	}
+	screen := o.PlanScreen()
+	viewSources(screen, plan.Sources)
+	screen.Line()
+	if plan.Backup != nil {
+		if a := plan.archive; a != nil {
+			loss, _ := a.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
+			viewMoment(screen, a, o.source.now())
+			viewLoss(screen, loss, a.Revision, a.Newest)
+		}
+		viewReview(screen, plan.Backup, o.HintFlags)
+		if remote.Quorum(plan.Nodes) {
+			screen.Line(render.Cell{Text: undeleteInstead.With(o.HintFlags).String()})
+		}
+	}
+	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
+		views.Fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
+	}
+	if o.dryRun {
+		screen.Line(render.Cell{Text: "nothing was changed; run the command again without --dry-run to do it", Tone: render.Dim})
+	}
+	return screen.Flush()
+}
+
+// finish shows how a recovery has ended.
+func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
+	switch {
+	case errors.Is(err, recover.ErrReturned) && !errors.Is(err, recover.ErrNotReady):
+		return cli.WithHint(err, "see whether all nodes work: %s", o.sameWay("status"))
+	case errors.Is(err, recover.ErrLate):
+		return cli.WithHint(err, "to go back to the old data now: %s", cli.SameAgain)
+	case err != nil:
+		return err
+	case proof == nil:
+		o.Noticef("%s", command.Textf("the nodes have finished; check the result: %s", cli.SeeStatus).With(o.HintFlags))
+		return nil
+	case !o.allLost:
+		o.Noticef("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))
+	}
+	return o.printProof(proof)
+}
+
+// sameWay returns a recover command that reaches the nodes the same way as this one.
+func (o *recoverOptions) sameWay(args ...string) command.Command {
+	sameWay := slices.Concat([]string{"recover"}, args, kubeFlags(o.Session))
+	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--image", o.image}, {"--program", o.program}} {
+		if flag[1] != "" {
+			sameWay = append(sameWay, flag...)
+		}
+	}
+	if o.Port != recover.DefaultPort && slices.Contains(args, "undo") {
+		sameWay = append(sameWay, "--port", fmt.Sprint(o.Port))
+	}
+	return command.New(command.Nothing, sameWay...)
+}
+
+func (o *recoverOptions) statusAll(_ context.Context, nodes []*remote.Node) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}})
+	}
+	screen := o.Screen()
+	viewNodes(screen, nodes)
+	if busy := remote.UnderWay(nodes); busy != nil {
+		screen.Line()
+		screen.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
+	}
+	return screen.Flush()
+}

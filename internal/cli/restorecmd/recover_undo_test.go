@@ -1,0 +1,27 @@
+package restorecmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+)
+
+// TestUndoAfterGivingUp: --yes must not undo an earlier recovery, which may be months old.
+func TestUndoAfterGivingUp(t *testing.T) {
+	s, out, errOut := clitest.NewSession(nil)
+	node := &remote.Node{}
+	node.Old, node.State = 100, recover.State{Phase: recover.Returned, Plan: &recover.Plan{}}
+	o := &recoverOptions{Session: s, Options: recover.Options{Back: true}, yes: true}
+	_, stderr := clitest.RunError(t.Context(), o.recoverAll(t.Context(), []*remote.Node{node}))
+	if !strings.Contains(stderr, "already undone") || !strings.Contains(stderr, "confirm that at a terminal") {
+		t.Errorf("with --yes: %s", stderr)
+	}
+	o.yes, o.dryRun = false, true
+	err := o.recoverAll(t.Context(), []*remote.Node{node})
+	if said := out.String() + errOut.String(); err != nil || !strings.Contains(said, "answer no") || !strings.Contains(said, "an earlier recovery") {
+		t.Errorf("without: %v, %s", err, said)
+	}
+}

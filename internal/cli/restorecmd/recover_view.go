@@ -1,0 +1,139 @@
+package restorecmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// viewNodes shows what is left on each node.
+func viewNodes(s *render.Screen, nodes []*remote.Node) {
+	table := render.Table{Columns: []render.Column{
+		{Title: "NODE"}, {Title: "ADDRESS"}, {Title: "ETCD"}, {Title: "API SERVER"}, {Title: "DATA"}, {Title: "RECOVERY"},
+	}}
+	state := func(good bool, yes, no string) render.Cell {
+		if good {
+			return s.State(yes, render.Good)
+		}
+		return s.State(no, render.Bad)
+	}
+	for _, n := range slices.SortedFunc(slices.Values(nodes), func(a, b *remote.Node) int { return strings.Compare(a.Member, b.Member) }) {
+		recovery := "-"
+		if n.State.Plan != nil {
+			recovery = n.State.Phase.String()
+		}
+		table.Rows = append(table.Rows, []render.Cell{
+			{Text: n.Member}, {Text: n.Host}, state(n.Quorum, "works", "down"), state(n.Answers, "works", "down"),
+			state(n.HasData() || n.Quorum, "readable", "lost"), {Text: recovery},
+		})
+	}
+	s.Table(table)
+	for _, n := range nodes {
+		if n.Damage != "" && s.Wide {
+			views.Fact(s, n.Member, "%s", n.Damage)
+		}
+	}
+}
+
+// recoverSource is something that a control plane can start from.
+type recoverSource struct {
+	Name     string `json:"name"`
+	Revision int64  `json:"revision"`
+	Chosen   bool   `json:"chosen,omitempty"`
+}
+
+// viewSources compares the sources by what they lose. The newest is the first.
+func viewSources(s *render.Screen, sources []recoverSource) {
+	table := render.Table{Columns: []render.Column{{Title: "SOURCE", Min: 20}, {Title: "REVISION", Right: true}, {Title: "LOSES"}, {Title: "PLAN"}}}
+	for _, source := range sources {
+		loses, plan := "nothing known", render.Cell{Text: "-"}
+		switch behind := sources[0].Revision - source.Revision; {
+		case behind >= restore.DefaultBump: // a restore has raised the revisions
+			loses = "all changes since"
+		case behind > 0:
+			loses = etcd.Count(int(behind), "change")
+		}
+		if source.Chosen {
+			plan = s.State("restore", render.Good)
+		}
+		table.Rows = append(table.Rows, []render.Cell{{Text: source.Name}, {Text: fmt.Sprint(source.Revision)}, {Text: loses}, plan})
+	}
+	s.Table(table)
+}
+
+// viewReview shows what a user should know about a backup before it is restored.
+func viewReview(s *render.Screen, r *recover.Review, flags command.Flags) {
+	if !r.Time.IsZero() {
+		views.Fact(s, "state of", "%s, by the cluster's clock", render.Time(r.Time))
+	}
+	if r.Foreign {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": check that this backup is from this cluster: it names another certificate authority"})
+	}
+	if len(r.Deleting) == 0 {
+		return
+	}
+	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": in this backup, Kubernetes is deleting " + firstNames(r.Deleting) + ", and will go on. To prevent that, restore an earlier state."})
+	if r.Before > 0 {
+		s.Line(render.Cell{Text: "  " + rerun.Set("--to-revision", rerun.From(&r.Before)).Without("--latest", "--to-time").With(flags)})
+	}
+}
+
+// firstNames lists up to ten names, and counts the others.
+func firstNames(all []string) string {
+	names := strings.Join(all[:min(len(all), 10)], ", ")
+	if len(all) > 10 {
+		names += fmt.Sprintf(" and %d more", len(all)-10)
+	}
+	return names
+}
+
+// viewRecovered shows what works after a recovery, and what needs attention.
+func viewRecovered(s *render.Screen, p *recover.Proof) {
+	if len(p.Problems) == 0 {
+		s.Line(s.State("ok", render.Good), render.Cell{Text: ": the control plane works again", Tone: render.Strong})
+	} else {
+		s.Line(s.State("recovered", render.Warn), render.Cell{Text: ", but not everything works", Tone: render.Strong})
+	}
+	for _, problem := range p.Problems {
+		s.Say(4, render.Cell{Text: "  "}, s.State(problem, render.Bad))
+	}
+	if len(p.Members) > 1 {
+		views.Fact(s, "etcd", "%s have the same data, up to revision %d", strings.Join(p.Members, ", "), p.Revision)
+	}
+	if p.Node != "" {
+		views.Fact(s, "tested", "a pod was created, scheduled to %s, and deleted", p.Node)
+	}
+	for _, node := range p.Silent {
+		s.Say(4, render.Cell{Text: "  "}, s.State(node+" does not report: see whether the node and its kubelet run", render.Warn))
+	}
+	var unasked []string
+	for _, node := range slices.Sorted(maps.Keys(p.Strays)) {
+		if pods := p.Strays[node]; len(pods) > 0 {
+			s.Say(4, render.Cell{Text: "  "}, s.State(node+" still ran pods that Kubernetes no longer knows ("+firstNames(pods)+"): if they stay, run there: systemctl restart kubelet", render.Warn))
+		} else if !slices.Contains(p.Silent, node) {
+			unasked = append(unasked, node)
+		}
+	}
+	if len(unasked) > 0 {
+		s.Say(4, render.Cell{Text: "  "}, s.State("can't see which pods run on "+firstNames(unasked)+": look there for pods that Kubernetes no longer knows: crictl pods", render.Warn))
+	}
+	for _, node := range p.Unknown {
+		s.Say(4, render.Cell{Text: "  "}, s.State(node+" joined the cluster later: to add it again, restart its kubelet: systemctl restart kubelet", render.Warn))
+	}
+	for _, name := range p.Outside {
+		s.Say(4, render.Cell{Text: "  "}, s.State(name+" was created later: create it again in Kubernetes, or delete it at its provider", render.Warn))
+	}
+	if len(p.Pending) > 0 {
+		s.Say(4, render.Cell{Text: "  "}, s.State("certificate requests wait for approval; list them: kubectl get csr", render.Warn))
+	}
+}

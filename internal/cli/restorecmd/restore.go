@@ -1,0 +1,352 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+)
+
+const restoreExample = `  # List the snapshots in this folder
+  kubectl etcd restore
+
+  # Create one data directory per member
+  kubectl etcd restore --from-file snapshot.db --out-dir restored
+
+  # Restore an archive to its newest state, or to 15 minutes ago; show the plan first
+  kubectl etcd restore --archive archive --identity archive-key.txt --latest --out-dir restored --dry-run
+  kubectl etcd restore --archive archive --identity archive-key.txt --to-time -15m --out-dir restored
+
+  # Create the data directory of one member only
+  kubectl etcd restore --from-file snapshot.db --data-dir /var/lib/etcd-new --member node0
+
+  # Restore for a cluster with other members; show the plan only
+  kubectl etcd restore --from-file snapshot.db --out-dir restored --dry-run \
+    --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380
+
+  # Restore for the members of the running cluster
+  kubectl etcd restore --from-file snapshot.db --out-dir restored --live
+
+  # Restore from the disk of one surviving member
+  kubectl etcd restore --from-data-dir /mnt/node1/var/lib/etcd --out-dir restored
+
+  # Restore an earlier revision that the snapshot still contains
+  kubectl etcd restore --from-file snapshot.db --to-revision 12345 --out-dir restored
+
+  # On a control plane node, as root, when the API server is down
+  kubectl etcd restore --from-file snapshot.db --out-dir restored --live --on-node`
+
+const restoreLong = `Creates etcd data directories from a snapshot or an archive, and says how to put them in place.
+
+The running cluster is not touched, and no existing file is overwritten. Snapshots are verified first,
+and a state from an archive is compared with the newest hash that the members reported, if there is one.
+
+To restore a kubeadm cluster in place, with one command, use kubectl etcd recover instead.
+To bring back a single object or namespace, use kubectl etcd undelete.
+
+Kubernetes' clients cache objects by revision. The restored revisions are therefore raised by
+1,000,000,000, so that no client trusts an old cache; --bump-revision 0 turns that off.`
+
+// restoreOptions are the options of "kubectl etcd restore".
+type restoreOptions struct {
+	cli.Target
+	cli.ArchiveFlags
+	momentFlags
+	fromFile       string
+	fromDataDir    string
+	dataDir        string
+	member         string
+	outDir         string
+	initialCluster string
+	token          string
+	bump           int64
+	bumpGiven      bool
+	clearAlarms    bool
+	targetVersion  string
+	dryRun         bool
+	live           bool
+
+	spec       source.Spec
+	moment     source.Moment
+	members    []restore.Target // of --initial-cluster
+	targetFlag string           // a given flag that chooses a cluster
+	now        func() time.Time
+}
+
+// NewRestoreCommand builds "kubectl etcd restore".
+func NewRestoreCommand(s *cli.Session) *cobra.Command {
+	o := &restoreOptions{Target: cli.NewTarget(s), now: time.Now}
+	c := &cobra.Command{
+		Use:     "restore [FILE | URL]",
+		Short:   "Restore etcd from a snapshot or an archive",
+		Long:    restoreLong,
+		Example: restoreExample,
+		GroupID: cli.GroupBackup,
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.RefuseNamespace("restore", o.ReadAgain()); err != nil {
+				return err
+			}
+			o.bumpGiven = c.Flags().Changed("bump-revision")
+			o.targetFlag = changedTarget(c.Flags())
+			if err := o.complete(args); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	flags := c.Flags()
+	o.addSource(flags)
+	flags.StringVar(&o.dataDir, "data-dir", "", "with --member: data `DIR` to create for one member only")
+	flags.StringVar(&o.member, "member", "", "`NAME` of the member that --data-dir is for")
+	flags.StringVar(&o.outDir, "out-dir", "", "`DIR` to create one data directory per member in (default restored)")
+	flags.StringVar(&o.initialCluster, "initial-cluster", "", "members of the new cluster: `NAME=PEER-URL,…` (default from the snapshot)")
+	flags.StringVar(&o.token, "initial-cluster-token", "", "`TOKEN` that the first member was created with, if you create members one by one")
+	flags.Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise revisions by (default 1000000000 for Kubernetes, otherwise 0)")
+	flags.BoolVar(&o.clearAlarms, "clear-alarms", false, "remove the alarms that the snapshot contains")
+	flags.StringVar(&o.targetVersion, "target-version", "", "etcd `VERSION` that will run the data: 3.5, 3.6 or 3.7 (default from the snapshot)")
+	flags.BoolVar(&o.live, "live", false, "read the members and the highest revision from the running cluster")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "verify the backup and show the plan, but write nothing")
+	o.AddFlags(flags)
+	return c
+}
+
+var minorVersion = regexp.MustCompile(`^3\.\d+$`)
+
+func (o *restoreOptions) complete(args []string) (err error) {
+	if err := o.completeSource(args); err != nil {
+		return err
+	}
+	if !o.hasSource() {
+		if o.dataDir != "" || o.outDir != "" || o.member != "" || o.dryRun {
+			return cli.RunThis(cli.Usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), rerun.Set("--from-file", rerun.File))
+		}
+		return nil
+	}
+	if o.dataDir == "" && o.outDir == "" {
+		o.outDir = "restored"
+	}
+	switch {
+	case o.dataDir != "" && o.outDir != "":
+		return cli.AgainWithout(cli.Usagef("--data-dir and --out-dir can't be combined: use --data-dir for one member, --out-dir for all"), "--data-dir")
+	case o.dataDir != "" && o.member == "":
+		return cli.RunThis(cli.Usagef("--data-dir is for one member: add its name with --member NAME"), rerun.Set("--member", rerun.Member))
+	case o.bumpGiven && o.bump < 0:
+		return cli.AgainWithout(cli.Usagef("--bump-revision can't be negative: a revision never goes back"), "--bump-revision")
+	case o.targetVersion != "" && !minorVersion.MatchString(o.targetVersion):
+		return cli.RunThis(cli.Usagef("--target-version %q is not a minor version such as 3.6", o.targetVersion), rerun.Set("--target-version", rerun.Version))
+	}
+	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || !o.spec.NamesArchive()) {
+		return cli.AgainWithout(cli.Usagef("leave out --%s: restore contacts no running cluster without --live", o.targetFlag), "--"+o.targetFlag)
+	}
+	if o.live {
+		if err := o.Target.Complete(nil); err != nil {
+			return err
+		}
+	}
+	if o.members, err = parseInitialCluster(o.initialCluster); err != nil {
+		return cli.RunThis(cli.Usagef("--initial-cluster: %w", err), rerun.Set("--initial-cluster", rerun.Members))
+	}
+	return nil
+}
+
+// changedTarget returns the first given flag that says where etcd is, or "".
+func changedTarget(flags *pflag.FlagSet) (name string) {
+	flags.Visit(func(f *pflag.Flag) {
+		if _, about := f.Annotations[cli.TargetGroup]; about && name == "" {
+			name = f.Name
+		}
+	})
+	return name
+}
+
+// parseInitialCluster reads etcd's format: name=url,…. A name that is repeated has several URLs.
+func parseInitialCluster(text string) ([]restore.Target, error) {
+	if text == "" {
+		return nil, nil
+	}
+	var members []restore.Target
+	byName := map[string]int{}
+	for _, pair := range strings.Split(text, ",") {
+		name, peer, ok := strings.Cut(strings.TrimSpace(pair), "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("%q is not NAME=PEER-URL", pair)
+		}
+		u, err := url.Parse(peer)
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" {
+			return nil, fmt.Errorf("%q is not a peer URL such as https://10.0.0.1:2380", peer)
+		}
+		i, known := byName[name]
+		if !known {
+			i = len(members)
+			byName[name] = i
+			members = append(members, restore.Target{Name: name})
+		}
+		members[i].PeerURLs = append(members[i].PeerURLs, peer)
+	}
+	return members, nil
+}
+
+func (o *restoreOptions) run(ctx context.Context) (err error) {
+	if !o.hasSource() {
+		return o.list(ctx)
+	}
+	from, err := o.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, from.Close()) }()
+	if from.File == nil { // an archive's plan
+		return o.printArchivePlan(from)
+	}
+	options := o.planOptions()
+	options.HighestKnown = from.Highest()
+	var found running
+	if o.live {
+		if found, err = o.askRunning(ctx); err != nil {
+			return err
+		}
+		if err := found.fits(from.File.Contents); err != nil {
+			return err
+		}
+		options.HighestKnown = max(options.HighestKnown, found.highest)
+		if len(options.Members) == 0 {
+			options.Members = found.members
+		}
+	}
+	plan, err := restore.NewPlan(from.File, options)
+	if err != nil {
+		return err
+	}
+	if o.dryRun {
+		return o.printPlan(plan)
+	}
+	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
+	if err != nil {
+		return err
+	}
+	if from.Label != "" {
+		report.Plan.Snapshot.Path = from.Label
+	}
+	return o.printReport(report, found, from)
+}
+
+func (o *restoreOptions) planOptions() restore.Options {
+	options := restore.Options{
+		Members: o.members, Only: o.member, DataDir: o.dataDir, OutDir: o.outDir, Bump: -1,
+		TargetVersion: o.targetVersion, ClearAlarms: o.clearAlarms, Token: o.token,
+	}
+	if o.bumpGiven {
+		options.Bump = o.bump
+	}
+	return options
+}
+
+func (o *restoreOptions) printPlan(plan *restore.Plan) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan})
+	}
+	screen := o.Screen()
+	viewPlan(screen, plan)
+	return screen.Flush()
+}
+
+func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable) error {
+	done := restored{
+		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
+		Others: o.others(&report.Plan), Next: o.steps(&report.Plan, found), OwnersWay: found.cluster.Owner.Restore,
+	}
+	if from.Plan != nil {
+		done.Newest = int64(from.Plan.Newest)
+	}
+	if len(done.Next) > 0 && len(o.members) == 0 && !report.Plan.Snapshot.Contents.Partial {
+		done.InPlace = o.inPlace(from)
+		done.ByHand = rerun.Set("--out-dir", rerun.Dir).Wide().Without("--data-dir", "--member").With(o.HintFlags)
+	}
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Restore", Name: report.Plan.Token, Value: done})
+	}
+	screen := o.Screen()
+	viewRestore(screen, done)
+	return screen.Flush()
+}
+
+// steps returns the commands that replace the running cluster's data. Only the running cluster knows where an
+// additional etcd keeps its data: kubeadm's paths are those of the main etcd.
+func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step {
+	contents, layout := plan.Snapshot.Contents, facts.Layout(found.cluster)
+	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
+	case owned, !contents.Kubernetes, contents.Partial && layout == nil:
+		return nil
+	case layout == nil:
+		layout = &restore.StepOptions{}
+	}
+	way := kubeFlags(o.Session)
+	layout.Kubectl = command.Join(append([]string{"kubectl"}, way...))
+	if o.Name != "" {
+		way = append(way, "--etcd", o.Name)
+	}
+	layout.Status = command.New(command.Cluster, "status").With(command.Flags{Cluster: way})
+	layout.Here = memberHere(plan.Build, ownAddresses())
+	return restore.NextSteps(plan, *layout)
+}
+
+// inPlace returns the command that restores the same state on the control plane nodes, without data
+// directories and steps.
+func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
+	inPlace := append([]string{"recover"}, kubeFlags(o.Session)...)
+	switch {
+	case o.fromFile != "":
+		inPlace = append(inPlace, o.fromFile)
+	case o.fromDataDir != "":
+		inPlace = append(inPlace, "--on-node", "--from-data-dir", o.fromDataDir)
+	default:
+		inPlace = append(inPlace, cli.ArchiveArgs(o.spec.Archive)...)
+	}
+	if from.Revision > 0 {
+		inPlace = append(inPlace, "--to-revision", strconv.FormatInt(from.Revision, 10))
+	}
+	return command.New(command.Nothing, inPlace...)
+}
+
+// restored is the result of a restore, and the next steps.
+type restored struct {
+	restore.Report
+	Made     *source.Made        `json:"made,omitempty"`           // if it was built from an archive or an earlier revision
+	Newest   int64               `json:"newestRevision,omitempty"` // of the archive's timeline
+	Salvaged *restore.Salvaged   `json:"salvaged,omitempty"`       // of a data directory
+	Undone   *restore.LossReport `json:"undone,omitempty"`         // the changes after the restore point
+	Others   []other             `json:"otherMembers,omitempty"`   // to be built by other commands
+	Next     []runbook.Step      `json:"nextSteps,omitempty"`      // empty until all members are built
+
+	InPlace   command.Command `json:"-"`                   // does the same as the steps; empty without steps
+	ByHand    string          `json:"-"`                   // the command that prints the steps
+	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
+}
+
+// kubeFlags returns the given flags that choose the Kubernetes cluster.
+func kubeFlags(s *cli.Session) (argv []string) {
+	if path := *s.Kube.KubeConfig; path != "" {
+		argv = append(argv, "--kubeconfig", path)
+	}
+	if name := *s.Kube.Context; name != "" {
+		argv = append(argv, "--context", name)
+	}
+	return argv
+}

@@ -1,0 +1,138 @@
+package restorecmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// momentFlags choose the state to restore.
+type momentFlags struct {
+	latest     bool
+	toTime     string
+	toRevision int64
+}
+
+func (f *momentFlags) addMoment(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.latest, "latest", false, "restore the newest captured state")
+	flags.StringVar(&f.toTime, "to-time", "", "restore the state at this `TIME`: 14:03, 1h (one hour ago) or 2026-07-25T14:30:00Z")
+	flags.Int64Var(&f.toRevision, "to-revision", 0, "restore the state at this `REVISION`")
+}
+
+func (f *momentFlags) given() int {
+	n := 0
+	for _, one := range []bool{f.latest, f.toTime != "", f.toRevision != 0} {
+		if one {
+			n++
+		}
+	}
+	return n
+}
+
+// parseMoment returns the moment that the flags name, or the zero Moment.
+func (f *momentFlags) parseMoment(now time.Time) (source.Moment, error) {
+	const several = "--latest, --to-time and --to-revision can't be combined: keep only one of them"
+	switch {
+	case f.given() > 1 && f.toTime != "":
+		return source.Moment{}, cli.AgainWithout(cli.Usagef(several), "--latest", "--to-revision")
+	case f.given() > 1:
+		return source.Moment{}, cli.AgainWithout(cli.Usagef(several), "--latest")
+	case f.toRevision < 0:
+		return source.Moment{}, cli.Usagef("--to-revision %d: use 1 or more", f.toRevision).Hint("choose a revision from this list: %s", cli.SeeBackups)
+	case f.toRevision > 0:
+		return source.AtRevision(f.toRevision), nil
+	case f.latest:
+		return source.Latest(), nil
+	}
+	m, err := cli.MomentFlag("--to-time", f.toTime, now)
+	if m.Revision() > 0 { // more likely a forgotten unit, and revision 15 is far from 15 minutes ago
+		return source.Moment{}, cli.Usagef("--to-time %s has no unit", f.toTime).Hints(
+			command.Textf("for a time: %s", rerun.Set("--to-time", rerun.Moment)),
+			command.Textf("for a revision: %s", rerun.Set("--to-revision", rerun.From(&f.toTime)).Without("--to-time")))
+	}
+	return m, err
+}
+
+// noMoment returns the usage error for an archive without a moment.
+func noMoment() error {
+	return cli.RunThis(cli.Usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), rerun.Add("--latest"))
+}
+
+func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Revision) {
+	if l == nil {
+		views.Fact(s, "undone", "unknown: the changes after it can't be read")
+		return
+	}
+	switch {
+	case l.Revisions == 0 && moment < newest:
+		views.Fact(s, "undone", "revisions %d to %d; the archive has no list of these changes", moment+1, newest)
+		return
+	case l.Revisions == 0:
+		views.Fact(s, "undone", "nothing")
+		return
+	}
+	views.Fact(s, "undone", "revisions %d to %d", l.First, l.Last)
+	if l.Last < int64(newest) {
+		views.Fact(s, "", "also everything after %d up to %d; the archive has no list of these changes", l.Last, newest)
+	}
+	for _, r := range l.Resources {
+		views.Fact(s, "", "%-24s %d removed, %d changed back, %d brought back", r.Resource, r.Created, r.Changed, r.Deleted)
+	}
+	for _, o := range l.Outside {
+		s.Say(4, render.Cell{Text: "  "}, s.State(fmt.Sprintf("%s was %s: %s", o.Object, o.Change, o.Why), render.Warn))
+	}
+	if l.More > 0 {
+		views.Fact(s, "", "and %d more objects with resources outside the cluster", l.More)
+	}
+	if l.Unread > 0 {
+		views.Fact(s, "", "%d objects can't be read (encrypted or unknown), and may have resources outside the cluster, too", l.Unread)
+	}
+}
+
+// viewMoment shows the state that an archive restores.
+func viewMoment(s *render.Screen, p *source.Plan, now time.Time) {
+	views.Fact(s, "archive", "%s, timeline %s", p.Archive.Location(), p.Timeline.ID)
+	if !p.Asked.IsZero() {
+		views.Fact(s, "asked for", "%s", momentText(p.Asked, now))
+	}
+	views.Fact(s, "moment", "revision %d", p.Revision)
+	views.Fact(s, "newest", "revision %d at %s", p.Newest, momentText(p.NewestTime, now))
+	base := p.Chain.Base
+	views.Fact(s, "base", "revision %d of %s, from %s", base.Info.Last, render.Time(base.Time), base.Info.Member)
+	if base.Info.Last > p.Revision {
+		views.Fact(s, "rewound", "from the base's revision %d: leases that were revoked since are not known", base.Info.Last)
+	}
+	views.Fact(s, "reads", "%d objects, %s", 1+len(p.Chain.Segments), render.Bytes(p.Bytes))
+}
+
+// momentText returns a time in UTC, in local time, and how long ago it was.
+func momentText(t, now time.Time) string {
+	return fmt.Sprintf("%s (%s, %s ago)", render.Time(t), t.Local().Format("Mon 15:04:05 MST"), render.Duration(now.Sub(t).Round(time.Second)))
+}
+
+func viewMade(s *render.Screen, m *source.Made) {
+	if m.Moment.Lower.IsZero() {
+		views.Fact(s, "made at", "unknown: it is older than the full backup")
+	} else {
+		views.Fact(s, "made at", "between %s and %s", views.TimeText(m.Moment.Lower), views.TimeText(m.Moment.Upper))
+	}
+	views.Fact(s, "applied", "%s; %s taken out", etcd.Count(m.Moment.Applied, "event"), etcd.Count(m.Moment.Rewound, "record"))
+	if n := len(m.Moment.StandIns); n > 0 {
+		views.Fact(s, "leases", "of %d only the ID is known; they expire in %s", n, time.Duration(restore.StandInTTL)*time.Second)
+	}
+	views.Proof(s, m.Proof, segment.Revision(m.Moment.Revision))
+	if m.Origin != nil {
+		views.Origin(s, *m.Origin)
+	}
+}

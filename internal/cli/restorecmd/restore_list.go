@@ -1,0 +1,55 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// found is a file that is named like a snapshot.
+type found struct {
+	Path     string         `json:"path"`
+	Snapshot *snapshot.File `json:"snapshot,omitempty"`
+	Error    string         `json:"error,omitempty"`
+}
+
+// list shows the snapshots in this folder. The exit code is that of a usage error, because nothing was restored.
+func (o *restoreOptions) list(ctx context.Context) error {
+	paths, err := filepath.Glob("*.db")
+	if err != nil {
+		return fmt.Errorf("look for *.db: %w", err)
+	}
+	var files []found
+	for _, path := range paths {
+		file := found{Path: path}
+		if file.Snapshot, err = snapshot.Open(ctx, path); err != nil {
+			file.Snapshot, file.Error = nil, err.Error()
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		files = append(files, file)
+	}
+	if err := o.printList(files); err != nil {
+		return err
+	}
+	return cli.ExitWith(cli.ExitUsage)
+}
+
+func (o *restoreOptions) printList(files []found) error {
+	if o.Format.Structured() {
+		list := render.List{Kind: "SnapshotList"}
+		for _, f := range files {
+			list.Items = append(list.Items, render.Object{Kind: "Snapshot", Name: f.Path, Value: f})
+		}
+		return o.Format.Print(o.Out, list)
+	}
+	screen := o.Screen()
+	err := viewFound(screen, files, o.HintFlags)
+	return errors.Join(err, screen.Flush())
+}

@@ -1,0 +1,116 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// running is what --live reads from the running cluster.
+type running struct {
+	members []restore.Target // its voters
+	highest int64            // revision
+	cluster discover.Cluster // as the pods, or the node's disk, show it
+}
+
+// askRunning returns the voters of the running cluster, and the highest revision of any member. It returns an
+// error if no member answers.
+func (o *restoreOptions) askRunning(ctx context.Context) (found running, err error) {
+	reached, err := o.Connect(ctx)
+	if err != nil {
+		return running{}, fmt.Errorf("read the running cluster: %w", err)
+	}
+	defer func() { err = errors.Join(err, connect.Close(reached)) }()
+	if len(reached) > 1 {
+		var names []string
+		for _, c := range reached {
+			names = append(names, c.Name)
+		}
+		return running{}, cli.Usagef("there are %d etcd clusters: %s", len(reached), strings.Join(names, ", ")).Hint("choose the one that the snapshot is from: %s", rerun.Set("--etcd", rerun.From(&names[0])))
+	}
+	overview := etcd.Observe(ctx, reached[0].Sources(), o.Timeout)
+	if err := ctx.Err(); err != nil {
+		return running{}, err
+	}
+	found = summarize(overview)
+	found.cluster = reached[0].Cluster
+	if err := o.enough(overview, found); err != nil {
+		return running{}, cli.WithHint(fmt.Errorf("read the running cluster: %w", err),
+			"use the members in the snapshot instead: %s", rerun.Without(append([]string{"--live"}, o.HintFlags.Cluster...)...))
+	}
+	return found, nil
+}
+
+// enough returns an error if the answers lack what --live needs.
+func (o *restoreOptions) enough(overview etcd.Overview, found running) error {
+	switch {
+	case found.highest == 0:
+		return errors.New("no member answers")
+	case overview.Disagree:
+		return errors.New("its members disagree about the member list")
+	case len(found.members) == 0 && len(o.members) == 0:
+		return errors.New("no member could list the members")
+	}
+	return nil
+}
+
+// fits refuses a snapshot of another etcd of the same control plane, because it would replace the wrong data.
+func (r running) fits(contents etcd.Contents) error {
+	main := r.cluster.Name == "main"
+	switch {
+	case !r.cluster.ControlPlane || !contents.Kubernetes || main != contents.Partial:
+		return nil
+	case main:
+		return cli.WithHint(errors.New("the snapshot contains no namespaces, so it is not from the main etcd"),
+			"choose the etcd that it came from, such as events: %s", rerun.Set("--etcd", rerun.Etcd))
+	}
+	return cli.WithHint(fmt.Errorf("the snapshot contains a whole Kubernetes cluster and %s does not, so it is from the main etcd", r.cluster.Name),
+		"choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
+}
+
+func summarize(overview etcd.Overview) running {
+	var found running
+	for _, view := range overview.Members {
+		if view.Status != nil {
+			found.highest = max(found.highest, view.Status.Revision)
+		}
+		if m := view.Member; m != nil && !m.Learner && m.Name != "" {
+			found.members = append(found.members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+		}
+	}
+	return found
+}
+
+// memberHere returns the member whose peer URL has an address of this machine. It returns "" if there is none, or
+// if all are here, as in a test.
+func memberHere(build []restore.Target, own []net.Addr) (name string) {
+	for _, target := range build {
+		ip := net.ParseIP(target.Host())
+		if ip == nil || !slices.ContainsFunc(own, func(a net.Addr) bool { n, ok := a.(*net.IPNet); return ok && n.IP.Equal(ip) }) {
+			continue
+		}
+		if name != "" {
+			return ""
+		}
+		name = target.Name
+	}
+	return name
+}
+
+func ownAddresses() []net.Addr {
+	own, err := net.InterfaceAddrs()
+	if err != nil { // an address of this machine has no route
+		return nil
+	}
+	return own
+}

@@ -1,0 +1,95 @@
+package restorecmd
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// addSource adds the flags that choose what is restored.
+func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
+	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE`, or data directory, to restore from")
+	flags.StringVar(&o.fromDataDir, "from-data-dir", "", "data `DIR` of a stopped member to restore from")
+	o.AddReader(flags)
+	o.addMoment(flags)
+}
+
+func (o *restoreOptions) hasSource() bool { return o.spec.NamesBackup() }
+
+// completeSource checks the flags and the argument that choose the source.
+func (o *restoreOptions) completeSource(args []string) (err error) {
+	if len(args) > 0 && !cli.IsLocation(args[0]) && !cli.IsFile(args[0]) {
+		args[0] = "./" + args[0] // the argument can only be a file
+	}
+	if _, err := cli.TakePlace(args, &o.fromFile, &o.Location); err != nil {
+		return err
+	}
+	switch {
+	case len(o.Trusted) > 0 && (o.fromFile != "" || o.fromDataDir != ""):
+		return cli.AgainWithout(cli.Usagef("leave out --trusted-writer: only archives are signed, not snapshot files and data directories"), "--trusted-writer")
+	case o.fromDataDir != "" && (o.fromFile != "" || o.Location != ""):
+		return cli.AgainWithout(cli.Usagef("--from-data-dir, --from-file and --archive can't be combined: keep only one of them"), "--from-data-dir")
+	case o.fromFile != "" && o.Location != "":
+		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file", o.fromFile)
+	}
+	if o.moment, err = o.parseMoment(o.now()); err != nil {
+		return err
+	}
+	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
+	o.spec.Path, o.spec.DataDir = o.fromFile, o.fromDataDir
+	switch o.spec = o.spec.For(o.moment); {
+	case !o.hasSource() && !o.moment.IsZero():
+		return cli.RunThis(cli.Usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE"), rerun.Set("--archive", rerun.Location))
+	case o.spec.NamesArchive() && o.moment.IsZero():
+		return noMoment()
+	}
+	return nil
+}
+
+// open builds the snapshot to restore, on the target's disk. With --dry-run, an archive is only planned.
+func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
+	dir := filepath.Dir(o.outDir + o.dataDir) // one of them is empty
+	if o.dryRun {
+		return source.Preview(ctx, o.spec, o.moment, dir)
+	}
+	return source.Snapshot(ctx, o.spec, o.moment, dir)
+}
+
+// archivePlan is the output of --dry-run for an archive.
+type archivePlan struct {
+	Archive  string    `json:"archive"`
+	Timeline string    `json:"timeline"`
+	Revision int64     `json:"revision"`
+	Base     int64     `json:"base"`
+	Segments int       `json:"segments"`
+	Bytes    int64     `json:"bytes"`
+	Newest   int64     `json:"newestRevision"`
+	Until    time.Time `json:"newestTime"`
+
+	Undone *restore.LossReport `json:"undone"`
+}
+
+func (o *restoreOptions) printArchivePlan(s *source.Restorable) error {
+	p := s.Plan
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "ArchiveRestorePlan", Name: string(p.Timeline.ID), Value: archivePlan{
+			p.Archive.Location(), string(p.Timeline.ID), int64(p.Revision), int64(p.Chain.Base.Info.Last), len(p.Chain.Segments),
+			p.Bytes, int64(p.Newest), p.NewestTime, s.Loss,
+		}})
+	}
+	screen := o.Screen()
+	screen.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
+	viewMoment(screen, p, o.now())
+	viewLoss(screen, s.Loss, p.Revision, p.Newest)
+	screen.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
+	return screen.Flush()
+}

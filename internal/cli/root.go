@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+)
+
+// The groups of the root's help.
+const (
+	GroupLook     = "look"
+	GroupBackup   = "backup"
+	GroupMaintain = "maintain"
+	CommandName   = "kubectl etcd"
+	BinaryName    = "kubectl-etcd"
+	SpecialFormat = "kubectl-etcd/format" // annotation: the form of -o that only this command has
+	TargetGroup   = "kubectl-etcd/target" // annotation of flags that say where etcd is
+	rootExamples  = `  # Is etcd healthy?
+  kubectl etcd status
+
+  # Write a snapshot to a file
+  kubectl etcd backup -f snapshot.db
+
+  # Bring back a namespace that was deleted in the last minutes
+  kubectl etcd undelete namespace/shop`
+)
+
+// NewRoot builds the command "kubectl etcd", with the flags, the checks and the help that all commands share.
+func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
+	root := &cobra.Command{
+		Use:               BinaryName,
+		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: CommandName},
+		Short:             "Check, back up, restore and maintain etcd",
+		Long:              "Check, back up, restore and maintain the etcd behind Kubernetes. All you need is a kubeconfig.",
+		Example:           rootExamples,
+		Version:           s.Version,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+		Args:              OnlyCommands,
+		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			s.HintFlags = s.hintFlagsOf(c.Flags())
+			s.HintFlags.Typed = typed(c)
+			if err := refuseEmpty(c); err != nil {
+				return err
+			}
+			if err := refusePlaceholders(c); err != nil {
+				return err
+			}
+			if err := s.Complete(); err != nil {
+				return err
+			}
+			return s.refuseSpecial(c)
+		},
+	}
+	root.AddGroup(&cobra.Group{ID: GroupLook, Title: "Look"}, &cobra.Group{ID: GroupBackup, Title: "Back up and restore"},
+		&cobra.Group{ID: GroupMaintain, Title: "Maintain"})
+	root.AddCommand(commands...)
+	s.AddFlags(root.PersistentFlags())
+	addHiddenKubeFlags(s, root.PersistentFlags())
+	root.SetVersionTemplate(BinaryName + " {{.Version}}\n")
+	help := func(c *cobra.Command, all bool) error {
+		screen := s.HelpScreen(c.OutOrStdout())
+		writeHelp(screen, c, all)
+		return screen.Flush()
+	}
+	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
+	root.SetHelpFunc(func(c *cobra.Command, args []string) { _ = help(c, len(args) == 0) })
+	root.SetUsageFunc(func(c *cobra.Command) error { return help(c, false) })
+	root.SetFlagErrorFunc(flagError)
+	markArgsErrors(root)
+	return root
+}
+
+// addHiddenKubeFlags adds kubectl's own flags; "kubectl etcd options" lists them.
+func addHiddenKubeFlags(s *Session, flags *pflag.FlagSet) {
+	kube := pflag.NewFlagSet("kube", pflag.ContinueOnError)
+	s.Kube.AddFlags(kube)
+	kube.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
+	flags.AddFlagSet(kube)
+}
+
+// markArgsErrors turns cobra's errors about arguments into usage errors.
+func markArgsErrors(c *cobra.Command) {
+	if check := c.Args; check != nil {
+		c.Args = func(c *cobra.Command, args []string) error {
+			err := check(c, args)
+			switch {
+			case err == nil:
+				return nil
+			case !c.HasSubCommands():
+				return Usage(err).Hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
+			}
+			return Usage(err).seeHelp(c)
+		}
+	}
+	for _, child := range c.Commands() {
+		markArgsErrors(child)
+	}
+}
+
+// refuseEmpty refuses an empty flag, such as --endpoints "$UNSET". Ignoring it would send the command to another
+// etcd or another file.
+func refuseEmpty(c *cobra.Command) error {
+	var err error
+	own := c.LocalNonPersistentFlags() // a copy, which does not record which flags were given
+	c.Flags().Visit(func(f *pflag.Flag) {
+		empty := f.Value.Type() == "string" && f.Value.String() == ""
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			empty = len(list.GetSlice()) == 0
+		}
+		if empty && err == nil && own.Lookup(f.Name) != nil {
+			err = RunThis(Usagef("--%s is empty: give it a value, or leave it out", f.Name), rerun.Set("--"+f.Name, rerun.Any))
+		}
+	})
+	return err
+}
+
+// OnlyCommands refuses arguments where a command is expected.
+func OnlyCommands(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	c.SuggestionsMinimumDistance = 2
+	text := fmt.Sprintf("unknown command %q", args[0])
+	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
+		text += fmt.Sprintf("; did you mean %s?", strings.Join(near, " or "))
+	}
+	return fmt.Errorf("%s", text)
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+)
+
+// testSession has an environment of its own and keeps what is written.
+func testSession(environment map[string]string) (s *Session, out, errOut *bytes.Buffer) {
+	out, errOut = &bytes.Buffer{}, &bytes.Buffer{}
+	streams := genericiooptions.IOStreams{In: strings.NewReader(""), Out: out, ErrOut: errOut}
+	return NewSession(streams, func(name string) string { return environment[name] }), out, errOut
+}
+
+// checkUsage expects a usage error that contains want, or no error if want is empty.
+func checkUsage(t *testing.T, name string, err error, want string) {
+	t.Helper()
+	var usage *UsageError
+	switch {
+	case want == "" && err != nil:
+		t.Errorf("%s: %v", name, err)
+	case want != "" && (!errors.As(err, &usage) || !strings.Contains(err.Error(), want)):
+		t.Errorf("%s: got %v, want %q", name, err, want)
+	}
+}
+
+// runError is a root whose command x ends with err.
+func runError(ctx context.Context, err error) (code int, stderr string) {
+	s, _, errOut := testSession(nil)
+	root := NewRoot(s, &cobra.Command{Use: "x", RunE: func(*cobra.Command, []string) error { return err }})
+	code = s.Execute(ctx, root, []string{"x"})
+	return code, errOut.String()
+}
+
+var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)

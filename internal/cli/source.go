@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// SourceSpec turns the archive flags and their variables into a source. etcd is the value of --etcd.
+func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
+	named := f.Location != ""
+	f.Take(s.Getenv)
+	archive := f.archive()
+	archive.Default, archive.Etcd, archive.Passphrase = !named, etcd, s.AskPassphrase
+	return source.Spec{
+		Archive: archive, Scratch: f.ScratchDir,
+		Notice: func(text command.Text) { s.Noticef("%s", text.With(s.HintFlags)) },
+	}
+}
+
+// OpenListing opens an archive for a command that reads only names and metadata, and so needs no private key.
+func (s *Session) OpenListing(ctx context.Context, f ArchiveFlags, etcd string) (*source.Opened, error) {
+	spec := s.SourceSpec(f, etcd)
+	spec.Archive.Identities = nil
+	return source.OpenArchive(ctx, spec)
+}
+
+// archive returns the archive that the flags describe.
+func (f *ArchiveFlags) archive() source.Archive {
+	return source.Archive{
+		Location: f.Location, Name: f.ArchiveName, Timeline: store.TimelineID(f.Timeline),
+		CAFile: f.CAFile, Identities: f.Identities, Trusted: f.Trusted,
+	}
+}
+
+// ArchiveArgs returns the flags that make another command read the same archive.
+func ArchiveArgs(a source.Archive) (argv []string) {
+	for _, one := range []struct {
+		flag   string
+		values []string
+	}{
+		{"--archive", []string{a.Location}}, {"--archive-name", []string{a.Name}}, {"--timeline", []string{string(a.Timeline)}},
+		{"--ca-file", []string{a.CAFile}}, {"--identity", a.Identities}, {"--trusted-writer", a.Trusted},
+	} {
+		for _, value := range one.values {
+			if value != "" {
+				argv = append(argv, one.flag, value)
+			}
+		}
+	}
+	return argv
+}
+
+// AddEtcd adds the running etcd to a source. If an archive is read in its place, spec and the hints name that one from
+// then on.
+func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Source) {
+	spec.Etcd = &source.Etcd{Source: live}
+	if OwnEtcd(c) {
+		spec.Etcd.Agent = &source.Agent{Client: c.Kubernetes.Client.CoreV1(), Etcd: c.Name, Getenv: s.Getenv, Timeout: connect.APITimeout, Log: s.Log}
+	}
+	spec.OnFallback = func(a source.Archive) {
+		if a.Location != spec.Archive.Location { // the agent's
+			s.HintFlags.Archive = ArchiveArgs(source.Archive{Location: a.Location, Name: a.Name, CAFile: a.CAFile})
+		}
+		spec.Archive = a
+	}
+}
+
+// MomentFlag parses the value of a flag that takes a moment. Without a value, it returns the zero Moment.
+func MomentFlag(flag, text string, now time.Time) (source.Moment, error) {
+	if text == "" {
+		return source.Moment{}, nil
+	}
+	m, err := source.ParseMoment(text, now)
+	if err != nil {
+		return m, BadMoment(err, flag)
+	}
+	return m, nil
+}
+
+// EarlierFlag is momentFlag for a moment that must be in the past.
+func EarlierFlag(flag, text string, now time.Time) (source.Moment, error) {
+	m, err := MomentFlag(flag, text, now)
+	if err != nil {
+		return m, err
+	}
+	if err := m.CheckPast(); err != nil {
+		return m, BadMoment(err, flag)
+	}
+	return m, nil
+}
+
+// BadMoment returns the usage error for a flag without a usable moment.
+func BadMoment(err error, flag string) error {
+	return RunThis(Usage(err), rerun.Set(flag, rerun.Moment))
+}

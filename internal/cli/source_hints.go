@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// sourceRules are for the errors of package source.
+var sourceRules = rules{
+	as(func(*source.MomentError) []command.Text { // only a restore finds that out after it has read its flags
+		return Texts("run this: %s", rerun.Set("--to-time", rerun.Moment))
+	}),
+	as(func(err *source.UnclearTimeError) []command.Text {
+		return Texts("write the date and time instead of %s; by this machine's clock it is %s", err.Text, render.Time(err.Time))
+	}),
+	as(func(err *source.ClocksError) []command.Text {
+		changed := slices.Concat([]string{"tail"}, ArchiveArgs(err.Archive), []string{"--from", fmt.Sprint(int64(err.First)), "--to", fmt.Sprint(int64(err.Last))})
+		return append(Texts("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
+			command.Textf("then choose one of them: %s", toRevision))
+	}),
+	ofType[*source.AgentFolderError]("copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir)),
+	is(source.ErrNoScratch, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)),
+	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
+	is(source.ErrNoTimes, "run this: %s", toRevision),
+	is(source.ErrNoChanges, "run this: %s", rerun.Without("--from")),
+	is(source.ErrSigned, "%s", SignPublicHint),
+	ofType[*source.WriterError]("%s", SignPublicHint),
+	badNameToRead,
+	as(func(err *source.NoArchiveError) []command.Text {
+		if len(err.Others) == 0 {
+			return Texts("correct the location, or take a first backup there: %s", TakeBase)
+		}
+		return Texts("choose one of %s: %s", err.Names(), archiveAgain(err.Others[0]))
+	}),
+	as(func(err *source.SeveralArchivesError) []command.Text {
+		return Texts("choose one: %s", archiveAgain(err.Matching[0]))
+	}),
+	ofType[*source.NoTimelineError]("choose one from this list: %s", SeeBackups),
+	as(func(err *source.SeveralTimelinesError) []command.Text {
+		return Texts("this restores the newest: %s", rerun.Set("--timeline", rerun.From(&err.Newest)))
+	}),
+	ofType[*source.DamagedTimelineError]("choose another timeline from this list: %s; then run this: %s", SeeBackups, rerun.Set("--timeline", rerun.Timeline)),
+	as(func(err *source.LostTimelineError) []command.Text {
+		return Texts("see what is damaged: %s; or use the older timeline: %s", SeeDamage, rerun.Set("--timeline", rerun.From(&err.Older)))
+	}),
+	as(func(err *source.LostStateError) []command.Text {
+		return Texts("see what is damaged: %s; or use that older state: %s", SeeDamage, rerun.Set("--to-revision", rerun.From(&err.Readable)).Without("--latest"))
+	}),
+	as(func(err *source.NoBaseError) []command.Text {
+		if err.Damage != nil {
+			return Texts("see what is damaged: %s", SeeDamage)
+		}
+		return Texts("use another archive or a snapshot file; or, if etcd still runs, take one: %s", TakeBase)
+	}),
+}
+
+func badNameToRead(f Failure) []command.Text {
+	if !has[*source.NameError](f.Err) {
+		return nil
+	}
+	return Texts("see which archives there are: %s", seeLocation(f.flags))
+}
+
+// unclearSource reports whether an error of package source is a usage error.
+func unclearSource(f Failure) bool {
+	return f.is(source.ErrNoLocation, source.ErrNoTimes, source.ErrSigned) || has[*source.MomentError](f.Err) || has[*source.WriterError](f.Err) ||
+		has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
+}

@@ -1,0 +1,105 @@
+package views
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// Ago writes an age in its largest fitting unit, such as "6s ago" or "3h ago".
+func Ago(age time.Duration) string { return duration.HumanDuration(max(age, 0)) + " ago" }
+
+// BackupState returns the word for the state of a backup, and a sentence about it.
+func BackupState(s *render.Screen, b agent.Backup) (state render.Cell, summary string) {
+	word, tone := string(b.State), render.Bad
+	switch b.State {
+	case agent.Good:
+		tone = render.Good
+	case agent.Degraded, agent.None:
+		tone = render.Warn
+	case agent.Unknown:
+		word, tone = "not known", render.Dim
+	}
+	return s.State(word, tone), BackupSummary(b)
+}
+
+func BackupSummary(b agent.Backup) string {
+	stored := "nothing is stored yet"
+	if b.Stored != nil {
+		stored = "up to " + Ago(b.Stored.Age)
+	}
+	switch b.State {
+	case agent.None:
+		return "no agent backs up this etcd"
+	case agent.Unknown:
+		return "no writer has reported how far it is"
+	case agent.Stopped:
+		if b.Stored == nil {
+			return "no agent writes"
+		}
+		return "no agent writes; stored at least " + stored
+	case agent.Damaged:
+		return "the proof of " + b.Archive + " failed " + Ago(b.Proofs.Failed.Age)
+	case agent.Late:
+		if b.Stored != nil {
+			stored = "only " + stored
+		}
+		return stored + " in " + b.Archive
+	}
+	proven := "not proven"
+	if b.Proofs.Passed != nil {
+		proven = "proven " + Ago(b.Proofs.Passed.Age)
+	}
+	return stored + " in " + b.Archive + ", " + proven
+}
+
+// BackupFix returns the next step for a backup, if it needs one.
+func BackupFix(b agent.Backup) command.Text {
+	switch {
+	case b.State == agent.Good:
+		return command.Text{}
+	case b.State == agent.None:
+		return command.Textf("start the continuous backup: %s", cli.InstallAgent)
+	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < agent.FailureShown && b.State != agent.Late:
+		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", command.New(command.Nothing, "verify", "--archive", "LOCATION"))
+	case len(b.Agents) == 0 && b.Name != "":
+		return command.Textf("see why: kubectl describe daemonset -n %s %s", command.Quote(b.Namespace), command.Quote(b.Name))
+	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
+		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Kubernetes, "agent", "install"))
+	case b.Name == "":
+		return command.Text{}
+	}
+	a, writes := b.Writer()
+	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < agent.FailureShown {
+		return command.Textf("see which moments are missing: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
+	}
+	if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Problem() != "" }); i >= 0 && (!writes || a.Problem() == "") {
+		a = b.Agents[i]
+	} else if !writes {
+		a = b.Agents[0]
+	}
+	if b.State == agent.Degraded && b.Proofs.Skipped != nil && a.Problem() == "" {
+		return command.Textf("run the proof again: %s", command.New(command.Kubernetes, "agent", "status", "--prove"))
+	}
+	return command.Textf("read its log: kubectl logs -n %s %s", command.Quote(a.Namespace), command.Quote(a.Pod))
+}
+
+// BackupLine shows the state of a backup in status.
+func BackupLine(s *render.Screen, b agent.Backup) {
+	state, summary := BackupState(s, b)
+	label := render.Cell{Text: "backup: "}
+	if b.State == agent.Good {
+		s.Say(2, label, render.Cell{Text: summary})
+		return
+	}
+	if len(b.Reasons) > 0 {
+		summary += "; " + b.Reasons[0]
+	}
+	s.Say(2, label, state, render.Cell{Text: ": " + summary})
+}

@@ -1,0 +1,2 @@
+// Package views shows what several groups of commands show.
+package views

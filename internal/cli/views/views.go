@@ -1,0 +1,80 @@
+package views
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+)
+
+// Fact adds the line "  name   text".
+func Fact(s *render.Screen, name, format string, args ...any) {
+	s.Say(12, render.Cell{Text: fmt.Sprintf("  %-9s ", name), Tone: render.Dim}, render.Cell{Text: fmt.Sprintf(format, args...)})
+}
+
+// Steps shows the next steps. Each command has its own line, untruncated, so that
+// it can be copied.
+func Steps(s *render.Screen, title string, steps []runbook.Step) {
+	if len(steps) == 0 {
+		return
+	}
+	s.Line()
+	s.Line(render.Cell{Text: title, Tone: render.Strong})
+	for i, step := range steps {
+		s.Line()
+		s.Line(render.Cell{Text: fmt.Sprintf("%d. %s", i+1, step.Title), Tone: render.Strong}, render.Cell{Text: " (" + step.Where + ")"})
+		if step.Why != "" {
+			s.Text(3, step.Why, render.Dim)
+		}
+		for _, commands := range step.Commands {
+			for _, line := range strings.Split(commands, "\n") {
+				s.Line(render.Cell{Text: "     " + line})
+			}
+		}
+		if step.Check != "" {
+			s.Text(3, "check: "+step.Check, render.Plain)
+		}
+	}
+}
+
+// Fix shows the next step.
+func Fix(s *render.Screen, fix command.Text) {
+	if !fix.IsZero() {
+		s.Text(0, "Fix: "+fix.Mark(render.Whole), render.Strong)
+	}
+}
+
+// HiddenText names the columns that don't fit into the terminal.
+func HiddenText(hidden []string) string {
+	return "no room for " + strings.Join(hidden, ", ") + ": -o wide"
+}
+
+// SayHidden shows that text, if columns are hidden.
+func SayHidden(s *render.Screen, hidden []string) {
+	if len(hidden) > 0 {
+		s.Text(0, "note: "+HiddenText(hidden), render.Dim)
+	}
+}
+
+func Dash(text string) string {
+	if text == "" {
+		return "-"
+	}
+	return text
+}
+
+// TimeText returns a time in milliseconds, the precision of changes.
+func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
+
+func Refusals(s *render.Screen, refusals []maintain.Refusal, warnings []command.Text) {
+	for _, r := range refusals {
+		s.Say(2, s.State("refused", render.Bad), render.Cell{Text: ": " + r.Reason})
+	}
+	for _, warning := range warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning.Mark(render.Whole)})
+	}
+}
