@@ -77,7 +77,7 @@ func TestWrongCommandsAreFound(t *testing.T) {
 		"make -s cluster NODES=3":                               "",
 		"go test ./pkg/no-such-package":                         "no such file",
 		"go test ./pkg/cmd -run TestNoSuchTest":                 "no test",
-		"go test ./pkg/cmd -run Views -update":                  "",
+		"go test ./internal/cli/inspectcmd -run Views -update":  "",
 		"go test ./pkg/health -run TestDocument -upset":         "no flag",
 		"go run ./test/bench -only no-such-measurement":         "does not know",
 		"go run ./test/bench -only snapshot -mib 300 -rounds 5": "",
@@ -165,9 +165,9 @@ func checkMake(args []string) error {
 	return nil
 }
 
-// goFlags are the go command's own flags, both those that take a value and
+// goFlags are the go command's own flags and that of clitest, both those that take a value and
 // those that don't.
-var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-race": false}
+var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-race": false, "-update": false}
 
 // checkGo checks that the packages named by "go test" and "go run", the tests named by -run,
 // and the package's own flags exist.

@@ -5,12 +5,17 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -74,6 +79,10 @@ var sentinels = map[string]error{
 	"remote.ErrNotLost": remote.ErrNotLost, "maintain.ErrSameName": maintain.ErrSameName, "maintain.ErrNoList": maintain.ErrNoList,
 	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
+	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
+	"source.ErrSigned": source.ErrSigned, "source.ErrNoLocation": source.ErrNoLocation, "recovery.ErrGivenUp": recovery.ErrGivenUp,
+	"nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
+	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter,
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,
@@ -85,6 +94,7 @@ var within = map[string]bool{
 	"capture.ErrFork": true, "capture.ErrCompacted": true, "capture.ErrFarBehind": true, // a base is taken
 	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
+	"recovery.ErrGivenUp":   true, // recover adds its own hint
 	"snapshot.ErrOutside":   true, // looked for elsewhere
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun
@@ -158,7 +168,7 @@ func errorsNew(file *ast.File) (names []string) {
 				continue
 			}
 			if call, ok := value.Values[0].(*ast.CallExpr); ok {
-				if f, ok := call.Fun.(*ast.SelectorExpr); ok && (f.Sel.Name == "New" || f.Sel.Name == "Errorf") {
+				if f := types.ExprString(call.Fun); f == "errors.New" || f == "fmt.Errorf" {
 					names = append(names, value.Names[0].Name)
 				}
 			}

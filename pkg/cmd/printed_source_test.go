@@ -24,22 +24,22 @@ var words = regexp.MustCompile(`^command\.(?:Quote|Join)\(|\.Argument\(\)$|\.ID(
 
 // harmless are values, by package, that may appear unquoted in a command, or that come after its end.
 var harmless = map[string]string{
-	"cmd: commandName":                "a constant",
-	"cmd: path":                       "it is behind the command",
-	"cmd: sim.Version":                "prose",
-	"cmd: render.Duration(sim.RTT)":   "a number",
-	"etcd: strings.Join(args, \" \")": "ours, for an error",
-	"health: c.renew":                 "a constant",
-	"maintain: active":                "quoted before",
-	"maintain: away":                  "quoted before",
-	"maintain: made":                  "quoted before",
-	"maintain: member":                "quoted before",
-	"maintain: old":                   "quoted before",
-	"restore: fresh":                  "quoted before",
-	"restore: old":                    "quoted before",
-	"maintain: before":                "quoted before",
-	"cmd: factText(sim.Fsync)":        "a number",
-	"restore: member":                 "quoted before",
+	"cmd: cli.CommandName":                 "a constant",
+	"cmd: path":                            "it is behind the command",
+	"inspectcmd: sim.Version":              "prose",
+	"inspectcmd: render.Duration(sim.RTT)": "a number",
+	"etcd: strings.Join(args, \" \")":      "ours, for an error",
+	"health: c.renew":                      "a constant",
+	"maintain: active":                     "quoted before",
+	"maintain: away":                       "quoted before",
+	"maintain: made":                       "quoted before",
+	"maintain: member":                     "quoted before",
+	"maintain: old":                        "quoted before",
+	"restore: fresh":                       "quoted before",
+	"restore: old":                         "quoted before",
+	"maintain: before":                     "quoted before",
+	"inspectcmd: factText(sim.Fsync)":      "a number",
+	"restore: member":                      "quoted before",
 }
 
 // Every place that puts a value into a command quotes it.
