@@ -15,8 +15,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// readyTimeout is long enough for a busy machine.
-const readyTimeout = 5 * time.Minute
+// readyTimeout is long enough for a busy machine, and for an emulated one.
+const readyTimeout = 15 * time.Minute
 
 // Client returns a client for the cluster's API with administrator rights.
 func (c *Cluster) Client() (*kubernetes.Clientset, error) {
