@@ -46,18 +46,21 @@ type ArchiveFlags struct {
 	ScratchDir   string
 }
 
+// AddPlace adds the flags that say where the archive is.
 func (f *ArchiveFlags) AddPlace(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+ArchiveEnv+")")
 	flags.StringVar(&f.ArchiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
 	flags.StringVar(&f.CAFile, "ca-file", "", "CA `FILE` of the archive's object store (or "+CAFileEnv+")")
 }
 
+// AddWriter adds the flags of commands that write to an archive.
 func (f *ArchiveFlags) AddWriter(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
 	flags.StringArrayVar(&f.Recipients, "recipient", nil, "encrypt with this public `KEY`, or file of keys; repeat it for several (or "+RecipientEnv+")")
 	flags.BoolVar(&f.NoEncryption, "no-encryption", false, "store the archive unencrypted, including all Secrets")
 }
 
+// AddReader adds the flags of commands that read an archive.
 func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
 	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the archive; repeat it for several (or "+IdentityEnv+")")
@@ -65,6 +68,7 @@ func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
 }
 
+// AddScratch adds --scratch-dir.
 func (f *ArchiveFlags) AddScratch(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ScratchDir, "scratch-dir", "", "`DIR` for temporary files, which are encrypted (default the user's cache)")
 }

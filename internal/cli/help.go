@@ -62,6 +62,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
 	}
 }
 
+// WriteExitCodes adds the help's list of exit codes.
 func WriteExitCodes(s *render.Screen) {
 	title(s, "Exit codes")
 	writeLines(s, strings.TrimRight(ExitCodesHelp, "\n"))
@@ -97,6 +98,7 @@ func writeParagraphs(s *render.Screen, text string) {
 	}
 }
 
+// UsageLine returns how a command is typed.
 func UsageLine(c *cobra.Command) string {
 	if c.HasParent() && (!c.HasAvailableSubCommands() || TakesArguments(c)) {
 		return c.UseLine()
@@ -149,6 +151,7 @@ const (
 	SharedTitle  = "Flags of every command"
 )
 
+// WriteSection adds a list of flags to the help.
 func WriteSection(s *render.Screen, heading string, flags *pflag.FlagSet) {
 	if usages := flags.FlagUsagesWrapped(s.Width); usages != "" {
 		title(s, heading)

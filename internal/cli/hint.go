@@ -27,7 +27,7 @@ func WithHint(err error, format string, values ...any) error {
 	return WithHints(err, command.Textf(format, values...))
 }
 
-// WithHints is withHint for several steps.
+// WithHints is WithHint for several steps.
 func WithHints(err error, hints ...command.Text) error { return &HintedError{err, hints} }
 
 // typed returns the command line that the user typed, without secrets.

@@ -67,6 +67,7 @@ func formsOf(p rerun.Placeholder) string {
 	return p.Forms()
 }
 
+// PlaceholdersIn returns the placeholders in printed commands.
 func PlaceholdersIn(commands string) (found []rerun.Placeholder) {
 	for word := range strings.FieldsSeq(commands) {
 		found = append(found, rerun.PlaceholdersIn(word)...)

@@ -54,6 +54,7 @@ type Session struct {
 	Log    *slog.Logger
 }
 
+// NewSession returns a session whose flags are not parsed yet.
 func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) *Session {
 	return &Session{
 		IOStreams: streams,
@@ -171,6 +172,7 @@ func (s *Session) refuseSpecial(c *cobra.Command) error {
 // Screen returns a Screen that writes to stdout.
 func (s *Session) Screen() *render.Screen { return s.ScreenOn(s.Out) }
 
+// ScreenOn returns a Screen that writes to w.
 func (s *Session) ScreenOn(w io.Writer) *render.Screen {
 	screen := render.NewScreen(w, render.Detect(w, s.Getenv, s.Colors))
 	screen.Wide = s.Format.Wide

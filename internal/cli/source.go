@@ -84,7 +84,7 @@ func MomentFlag(flag, text string, now time.Time) (source.Moment, error) {
 	return m, nil
 }
 
-// EarlierFlag is momentFlag for a moment that must be in the past.
+// EarlierFlag is MomentFlag for a moment that must be in the past.
 func EarlierFlag(flag, text string, now time.Time) (source.Moment, error) {
 	m, err := MomentFlag(flag, text, now)
 	if err != nil {

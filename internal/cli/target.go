@@ -48,6 +48,7 @@ type Target struct {
 	URLs []*url.URL // endpoints, parsed
 }
 
+// NewTarget returns a Target without flags.
 func NewTarget(s *Session) Target { return Target{Session: s} }
 
 // AddFlags adds the flags and marks them as target flags for the help.

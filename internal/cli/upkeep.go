@@ -24,12 +24,14 @@ type UpkeepFlags struct {
 	overrideOwner bool
 }
 
+// AddConsent adds --dry-run, --yes and --override-owner.
 func (f *UpkeepFlags) AddConsent(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.DryRun, "dry-run", false, "show the plan, and change nothing")
 	AddYes(flags, &f.Yes)
 	AddOverrideOwner(flags, &f.overrideOwner)
 }
 
+// AddOverrideOwner adds --override-owner.
 func AddOverrideOwner(flags *pflag.FlagSet, override *bool) {
 	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, RKE2, …)")
 }
@@ -52,6 +54,7 @@ func errManagedBy(c discover.Cluster, what, how string) error {
 	return WithHints(ManagedBy(c, what), command.Textf("%s", how), OverrideHint)
 }
 
+// ManagedBy returns the refusal to change an etcd that another tool manages.
 func ManagedBy(c discover.Cluster, what string) error {
 	return fmt.Errorf("%s manages etcd %q: use its own procedure to %s it", c.Owner.Kind, c.Name, what)
 }

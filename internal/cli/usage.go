@@ -10,7 +10,7 @@ import (
 )
 
 // Mistake says what is wrong with flags or arguments. It is not an error, so a command can't return it before it has
-// a next step: from its methods, from runThis or from againWithout.
+// a next step: from its methods, from RunThis or from AgainWithout.
 type Mistake struct{ cause error }
 
 // Usage makes an error of a parser a mistake.
@@ -37,7 +37,7 @@ func (m Mistake) seeHelp(c *cobra.Command) error {
 // RunThis returns the usage error with the corrected command line.
 func RunThis(m Mistake, line rerun.Line) error { return m.Hint("run this: %s", line) }
 
-// AgainWithout is runThis for flags that must be left out.
+// AgainWithout is RunThis for flags that must be left out.
 func AgainWithout(m Mistake, flags ...string) error {
 	return RunThis(m, rerun.Without(flags...))
 }

@@ -150,6 +150,9 @@ func (l Line) With(flags command.Flags) string {
 	return command.Join(slices.Concat([]string{"kubectl", "etcd"}, typed.Command, arguments, slices.Concat(kept...), rest))
 }
 
+// String returns the corrections alone, because only With knows what the user typed.
+func (l Line) String() string { return l.With(command.Flags{}) }
+
 func nameOf(flag []string) string {
 	name, _, _ := strings.Cut(flag[0], "=")
 	return name

@@ -27,8 +27,6 @@ func TestCommandWithFlags(t *testing.T) {
 }
 
 // What the user typed is printed again with the mistake corrected.
-//
-//nolint:staticcheck // programs may still call it
 func TestAgain(t *testing.T) {
 	typed := command.Flags{Typed: command.Line{
 		Command: []string{"member", "add"}, Arguments: []string{"my node", "--", "get", "pods"},

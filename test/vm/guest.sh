@@ -57,7 +57,7 @@ cluster() {
 	say "the test cluster leaves nothing behind"
 	testcluster down
 	test ! -e $group
-	test -z "$(pgrep -x 'etcd|kubelet|containerd')"
+	test -z "$(ps -e -o comm= | grep -xE 'etcd|kubelet|containerd')"
 }
 
 # node makes this machine the node that kubeadm has created for the test cluster.

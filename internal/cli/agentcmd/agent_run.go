@@ -60,7 +60,7 @@ func (o *agentRunOptions) complete() (err error) {
 	if len(o.Endpoints) == 0 {
 		return cli.RunThis(cli.Usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))
 	}
-	if err := errors.Join(o.Options.Complete(nil), checkDaemonFlags(o.port, o.proveEvery)); err != nil {
+	if err := errors.Join(o.Complete(nil), checkDaemonFlags(o.port, o.proveEvery)); err != nil {
 		return err
 	}
 	if o.proveEvery > 0 {

@@ -118,6 +118,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.Keep.All, "keep-all", false, "with --follow: keep all backups forever")
 }
 
+// Complete checks the arguments and parses the flags.
 func (o *Options) Complete(args []string) (err error) {
 	if args, err = cli.TakePlace(args, &o.file, &o.Location); err != nil {
 		return err

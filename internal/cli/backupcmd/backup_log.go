@@ -135,6 +135,7 @@ func (l *FollowLog) pruned(p *store.Pruning) {
 	l.Line(time.Now(), "pruned", fmt.Sprintf("%d objects, %s", len(p.Names), render.Bytes(p.Bytes)), map[string]any{"objects": len(p.Names), "bytes": p.Bytes})
 }
 
+// Line prints one event, as text or as JSON with fields.
 func (l *FollowLog) Line(at time.Time, what, text string, fields map[string]any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -124,7 +124,7 @@ func (o *tailOptions) complete(args []string) (err error) {
 	if given {
 		return nil
 	}
-	return o.Target.Complete(args)
+	return o.Complete(args)
 }
 
 func (o *tailOptions) run(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
+// KubeadmPlan returns the plan to restore a control plane.
 func KubeadmPlan() restore.Plan {
 	targets := []restore.Target{
 		{Name: "node0", PeerURLs: []string{"https://10.0.0.10:2380"}, Dir: "/tmp/restored/node0"},

@@ -15,7 +15,7 @@ func OpenTerminal(t *testing.T) (inner, outer *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { outer.Close() })
+	t.Cleanup(func() { _ = outer.Close() })
 	if err := unix.IoctlSetPointerInt(int(outer.Fd()), unix.TIOCSPTLCK, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -27,6 +27,6 @@ func OpenTerminal(t *testing.T) (inner, outer *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { inner.Close() })
+	t.Cleanup(func() { _ = inner.Close() })
 	return inner, outer
 }

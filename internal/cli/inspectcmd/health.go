@@ -95,7 +95,7 @@ func (o *healthOptions) command() *cobra.Command {
 }
 
 func (o *healthOptions) complete(args []string) (err error) {
-	if err := o.Target.Complete(args); err != nil {
+	if err := o.Complete(args); err != nil {
 		return err
 	}
 	o.Take(o.Getenv)

@@ -104,7 +104,7 @@ func (o *statusOptions) command() *cobra.Command {
 }
 
 func (o *statusOptions) complete(args []string) error {
-	if err := o.Target.Complete(args); err != nil {
+	if err := o.Complete(args); err != nil {
 		return err
 	}
 	switch o.failOn {

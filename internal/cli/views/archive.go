@@ -9,6 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
+// Origin shows who wrote a backup.
 func Origin(s *render.Screen, o store.Origin) {
 	if !o.Proven {
 		Fact(s, "origin", "not checked; --trusted-writer KEY accepts only backups signed with that key")
@@ -17,6 +18,7 @@ func Origin(s *render.Screen, o store.Origin) {
 	Fact(s, "origin", "written by %s", strings.Join(o.Writers, " or "))
 }
 
+// Proof shows how a restored state compares with the members' hash.
 func Proof(s *render.Screen, p *restore.Proof, revision segment.Revision) {
 	switch {
 	case p.Revision == 0:

@@ -29,6 +29,7 @@ func BackupState(s *render.Screen, b agent.Backup) (state render.Cell, summary s
 	return s.State(word, tone), BackupSummary(b)
 }
 
+// BackupSummary says in a few words how far a continuous backup is.
 func BackupSummary(b agent.Backup) string {
 	stored := "nothing is stored yet"
 	if b.Stored != nil {

@@ -60,6 +60,7 @@ func SayHidden(s *render.Screen, hidden []string) {
 	}
 }
 
+// Dash returns text, or "-" for an empty cell.
 func Dash(text string) string {
 	if text == "" {
 		return "-"
@@ -70,6 +71,7 @@ func Dash(text string) string {
 // TimeText returns a time in milliseconds, the precision of changes.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
 
+// Refusals shows why a plan can't be carried out, and its warnings.
 func Refusals(s *render.Screen, refusals []maintain.Refusal, warnings []command.Text) {
 	for _, r := range refusals {
 		s.Say(2, s.State("refused", render.Bad), render.Cell{Text: ": " + r.Reason})
