@@ -84,7 +84,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *tuneOptions) complete(args []string) error {
-	if err := o.Target.Complete(args); err != nil {
+	if err := o.Complete(args); err != nil {
 		return err
 	}
 	if o.sample < 0 {

@@ -88,7 +88,7 @@ func (o *compactOptions) command() *cobra.Command {
 var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--revision")
 
 func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
-	if err := o.Target.Complete(args); err != nil {
+	if err := o.Complete(args); err != nil {
 		return err
 	}
 	switch byRevision, byTime := flags.Changed("revision"), flags.Changed("keep"); {

@@ -107,7 +107,7 @@ func (o *defragOptions) command() *cobra.Command {
 func percent(share float64) string { return fmt.Sprintf("%g%%", 100*share) }
 
 func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error) {
-	if err := o.Target.Complete(args); err != nil {
+	if err := o.Complete(args); err != nil {
 		return err
 	}
 	o.Take(o.Getenv)

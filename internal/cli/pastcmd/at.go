@@ -97,7 +97,7 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	}
 	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
 	o.spec.Path = o.file
-	return o.Target.Complete(nil)
+	return o.Complete(nil)
 }
 
 // atLine returns the user's command line with a moment, and with the command to run then, which may be empty.

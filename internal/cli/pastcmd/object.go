@@ -104,7 +104,7 @@ func (o *objectOptions) completeType(kind string) error {
 		return err
 	}
 	o.object = schema.ParseGroupResource(kind)
-	if err := o.Target.Complete(nil); err != nil {
+	if err := o.Complete(nil); err != nil {
 		return err
 	}
 	if err := o.readKeys(); err != nil {

@@ -156,7 +156,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 		return cli.AgainWithout(cli.Usagef("leave out --%s: restore contacts no running cluster without --live", o.targetFlag), "--"+o.targetFlag)
 	}
 	if o.live {
-		if err := o.Target.Complete(nil); err != nil {
+		if err := o.Complete(nil); err != nil {
 			return err
 		}
 	}
