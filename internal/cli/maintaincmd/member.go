@@ -79,7 +79,7 @@ type membership struct {
 
 func (o *memberChange) addFlags(flags *pflag.FlagSet) {
 	o.AddConsent(flags)
-	o.Target.AddFlags(flags)
+	o.AddFlags(flags)
 }
 
 // planMembers plans a change from the members' state.
