@@ -78,7 +78,7 @@ func (d *agentDefrag) defragArgs(flags *pflag.FlagSet, cluster discover.Cluster)
 }
 
 func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error {
-	if err := o.Complete(args); err != nil {
+	if err := o.Target.Complete(args); err != nil { // not that of backup
 		return err
 	}
 	if o.Location != "" {

@@ -75,7 +75,7 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if args, err = cli.TakePlace(args, &o.Location, &o.Location); err != nil {
 		return err
 	}
-	if err := o.Complete(args); err != nil {
+	if err := o.Target.Complete(args); err != nil { // not that of backup
 		return err
 	}
 	if err := o.completeAgent(); err != nil || o.DryRun {
