@@ -82,3 +82,16 @@ func TestFailedRequest(t *testing.T) {
 		t.Errorf("Serve returns %v, and writes %q", err, out.String())
 	}
 }
+
+// A node that can't start its job again fails each request. If that counted as news of the job, the caller would wait
+// forever.
+func TestFailedFollowIsNoNews(t *testing.T) {
+	broke := errors.New("exit code 1")
+	f := follower{Node: &Node{shell: func(ctx context.Context, _ string, _ io.Reader, out io.Writer) error {
+		_ = Serve(ctx, "no JSON", nil, out, nil)
+		return broke
+	}}}
+	if result, err := f.read(t.Context()); result != nil || !errors.Is(err, broke) || f.started || !f.heard.IsZero() {
+		t.Errorf("result %v, error %v, started %t, heard at %v", result, err, f.started, f.heard)
+	}
+}

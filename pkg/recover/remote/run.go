@@ -189,9 +189,12 @@ func (f *follower) read(ctx context.Context) (*result, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<22)
 	for lines.Scan() {
-		var e event
-		if json.Unmarshal(lines.Bytes(), &e) != nil {
-			continue // output of a login script
+		var e struct {
+			event
+			failure
+		}
+		if json.Unmarshal(lines.Bytes(), &e) != nil || e.Error != "" {
+			continue // output of a login script, or this request has failed, which says nothing about the job
 		}
 		watchdog.Reset(silence)
 		f.heard, f.away, f.started = time.Now(), false, true
