@@ -221,7 +221,7 @@ func inOtherEtcds(c *connect.Cluster) (types []string) {
 	return slices.Compact(types)
 }
 
-// readerOf returns a client for one member that decrypts what it reads.
+// etcd returns a client for one member that decrypts what it reads.
 func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (undelete.Etcd, error) {
 	client, err := readerOf(ctx, &o.Target, cluster)
 	if err != nil {
