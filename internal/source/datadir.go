@@ -28,9 +28,6 @@ func (d dataDir) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err != nil {
 		return err
 	}
-	if r.ID, err = filepath.Abs(d.path); err != nil {
-		return err
-	}
 	copied := filepath.Join(dir, ".kubectl-etcd-"+rand.Text()+".part")
 	if r.Revision, err = d.restorePoint(ctx, m, copied); err != nil {
 		return err

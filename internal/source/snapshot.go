@@ -17,8 +17,7 @@ type Restorable struct {
 	File     *snapshot.File // nil for an archive from [Preview]
 	Label    string         // to show in place of the path, if File is a temporary file
 	Revision int64          // of the moment; 0 if it is all of a snapshot file or a data directory
-	// ID recognizes the backup when a command runs again: the hash of a snapshot file, or the path of a data directory.
-	// The hash of File doesn't, because building a database twice gives different bytes. It is empty for an archive.
+	// ID recognizes a snapshot file when a command runs again: it is the hash of the user's file.
 	ID string
 
 	Made     *Made               // nil unless an archive was read, or a snapshot file was rewound
@@ -43,17 +42,10 @@ func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, er
 	return Snapshot(ctx, s, m, dir)
 }
 
-// ForNode is [Snapshot] for a node that goes back to Restorable.Revision itself. A snapshot file stays as it is, so it
-// needs no space here. Other files are built in the scratch folder.
+// ForNode is [Snapshot] of the snapshot file that s names, for a node that goes back to Restorable.Revision itself. The
+// file stays as it is, so no copy is made here.
 func ForNode(ctx context.Context, s Spec, m Moment) (*Restorable, error) {
-	if f, ok := s.backup().(file); ok {
-		return build(func(r *Restorable) error { return f.whole(ctx, m, r) })
-	}
-	dir, err := ScratchDir(s.Scratch)
-	if err != nil {
-		return nil, err
-	}
-	return Snapshot(ctx, s, m, dir)
+	return build(func(r *Restorable) error { return file{s, s.Path}.whole(ctx, m, r) })
 }
 
 // ReadyFile returns the path of the snapshot file that s names, if all of it is the state at a moment. Otherwise it

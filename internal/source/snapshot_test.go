@@ -36,7 +36,7 @@ func TestSnapshotAtATime(t *testing.T) {
 	if err := os.WriteFile(database, early, 0o600); err != nil { // the last two revisions are only in the log
 		t.Fatal(err)
 	}
-	saved := saveForNode(t, member.Dir)
+	saved := saveSnapshot(t, member.Dir)
 	for _, path := range []string{member.Dir, saved} {
 		for text, want := range map[string]struct {
 			revision int64
@@ -66,17 +66,14 @@ func TestSnapshotAtATime(t *testing.T) {
 	}
 }
 
-// saveForNode writes what a node would get for a data directory into a file, and returns its path.
-func saveForNode(t *testing.T, dataDir string) string {
+// saveSnapshot writes the snapshot of a data directory into a file, and returns its path.
+func saveSnapshot(t *testing.T, dataDir string) string {
 	t.Helper()
-	r, err := ForNode(t.Context(), Spec{Path: dataDir, Scratch: t.TempDir()}, Moment{})
+	r, err := Snapshot(t.Context(), Spec{Path: dataDir}, Moment{}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if r.ID != dataDir {
-		t.Errorf("the ID is %q, want the directory", r.ID)
-	}
 	sent, err := r.Open()
 	if err != nil {
 		t.Fatal(err)

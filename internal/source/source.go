@@ -72,6 +72,12 @@ func (s Spec) backup() backup {
 // NamesBackup reports whether s names a snapshot file, a data directory or an archive.
 func (s Spec) NamesBackup() bool { return s.Path != "" || s.DataDir != "" || s.NamesArchive() }
 
+// NamesDataDir reports whether s names a data directory.
+func (s Spec) NamesDataDir() bool {
+	_, ok := s.backup().(dataDir)
+	return ok
+}
+
 // NamesArchive reports whether s names an archive. A default archive doesn't count.
 func (s Spec) NamesArchive() bool { return s.Archive.Location != "" && !s.Archive.Default }
 

@@ -99,6 +99,10 @@ func (o *recoverOptions) complete(args []string) error {
 	if o.source.hasSource() && o.Survivor {
 		return cli.AgainWithout(cli.Usagef("--from-this-node and a backup can't be combined: leave out --from-this-node"), "--from-this-node")
 	}
+	if !o.onNode && o.source.spec.NamesDataDir() { // its snapshot would be an unencrypted copy on this machine
+		return cli.Usagef("a data directory can be recovered only as root on a control plane node").Hint(
+			"run this there: %s", rerun.Add("--on-node").Without("--ssh"))
+	}
 	o.source.spec.WritesBack = true
 	o.Snapshot = source.ReadyFile(o.source.spec, o.source.moment)
 	return nil
