@@ -30,8 +30,9 @@ func (a *apiServer) serveExec(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	streams := make(chan httpstream.Stream, 3)
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, _ <-chan struct{}) error {
-		streams <- s
+	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, replySent <-chan struct{}) error {
+		// As in the kubelet: the client reads no output before it has all replies, so output must not overtake one.
+		go func() { <-replySent; streams <- s }()
 		return nil
 	})
 	if conn == nil {
