@@ -38,7 +38,7 @@ func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int
 	if err != nil {
 		return nil, err
 	}
-	proof := &Proof{Voters: voters, Reason: "the source's members gave no hash up to this revision"}
+	proof := &Proof{Voters: voters, Reason: "the archive has none up to this revision"}
 	for _, group := range groupHashes(hashes) {
 		hash := group[0]
 		for _, other := range group[1:] {
