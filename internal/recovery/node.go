@@ -22,7 +22,7 @@ func QuestionOnNode(journal *recover.Journal, o recover.Options) Question {
 	return NoQuestion
 }
 
-// WarningsOnNode returns the risks of restoring a backup on one node. revision is that of the node's own data, or 0 if
+// WarningsOnNode returns the risks of restoring a backup on one node. Pass the revision of the node's own data, or 0 if
 // it can't be read.
 func WarningsOnNode(revision int64, backup *recover.Review) []Warning {
 	switch {

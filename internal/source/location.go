@@ -127,7 +127,7 @@ func ReadCA(path string) ([]byte, error) {
 }
 
 // find returns the one archive in a bucket that has a's names. If there are no names, and all archives belong to one
-// cluster, it is that of the main etcd.
+// cluster, it returns the main etcd's archive.
 func (a Archive) find(ctx context.Context, bucket *store.Bucket) (store.ArchiveID, error) {
 	all, err := store.Archives(ctx, bucket)
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 // State is the cluster at a moment.
 type State struct {
 	past.Source
-	// Revision is that of the moment. It is 0 if the caller has to search the source: for the zero Moment, and for
+	// Revision is the moment's revision. It is 0 if the caller has to search the source: for the zero Moment, and for
 	// [BeforeDeletion] in the running etcd.
 	Revision int64
-	// Time is that of the moment, by the cluster's clock if the running etcd is read. It is zero unless the moment is a
+	// Time is the moment's time, by the cluster's clock if the running etcd is read. It is zero unless the moment is a
 	// time or an age.
 	Time   time.Time
 	Prefix string // of all keys: "/registry/"

@@ -94,7 +94,7 @@ func TestChooseTimeline(t *testing.T) {
 	}
 }
 
-// Whichever object of the newer timeline is lost, the latest state is not silently that of the older one.
+// If the newer timeline loses any object, the older one is not silently taken as the latest.
 func TestLatestBesideALostObject(t *testing.T) {
 	for _, pattern := range []string{"timeline.json", "*.info", "*.zst"} {
 		for how, lose := range map[string]func(string) error{"missing": os.Remove, "empty": func(path string) error { return os.Truncate(path, 0) }} {
