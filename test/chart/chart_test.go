@@ -18,11 +18,12 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/agentcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 )
 
 const sshKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"
@@ -30,9 +31,9 @@ const sshKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1Oxf
 // manifest returns the output of kubectl etcd agent manifest.
 func manifest(t *testing.T, kubeconfig string, flags ...string) []byte {
 	t.Helper()
-	streams, _, out, stderr := genericiooptions.NewTestIOStreams()
+	s, out, stderr := clitest.NewSession(nil) // cmd.Main sets global loggers, so it can't run in parallel
 	args := append([]string{"agent", "manifest", "--kubeconfig", kubeconfig, "--image", image}, flags...)
-	if code := cmd.Main(t.Context(), args, streams); code != 0 {
+	if code := s.Execute(t.Context(), cli.NewRoot(s, agentcmd.NewAgentCommand(s)), args); code != 0 {
 		t.Fatalf("%v: exit code %d: %s", args, code, stderr)
 	}
 	return out.Bytes()
