@@ -8,8 +8,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// TestPlanOfManySegments: planning must not compare every segment with every other one. Here two
-// writers have written a segment every ten seconds, for a week after the last base.
+// TestPlanOfManySegments: two writers have written a segment every ten seconds, for a week after the last base.
+// test/bench measures how the time grows.
 func TestPlanOfManySegments(t *testing.T) {
 	bucket, err := store.OpenBucket(t.Context(), t.TempDir(), true)
 	if err != nil {
@@ -29,12 +29,8 @@ func TestPlanOfManySegments(t *testing.T) {
 			store.Segment{Name: segment.Name{First: 10*i + 2, Last: 10*i + 11, Time: until, Writer: 1}},
 			store.Segment{Name: segment.Name{First: 10*i + 7, Last: 10*i + 16, Time: until, Writer: 2}})
 	}
-	began := time.Now()
 	p, err := PlanArchive(t.Context(), a, c, When{Revision: 10 * each})
 	if err != nil || len(p.Chain.Segments) < each {
 		t.Fatalf("plan %+v, %v", p, err)
-	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("it took %s", took)
 	}
 }

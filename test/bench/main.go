@@ -25,7 +25,7 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, look, relay, snapshot, archive, past, recover or agent")
+	only := flag.String("only", "", "one part: fitness, growth, look, relay, snapshot, archive, past, recover or agent")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
 	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
@@ -36,6 +36,12 @@ func main() {
 	if *only == "" || *only == "fitness" {
 		if err := benchFitness(ctx, *plugin); err != nil {
 			fmt.Fprintln(os.Stderr, "bench: fitness:", err)
+			os.Exit(1)
+		}
+	}
+	if *only == "" || *only == "growth" {
+		if err := benchGrowth(ctx); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: growth:", err)
 			os.Exit(1)
 		}
 	}
@@ -69,7 +75,7 @@ func main() {
 			os.Exit(1)
 		}
 	}
-	if *only == "agent" || *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" {
+	if *only == "agent" || *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" || *only == "growth" {
 		return
 	}
 	if err := run(ctx, *only, *plugin, *size, *rounds); err != nil {

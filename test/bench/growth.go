@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// benchGrowth compares plans for an archive of one day with those for ten days. Work that compares every segment
+// with every other one, or with every base, takes a hundred times as long.
+func benchGrowth(ctx context.Context) (err error) {
+	dir, err := os.MkdirTemp("", "bench-growth-")
+	if err != nil {
+		return fmt.Errorf("make a folder: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	bucket, err := store.OpenBucket(ctx, dir, true)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, bucket.Close()) }()
+	archive, err := store.NewArchive(bucket, store.ArchiveID{Name: "growth", Etcd: "main"}, store.Keys{})
+	if err != nil {
+		return err
+	}
+	var restoring, pruning [2]time.Duration
+	for i, segments := range []int{daySegments, 10 * daySegments} {
+		c, began := listing(segments, segments), time.Now()
+		if _, err := restore.PlanArchive(ctx, archive, c, restore.When{Latest: true}); err != nil {
+			return err
+		}
+		restoring[i] = time.Since(began)
+		c, began = listing(segments, 360), time.Now()
+		c.PlanPruning(store.Keep{MaxSize: 1}, c.Segments[segments-1].Time)
+		pruning[i] = time.Since(began)
+	}
+	_, err = fmt.Fprintf(os.Stdout, "ten times the segments: planning a restore takes %.0f times as long (%s), and planning to prune %.0f times (%s)\n",
+		float64(restoring[1])/float64(restoring[0]), milliseconds(restoring[1]), float64(pruning[1])/float64(pruning[0]), milliseconds(pruning[1]))
+	return err
+}
+
+// listing returns the contents of an archive with a segment for every ten seconds, and a base for every perBase of them.
+func listing(segments, perBase int) *store.Contents {
+	c, start := &store.Contents{}, time.Now()
+	for i := range segments {
+		last, at := segment.Revision(1+10*i), start.Add(time.Duration(i)*10*time.Second)
+		if i%perBase == 0 {
+			c.Bases = append(c.Bases, store.Base{Mark: store.Mark{Revision: last, Time: at}, Info: store.Info{Last: last, Floor: last, StoredSize: 1}})
+			c.Bytes++
+		}
+		c.Segments = append(c.Segments, store.Segment{Name: segment.Name{First: last + 1, Last: last + 10, Time: at}})
+	}
+	return c
+}
