@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
@@ -46,5 +47,15 @@ func TestTailLeadsToUndelete(t *testing.T) {
 		if _, got, _ := strings.Cut(errOut.String(), "kubectl etcd undelete "); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, errOut, test.want)
 		}
+	}
+}
+
+// An archive can hold several etcds, and the argument chooses one as --etcd does.
+func TestTailReadsTheNamedEtcd(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	o := &tailOptions{Target: cli.NewTarget(s), now: time.Now}
+	o.Location = "backups"
+	if err := o.complete([]string{"events"}); err != nil || o.spec.Archive.Etcd != "events" {
+		t.Errorf("it reads etcd %q: %v", o.spec.Archive.Etcd, err)
 	}
 }
