@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -153,24 +153,24 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := o.checkAPI(ctx, cluster, client, target); err != nil {
+	mode, err := o.checkAPI(ctx, cluster, client, target)
+	if err != nil {
 		return err
 	}
-	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target}
+	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target, mode: mode}
 	defer func() { err = errors.Join(err, u.close()) }()
 	defer u.nameRetained()
 	plan, err := u.findPlan(ctx)
 	if err != nil {
 		return o.explainPlan(err, target)
 	}
-	if plan.OtherCluster && !o.throughAPI {
-		return undelete.ErrOtherCluster
+	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)
+	if refused, ok := errors.AsType[*bringback.RefusedError](err); ok {
+		return cli.WithHint(fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", nameOfTarget(plan.Target), refused.Reason),
+			"remove the cause, then run this again: %s", cli.SameAgain)
 	}
-	if o.throughAPI {
-		plan.Checked = 0 // the garbage collector remembers only the old UIDs
-		if err := o.rehearse(ctx, plan); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	plan.Say = func(text string) { o.Noticef("%s", text) }
 	if o.dryRun || len(plan.Objects)+len(plan.NewUID) == 0 {
@@ -186,21 +186,13 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	return u.bringBack(ctx, plan)
 }
 
-// rehearse tries the plan in a server-side dry run. It fails if the one object that the user named is
-// refused: the objects it owned would come back without it.
-func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) error {
+// rehearse tries the plan in a server-side dry run.
+func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) ([]undelete.Left, error) {
 	api, err := o.api()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	refused, err := api.Rehearse(ctx, plan)
-	for _, left := range refused {
-		if left.Object.Object == plan.Target.Object {
-			return cli.WithHint(fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", nameOfTarget(plan.Target), left.Reason),
-				"remove the cause, then run this again: %s", cli.SameAgain)
-		}
-	}
-	return err
+	return api.Rehearse(ctx, plan)
 }
 
 // stillDeleted is an error if something that the user named did not come back.
@@ -212,29 +204,34 @@ func stillDeleted(plan *undelete.Plan, done undelete.Outcome) error {
 	return cli.WithHint(fmt.Errorf("still deleted: %s: %s", nameSome(objectsOf(left)), left[0].Reason), "remove the cause, then run this again: %s", cli.SameAgain)
 }
 
-// checkAPI finds out whether the API server belongs to the same cluster as the etcd, and stops using it
-// if not.
-func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster, client undelete.Etcd, target undelete.Target) error {
-	if cluster.Kubernetes != nil {
-		api, err := o.api()
-		if err != nil {
-			return err
-		}
-		err = api.Owns(ctx, client, target, 0)
-		switch other := errors.Is(err, undelete.ErrOtherCluster); {
-		case other && o.throughAPI:
-			return cli.WithHint(err, "run this: %s", rerun.Without("--through-api"))
-		case other:
-			o.Noticef("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
-			cluster.Kubernetes = nil
-		case apierrors.IsForbidden(err) && !o.throughAPI:
-			o.Noticef("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", err)
-			cluster.Kubernetes = nil
-		case err != nil:
-			return err
-		}
+// checkAPI returns how the objects come back. If that is without the API server, it says why, and takes the server out of
+// cluster.
+func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster, client undelete.Etcd, target undelete.Target) (bringback.Mode, error) {
+	if cluster.Kubernetes == nil {
+		return bringback.EtcdOnly, nil
 	}
-	return nil
+	wanted := bringback.Direct
+	if o.throughAPI {
+		wanted = bringback.ThroughAPI
+	}
+	api, err := o.api()
+	if err != nil {
+		return wanted, err
+	}
+	owns := api.Owns(ctx, client, target, 0)
+	mode, err := bringback.ModeFor(wanted, owns)
+	switch other := errors.Is(owns, undelete.ErrOtherCluster); {
+	case err != nil && other:
+		return mode, cli.WithHint(err, "run this: %s", rerun.Without("--through-api"))
+	case mode == wanted:
+		return mode, err
+	case other:
+		o.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
+	default:
+		o.NoticeWrapped("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", owns)
+	}
+	cluster.Kubernetes = nil
+	return mode, nil
 }
 
 // sinceWhen adds the time at which the history begins to an error that may be due to the history

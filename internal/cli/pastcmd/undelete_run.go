@@ -22,6 +22,7 @@ type undeleter struct {
 	cluster  *connect.Cluster
 	client   undelete.Etcd
 	target   undelete.Target
+	mode     bringback.Mode
 	then     past.Source // shows the target before its deletion, at revision
 	revision int64
 	waited   *undelete.Waited // set if the target was still being deleted
@@ -93,12 +94,9 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 
 // bringBack writes the objects, shows the result, and checks that they stay.
 func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err error) {
-	run := &bringback.Run{Planner: u.planner(), Plan: plan, Mode: bringback.EtcdOnly, API: u.api, Report: u.report, Log: u.Log}
-	switch k := u.cluster.Kubernetes; {
-	case u.throughAPI:
-		run.Mode = bringback.ThroughAPI
-	case k != nil:
-		run.Mode, run.Core = bringback.Direct, k.Client.CoreV1()
+	run := &bringback.Run{Planner: u.planner(), Plan: plan, Mode: u.mode, API: u.api, Report: u.report, Log: u.Log}
+	if u.mode == bringback.Direct {
+		run.Core = u.cluster.Kubernetes.Client.CoreV1()
 	}
 	if run.Servers, err = u.servers(u.cluster.Kubernetes); err != nil {
 		return err

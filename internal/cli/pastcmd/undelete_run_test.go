@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -65,7 +66,7 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
 		u := &undeleter{
 			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
-			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target,
+			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target, mode: bringback.Direct,
 		}
 		plan, err := u.firstPlan(t.Context())
 		if err != nil {
@@ -111,7 +112,7 @@ func TestUndeleteLeavesTheHostAlone(t *testing.T) {
 		s, _, _ := clitest.NewSession(nil)
 		s.Kube.APIServer = &server.URL
 		o, cluster := &undeleteOptions{objectOptions: newObjectOptions(s)}, &connect.Cluster{Kubernetes: &connect.Kubernetes{}}
-		err := o.checkAPI(t.Context(), cluster, live, undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+		_, err := o.checkAPI(t.Context(), cluster, live, undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 		if err != nil || (cluster.Kubernetes != nil) != used {
 			t.Errorf("the %s's API server is used: %t, %v", uid, cluster.Kubernetes != nil, err)
 		}
