@@ -24,9 +24,8 @@ func RestoreCommand(path string) command.Command {
 }
 
 var (
-	RecoverySteps   = command.New(command.Nothing, "help", "recovery")
-	recoveryByHand  = command.New(command.Nothing, "help", "recovery-by-hand")
-	recoveryCommand = RecoverySteps.String()
+	RecoverySteps  = command.New(command.Nothing, "help", "recovery")
+	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
 )
 
 // defragOnNode is for users without a client certificate: while etcd is full, no pod can be created to get one.

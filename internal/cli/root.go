@@ -29,7 +29,7 @@ const (
   kubectl etcd undelete namespace/shop`
 )
 
-// NewRoot builds the command "kubectl etcd", with the flags, the checks and the help that all commands share.
+// NewRoot builds the command "kubectl etcd", with the flags and the checks that all commands share.
 func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:               BinaryName,
@@ -64,14 +64,6 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	s.AddFlags(root.PersistentFlags())
 	addHiddenKubeFlags(s, root.PersistentFlags())
 	root.SetVersionTemplate(BinaryName + " {{.Version}}\n")
-	help := func(c *cobra.Command, all bool) error {
-		screen := s.HelpScreen(c.OutOrStdout())
-		writeHelp(screen, c, all)
-		return screen.Flush()
-	}
-	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
-	root.SetHelpFunc(func(c *cobra.Command, args []string) { _ = help(c, len(args) == 0) })
-	root.SetUsageFunc(func(c *cobra.Command) error { return help(c, false) })
 	root.SetFlagErrorFunc(flagError)
 	markArgsErrors(root)
 	return root

@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/agentcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/inspectcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/maintaincmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/pastcmd"
@@ -27,6 +28,7 @@ func newRootCommand(s *cli.Session) *cobra.Command {
 		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
 		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
 	)
+	help.Install(s, root)
 	addCompletions(s, root)
 	return root
 }

@@ -6,6 +6,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -24,12 +25,12 @@ func newOptionsCommand(s *cli.Session) *cobra.Command {
 			connecting := cli.NewTarget(s)
 			access := pflag.NewFlagSet("connect", pflag.ContinueOnError)
 			connecting.AddFlags(access)
-			screen := s.HelpScreen(s.Out)
+			screen := help.Screen(s, s.Out)
 			screen.Line(render.Cell{Text: "These flags go after the command: " + cli.CommandName + " status --context NAME"})
-			cli.WriteSection(screen, cli.SharedTitle, own)
-			cli.WriteSection(screen, cli.ConnectTitle, access)
-			cli.WriteSection(screen, "kubectl's own flags", kube)
-			cli.WriteExitCodes(screen)
+			help.WriteSection(screen, help.SharedTitle, own)
+			help.WriteSection(screen, help.ConnectTitle, access)
+			help.WriteSection(screen, "kubectl's own flags", kube)
+			help.WriteExitCodes(screen)
 			return screen.Flush()
 		},
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
 )
 
 const referenceFile = "../../docs/commands.md"
@@ -37,11 +38,11 @@ func TestReference(t *testing.T) {
 func reference(root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})
-	_, target := cli.FlagsOf(status)
+	_, target := help.FlagsOf(status)
 	b.WriteString("# Commands\n\nGenerated from `kubectl etcd help COMMAND`. When quorum is lost: [recovery.md](recovery.md).\n")
 	fence(&b, "Exit codes", cli.ExitCodesHelp)
-	fence(&b, cli.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
-	fence(&b, cli.ConnectTitle, target.FlagUsagesWrapped(100))
+	fence(&b, help.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
+	fence(&b, help.ConnectTitle, target.FlagUsagesWrapped(100))
 	describeAll(&b, root)
 	return b.String()
 }
@@ -56,15 +57,15 @@ func describeAll(b *strings.Builder, c *cobra.Command) {
 			about = child.Short + "."
 		}
 		fmt.Fprintf(b, "\n## %s\n\n%s.\n", child.CommandPath(), child.Short)
-		if child.HasAvailableSubCommands() && !cli.TakesArguments(child) {
+		if child.HasAvailableSubCommands() && !help.TakesArguments(child) {
 			describeAll(b, child)
 			continue
 		}
 		if about != child.Short+"." {
 			fmt.Fprintf(b, "\n%s\n", about)
 		}
-		own, _ := cli.FlagsOf(child)
-		text := cli.UsageLine(child) + "\n"
+		own, _ := help.FlagsOf(child)
+		text := help.UsageLine(child) + "\n"
 		if flags := own.FlagUsagesWrapped(100); flags != "" {
 			text += "\n" + flags
 		}

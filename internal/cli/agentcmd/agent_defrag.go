@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -107,12 +108,12 @@ func (d *agentDefrag) checkDefrag(flags *pflag.FlagSet) error {
 }
 
 func isBytes(text string) error {
-	_, err := cli.ParseBytes(text)
+	_, err := input.ParseBytes(text)
 	return err
 }
 
 func isShare(text string) error {
-	_, err := cli.ParseShare(text)
+	_, err := input.ParseShare(text)
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -126,7 +127,7 @@ func (o *Options) Complete(args []string) (err error) {
 	if err := o.Target.Complete(args); err != nil {
 		return err
 	}
-	if o.QuotaShare, err = cli.ParseShare(o.AbortAtQuota); err != nil {
+	if o.QuotaShare, err = input.ParseShare(o.AbortAtQuota); err != nil {
 		return cli.RunThis(cli.Usagef("--abort-at-quota %w", err), rerun.Set("--abort-at-quota", rerun.Percent))
 	}
 	if err := o.completeArchive(); err != nil {

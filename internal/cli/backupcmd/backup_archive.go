@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -89,10 +90,10 @@ func (o *Options) CompleteSchedule() (err error) {
 	case o.Flush < time.Second:
 		return cli.RunThis(cli.Usagef("--flush %s is too short: use at least 1s", o.Flush), rerun.Set("--flush", rerun.Duration))
 	}
-	if o.SpoolBytes, err = cli.ParseBytes(o.SpoolMax); err != nil {
+	if o.SpoolBytes, err = input.ParseBytes(o.SpoolMax); err != nil {
 		return cli.RunThis(cli.Usagef("--spool-max: %w", err), rerun.Set("--spool-max", rerun.Size))
 	}
-	if o.RateBytes, err = cli.ParseBytes(o.Rate); err != nil {
+	if o.RateBytes, err = input.ParseBytes(o.Rate); err != nil {
 		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
 	}
 	if o.writes {

@@ -33,19 +33,6 @@ func TestDefaultBackupName(t *testing.T) {
 	}
 }
 
-func TestParseShare(t *testing.T) {
-	for text, want := range map[string]float64{"90%": 0.9, "0.9": 0.9, "100%": 1, "1": 1} {
-		if got, err := cli.ParseShare(text); got != want || err != nil {
-			t.Errorf("%s: %v %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "%", "0", "90", "101%", "-1%", "NaN", "x"} {
-		if _, err := cli.ParseShare(text); err == nil {
-			t.Errorf("%q was taken", text)
-		}
-	}
-}
-
 func TestBackupSources(t *testing.T) {
 	down := errors.New("gone")
 	c := &connect.Cluster{Members: []*connect.Member{{Source: etcd.Source{Name: "a", Err: down}}, {Source: etcd.Source{Name: "b", Quota: 5, Client: &etcd.Client{}}}}}

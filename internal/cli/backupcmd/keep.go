@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/pruning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -46,7 +47,7 @@ func (f *keepFlags) complete() (err error) {
 		}
 	}
 	if f.maxSize != "" {
-		if f.Rules.MaxSize, err = cli.ParseBytes(f.maxSize); err != nil {
+		if f.Rules.MaxSize, err = input.ParseBytes(f.maxSize); err != nil {
 			return cli.Usagef("--max-size: %w", err).Hint("run this: %s", rerun.Set("--max-size", rerun.Size))
 		}
 	}

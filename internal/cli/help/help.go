@@ -1,4 +1,5 @@
-package cli
+// Package help writes the help of commands.
+package help
 
 import (
 	"io"
@@ -8,14 +9,27 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // helpWidth is the maximum width of help texts.
 const helpWidth = 100
 
-// HelpScreen returns the screen for help texts. On a pipe they look as in docs/commands.md.
-func (s *Session) HelpScreen(w io.Writer) *render.Screen {
+// Install gives root and all its commands this help, in place of cobra's.
+func Install(s *cli.Session, root *cobra.Command) {
+	show := func(c *cobra.Command, all bool) error {
+		screen := Screen(s, c.OutOrStdout())
+		writeHelp(screen, c, all)
+		return screen.Flush()
+	}
+	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
+	root.SetHelpFunc(func(c *cobra.Command, args []string) { _ = show(c, len(args) == 0) })
+	root.SetUsageFunc(func(c *cobra.Command) error { return show(c, false) })
+}
+
+// Screen returns the screen for help texts. On a pipe they look as in docs/commands.md.
+func Screen(s *cli.Session, w io.Writer) *render.Screen {
 	s.Colors, _ = render.ParseColor(s.Color) // --help runs before the flags are parsed
 	screen := s.ScreenOn(w)
 	if screen.Width == 0 || screen.Width > helpWidth {
@@ -53,7 +67,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
 	writeCommands(s, c)
 	switch {
 	case !c.HasParent():
-		s.Line(render.Cell{Text: "When quorum is lost: " + recoveryCommand})
+		s.Line(render.Cell{Text: "When quorum is lost: " + cli.RecoverySteps.String()})
 	case all:
 		writeFlags(s, c)
 		WriteExitCodes(s)
@@ -65,7 +79,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
 // WriteExitCodes adds the help's list of exit codes.
 func WriteExitCodes(s *render.Screen) {
 	title(s, "Exit codes")
-	writeLines(s, strings.TrimRight(ExitCodesHelp, "\n"))
+	writeLines(s, strings.TrimRight(cli.ExitCodesHelp, "\n"))
 }
 
 func title(s *render.Screen, text string) {
@@ -146,6 +160,7 @@ func writeFlags(s *render.Screen, c *cobra.Command) {
 	WriteSection(s, SharedTitle, c.InheritedFlags())
 }
 
+// The titles of the flags that commands share.
 const (
 	ConnectTitle = "Flags to choose an etcd and connect to it"
 	SharedTitle  = "Flags of every command"
@@ -171,9 +186,9 @@ func writeCommonFlags(s *render.Screen, c *cobra.Command) {
 	WriteSection(s, "Flags", common)
 	s.Line()
 	if target.HasFlags() {
-		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+CommandName+" options", render.Plain)
+		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+cli.CommandName+" options", render.Plain)
 	}
-	s.Line(render.Cell{Text: "All flags, details and exit codes: " + strings.Replace(c.CommandPath(), CommandName, CommandName+" help", 1)})
+	s.Line(render.Cell{Text: "All flags, details and exit codes: " + strings.Replace(c.CommandPath(), cli.CommandName, cli.CommandName+" help", 1)})
 }
 
 // FlagsOf returns a command's own flags, and the flags that choose the target.
@@ -181,7 +196,7 @@ func FlagsOf(c *cobra.Command) (own, target *pflag.FlagSet) {
 	own = pflag.NewFlagSet("own", pflag.ContinueOnError)
 	target = pflag.NewFlagSet("target", pflag.ContinueOnError)
 	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if _, about := f.Annotations[TargetGroup]; about {
+		if _, about := f.Annotations[cli.TargetGroup]; about {
 			target.AddFlag(f)
 		} else if f.Name != "help" {
 			own.AddFlag(f)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -115,17 +116,17 @@ func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error
 	for _, name := range []string{"min-free", "min-fragmentation", "min-quota-usage"} {
 		o.plan.ByRule = o.plan.ByRule || flags.Changed(name)
 	}
-	if o.plan.Rule.MinFree, err = cli.ParseBytes(o.minFree); err != nil {
+	if o.plan.Rule.MinFree, err = input.ParseBytes(o.minFree); err != nil {
 		return cli.RunThis(cli.Usagef("--min-free %w", err), rerun.Set("--min-free", rerun.Size))
 	}
-	if o.plan.Rule.MinFragmentation, err = cli.ParseShare(o.minShare); err != nil {
+	if o.plan.Rule.MinFragmentation, err = input.ParseShare(o.minShare); err != nil {
 		return cli.RunThis(cli.Usagef("--min-fragmentation %w", err), rerun.Set("--min-fragmentation", rerun.Percent))
 	}
-	if o.plan.Rule.MinQuotaUsage, err = cli.ParseShare(o.minQuota); err != nil {
+	if o.plan.Rule.MinQuotaUsage, err = input.ParseShare(o.minQuota); err != nil {
 		return cli.RunThis(cli.Usagef("--min-quota-usage %w", err), rerun.Set("--min-quota-usage", rerun.Percent))
 	}
 	if o.diskSpeed != "" {
-		speed, err := cli.ParseBytes(o.diskSpeed)
+		speed, err := input.ParseBytes(o.diskSpeed)
 		if err != nil || speed <= 0 {
 			return cli.RunThis(cli.Usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), rerun.Set("--disk-speed", rerun.Size))
 		}

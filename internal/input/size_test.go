@@ -1,0 +1,29 @@
+package input
+
+import "testing"
+
+func TestParseBytes(t *testing.T) {
+	for text, want := range map[string]int64{"0": 0, "4096": 4096, "1KiB": 1024, "20MB": 20e6, "1.5GiB": 3 << 29, "2 GB": 2e9, "1T": 1e12} {
+		if got, err := ParseBytes(text); err != nil || got != want {
+			t.Errorf("%q is %d, %v, want %d", text, got, err, want)
+		}
+	}
+	for _, bad := range []string{"", "x", "1X", "-1", "1 2", "GiB"} {
+		if got, err := ParseBytes(bad); err == nil {
+			t.Errorf("%q is taken for %d", bad, got)
+		}
+	}
+}
+
+func TestParseShare(t *testing.T) {
+	for text, want := range map[string]float64{"90%": 0.9, "0.9": 0.9, "100%": 1, "1": 1} {
+		if got, err := ParseShare(text); got != want || err != nil {
+			t.Errorf("%s: %v %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "%", "0", "90", "101%", "-1%", "NaN", "x"} {
+		if _, err := ParseShare(text); err == nil {
+			t.Errorf("%q was taken", text)
+		}
+	}
+}
