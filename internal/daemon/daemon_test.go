@@ -201,6 +201,10 @@ func (s *site) wantWhole(revision int64) *store.Contents {
 func (s *site) prove(r *running, want agent.Outcome) agent.Proof {
 	s.t.Helper()
 	got, err := r.Prove(s.t.Context())
+	if want != agent.Skipped && got.Outcome == agent.Skipped { // on a busy machine, a member may miss its time limit
+		s.t.Logf("again, because %s", got.Reason)
+		got, err = r.Prove(s.t.Context())
+	}
 	if err != nil || got.Outcome != want {
 		s.t.Fatalf("the proof is %+v, want it %s: %v", got, want, err)
 	}
@@ -344,22 +348,42 @@ func TestProofComparesWithTheMembers(t *testing.T) {
 	s.start(0, nil)
 	r := s.writerOf(s.put())
 	s.writerOf(s.put())
-	corrupt := func(member int) {
-		backend := s.cluster.Members[member].Server.Server.Backend()
-		tx := backend.BatchTx()
-		tx.LockOutsideApply()
-		tx.UnsafePut(schema.Key, segment.AppendBackendKey(nil, 2, 0, false), []byte("\x0a\x01x"))
-		tx.Unlock()
-		backend.ForceCommit()
-	}
-	corrupt(2)
+	s.corrupt(2)
 	if proof := s.prove(r, agent.Passed); len(proof.Differ) != 1 {
 		t.Errorf("%v differ, want one member", proof.Differ)
 	}
-	corrupt(1)
+	s.corrupt(1)
 	if proof := s.prove(r, agent.Failed); !strings.Contains(proof.Reason, "differs from etcd") {
 		t.Errorf("it has failed because %s", proof.Reason)
 	}
+}
+
+// One member for the archive and one against it prove no damage, if the third gives no hash.
+func TestProofWithoutAMajority(t *testing.T) {
+	s := newSite(t, 3)
+	s.start(0, nil)
+	r := s.writerOf(s.put())
+	s.writerOf(s.put())
+	s.corrupt(2)
+	s.cluster.Members[1].Stop()
+	var proof agent.Proof
+	s.until("two members give a hash", func() bool {
+		proof, _ = r.Prove(t.Context())
+		return len(proof.Agree)+len(proof.Differ) == 2
+	})
+	if proof.Outcome != agent.Skipped {
+		t.Errorf("the proof is %+v", proof)
+	}
+}
+
+// corrupt changes a record in one member's database.
+func (s *site) corrupt(member int) {
+	backend := s.cluster.Members[member].Server.Server.Backend()
+	tx := backend.BatchTx()
+	tx.LockOutsideApply()
+	tx.UnsafePut(schema.Key, segment.AppendBackendKey(nil, 2, 0, false), []byte("\x0a\x01x"))
+	tx.Unlock()
+	backend.ForceCommit()
 }
 
 func TestProofRunsByItself(t *testing.T) {

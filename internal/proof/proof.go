@@ -100,6 +100,9 @@ func run(ctx context.Context, o Options, p *agent.Proof) error {
 			p.Differ = append(p.Differ, h.member)
 		}
 	}
+	if silent := len(o.Sources) - len(hashes); len(p.Agree) > 0 && len(p.Agree) <= len(p.Differ) && len(p.Agree)+silent > len(p.Differ) {
+		return fmt.Errorf("the members differ at revision %d, and too few gave a hash to tell which is right", revision)
+	}
 	if len(p.Agree) <= len(p.Differ) {
 		return fmt.Errorf("%w: at revision %d, its hash is not that of %s", errDiffers, revision, strings.Join(p.Differ, ", "))
 	}
