@@ -91,13 +91,10 @@ func readHealth(t *testing.T, args ...string) healthList {
 	return list
 }
 
-// expected lists the warnings that are correct for a test cluster: nothing backs it up, and its
-// Secrets are unencrypted.
-var expected = []string{"H57", "H53"}
-
-// ofTheMachine lists the checks of latency. The nodes share one disk and two cores with whatever
-// else runs here, so any finding may be correct.
-var ofTheMachine = []string{"H30", "H31", "H32", "H33", "H36", "H39", "H16"}
+// expected lists the findings that are correct for a test cluster: nothing backs it up, its
+// Secrets are unencrypted, and its nodes share one disk and two cores with whatever else runs
+// here.
+var expected = []string{"H57", "H53", "H30", "H31", "H32", "H33", "H36", "H39", "H16"}
 
 // TestHealthOfAHealthyCluster checks a healthy cluster under load five times, or LOOKS
 // times, and expects no false alarm. Reporting that earlier tests killed etcd is not a false
@@ -107,8 +104,8 @@ func TestHealthOfAHealthyCluster(t *testing.T) {
 	const disturbed = "restart-window=3m" // etcd was last disturbed before this window
 	for look := range looks(t) {
 		for _, r := range readHealth(t, "--sample", "1s", "--set", disturbed).Items[0].Results {
-			bad := r.Level == "warning" && !slices.Contains(expected, r.ID) || r.Level == "critical"
-			if bad && !slices.Contains(ofTheMachine, r.ID) {
+			bad := r.Level == "warning" || r.Level == "critical"
+			if bad && !slices.Contains(expected, r.ID) || r.Level == "critical" {
 				t.Errorf("look %d: %s %s: %s %q", look, r.Level, r.ID, r.Summary, r.Evidence)
 			}
 		}
