@@ -133,9 +133,9 @@ func TestSupported(t *testing.T) {
 	if err := supported("linux", 0); err != nil {
 		t.Errorf("root on Linux: %v", err)
 	}
-	for _, err := range []error{supported("darwin", 0), supported("linux", 1000)} {
-		if !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "KUBECONFIG") {
-			t.Errorf("error = %v, want ErrUnsupported that names KUBECONFIG", err)
+	for reason, err := range map[string]error{"darwin": supported("darwin", 0), "user 1000": supported("linux", 1000)} {
+		if !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "needs root on Debian or Ubuntu (this is "+reason) {
+			t.Errorf("error = %v, want ErrUnsupported that names what is needed, and %s", err, reason)
 		}
 	}
 }
