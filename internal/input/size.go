@@ -1,17 +1,17 @@
-// Package input reads what people type.
 package input
 
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 )
 
 // ParseShare reads "90%" or "0.9".
 func ParseShare(text string) (float64, error) {
-	number, percent := strings.CutSuffix(text, "%")
-	share, err := strconv.ParseFloat(number, 64)
+	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")
+	share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if percent {
 		share /= 100
 	}
@@ -21,17 +21,22 @@ func ParseShare(text string) (float64, error) {
 	return share, nil
 }
 
-// ParseBytes reads "1GiB", "500MB", "4096".
+var sizeForm = regexp.MustCompile(`^(.*?)\s*(?:([kmgt])(i?))?b?$`)
+
+// ParseBytes reads "1GiB", "500MB", "2gi" or "4096". Case doesn't matter. A unit with i counts in powers of 1024.
 func ParseBytes(text string) (int64, error) {
-	number := strings.TrimRight(strings.TrimSuffix(strings.TrimSpace(text), "B"), "KMGTikmgt")
-	unit := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(text), number))
-	factor, ok := map[string]float64{
-		"": 1, "B": 1, "K": 1e3, "KB": 1e3, "M": 1e6, "MB": 1e6, "G": 1e9, "GB": 1e9, "T": 1e12, "TB": 1e12,
-		"Ki": 1 << 10, "KiB": 1 << 10, "Mi": 1 << 20, "MiB": 1 << 20, "Gi": 1 << 30, "GiB": 1 << 30, "Ti": 1 << 40, "TiB": 1 << 40,
-	}[unit]
-	value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	if err != nil || !ok || !(value >= 0 && value*factor < math.MaxInt64) {
-		return 0, fmt.Errorf("%q is not a size such as 1GiB", text)
+	if parts := sizeForm.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text))); parts != nil {
+		value, err := strconv.ParseFloat(parts[1], 64)
+		base := 1000.0
+		if parts[3] != "" {
+			base = 1024
+		}
+		if parts[2] != "" {
+			value *= math.Pow(base, float64(1+strings.Index("kmgt", parts[2])))
+		}
+		if err == nil && value >= 0 && value < math.MaxInt64 {
+			return int64(value), nil
+		}
 	}
-	return int64(value * factor), nil
+	return 0, fmt.Errorf("%q is not a size such as 1GiB", text)
 }

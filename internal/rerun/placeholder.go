@@ -39,6 +39,8 @@ var (
 	URL         = Placeholder{"URL", "an address such as https://10.0.0.1:2379"}
 	PeerURL     = Placeholder{"PEER-URL", "the address at which the other members reach it, such as https://10.0.0.4:2380"}
 	Address     = Placeholder{"ADDRESS", "an address with a port, such as :9979"}
+	Port        = Placeholder{"PORT", "the number of a TCP port, such as 2378"}
+	Flag        = Placeholder{"FLAG=VALUE", "one of etcd's flags with its value, such as quota-backend-bytes=8GiB"}
 	User        = Placeholder{"NAME:PASSWORD", "an etcd user and its password"}
 	Image       = Placeholder{"IMAGE", "an image that the nodes can pull, such as registry.example.com/name:tag"}
 	Agent       = Placeholder{"AGENT-NAME", "the name of a backup agent, in small letters, digits and dashes"}
@@ -49,6 +51,7 @@ var (
 	Type        = Placeholder{"TYPE", "a type of object, such as deployments"}
 	Selector    = Placeholder{"SELECTOR", "a label selector such as app=web"}
 	Pattern     = Placeholder{"PATTERN", "a name in which * stands for any letters, such as 'web-*'"}
+	Prefix      = Placeholder{"KEY-PREFIX", "the --etcd-prefix of your cluster's API servers, such as /registry"}
 	Format      = Placeholder{"FORMAT", "an output format such as text or json"}
 	Setting     = Placeholder{"NAME=VALUE", "a setting such as fsync-p99=20ms"}
 	Simulation  = Placeholder{"SETTINGS", "a list such as rtt=130ms,fsync=5ms,members=3"}
@@ -58,8 +61,8 @@ var (
 
 var placeholders = []Placeholder{
 	Moment, Duration, Retention, Schedule, Size, Percent, Number, Revision, Version, File, Dir, Location, ArchiveName,
-	Timeline, Key, Etcd, Member, Members, Node, Login, URL, PeerURL, Address, User, Image, Agent,
-	Account, Secret, CertSecret, Object, Type, Selector, Pattern, Format, Setting, Simulation, Choice, Any,
+	Timeline, Key, Etcd, Member, Members, Node, Login, URL, PeerURL, Address, Port, Flag, User, Image, Agent,
+	Account, Secret, CertSecret, Object, Type, Selector, Pattern, Prefix, Format, Setting, Simulation, Choice, Any,
 }
 
 // PlaceholdersIn returns the placeholder that a value is, or those that are elements of it if it is a list.

@@ -3,10 +3,11 @@ package render
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"k8s.io/cli-runtime/pkg/printers"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 )
 
 // Formats lists the values of -o, for the help text and for errors.
@@ -52,7 +53,7 @@ func ParseFormat(text string) (Format, error) {
 func templateFormat(name, text string) (Format, error) {
 	kind, isFile := strings.CutSuffix(name, "-file")
 	if isFile {
-		data, err := os.ReadFile(text)
+		data, err := input.ReadText(text)
 		if err != nil {
 			return Format{}, fmt.Errorf("read template: %w", err)
 		}
