@@ -45,6 +45,7 @@ func Create(path string, overwrite bool) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, cause(err))
 	}
+	WriteBack(file) // it ends when the file is closed
 	return &File{path: path, overwrite: overwrite, temp: file.Name(), file: file}, nil
 }
 

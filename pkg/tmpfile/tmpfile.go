@@ -16,6 +16,9 @@ const pattern = ".kubectl-etcd-*.part"
 
 // Create creates a temporary file in dir with mode 0600. Call Close at the end.
 func Create(dir string) (*os.File, error) {
+	if file, err := CreateLinkable(dir); err == nil {
+		return file, nil
+	}
 	file, err := os.CreateTemp(dir, pattern)
 	if err == nil {
 		unlink(file)
