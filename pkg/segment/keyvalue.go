@@ -61,6 +61,12 @@ func parseKeyValue(b []byte) (keyValue, error) {
 	return kv, nil
 }
 
+// Key returns the key that a valid event changes. It refers to the event's memory.
+func (e Event) Key() []byte {
+	kv, _ := parseKeyValue(e.Record) // Validate reports the error
+	return kv.key
+}
+
 func (kv *keyValue) setNumber(field uint64, v int64) {
 	switch field {
 	case fieldCreate:

@@ -20,6 +20,7 @@ type Base struct {
 	LastChange, Change segment.Digest
 	AuthRevision       uint64 // number of changes to etcd's users and roles
 	Leases             int
+	File               *File // with its members; it has no Path, Size or SHA256
 }
 
 // ReadBase verifies a snapshot of size bytes whose sha256 is already checked. at is the revision
@@ -44,7 +45,7 @@ func readBase(ctx context.Context, r io.ReaderAt, size int64, at segment.Revisio
 	if err != nil {
 		return nil, err
 	}
-	base := &Base{Contents: file.Contents}
+	base := &Base{Contents: file.Contents, File: file}
 	if base.LastChange, err = d.change(ctx, segment.Revision(d.Revision)); err != nil {
 		return nil, err
 	}

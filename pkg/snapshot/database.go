@@ -143,11 +143,11 @@ func (d *Database) ContentsAt(ctx context.Context, revision, compact int64) (etc
 	if err != nil {
 		return etcd.Contents{}, err
 	}
-	return d.contents(ctx, found, compact)
+	return d.contents(ctx, found, found.set.selection(), compact)
 }
 
-func (d *Database) contents(ctx context.Context, found *scan, compact int64) (etcd.Contents, error) {
-	hash, err := d.hashKV(ctx, found.set, compact, nil)
+func (d *Database) contents(ctx context.Context, found *scan, hashed selection, compact int64) (etcd.Contents, error) {
+	hash, err := d.hashKV(ctx, hashed, compact, nil)
 	return etcd.Contents{
 		Revision: found.set.at, CompactRevision: compact,
 		Keys: found.set.keys(), Records: int64(found.set.records),
@@ -159,6 +159,7 @@ func (d *Database) contents(ctx context.Context, found *scan, compact int64) (et
 // scan is the result of one pass over the whole file.
 type scan struct {
 	set        *liveSet
+	used       bitmap      // pages
 	hash       hash.Hash32 // like etcdutl's, over every bucket's name, keys and values
 	last       int64       // revision of the previous record, or of the last compaction
 	missing    int64       // revisions above the compaction without a record
@@ -167,28 +168,36 @@ type scan struct {
 }
 
 // scan reads every page of the file once, and checks pages, keys and records.
-func (d *Database) scan(ctx context.Context, revision int64) (*scan, error) {
+func (d *Database) scan(ctx context.Context, revision int64) (_ *scan, err error) {
 	s := &scan{set: newLiveSet(revision), hash: crc32.New(castagnoli), last: d.CompactRevision}
-	d.file.claimed = newBitmap(d.file.meta.high)
-	defer func() { d.file.claimed = nil }()
-	if _, err := d.file.buckets(ctx); err != nil { // to claim the pages of the top level
-		return nil, err
-	}
-	for _, name := range d.order {
+	s.used, err = d.walkAll(ctx, func(name string) func(entry) error {
 		s.hash.Write([]byte(name))
-		err := d.file.walk(ctx, d.buckets[name], bounds{}, func(e entry) error {
+		return func(e entry) error {
 			s.hash.Write(e.key)
 			s.hash.Write(e.value)
 			if name == keyBucket {
 				return s.record(e)
 			}
 			return nil
-		})
-		if err != nil {
+		}
+	})
+	return s, err
+}
+
+// walkAll checks every page, and returns those that are in use or listed as free. For each bucket in order, it calls
+// visitor for the func that gets the entries.
+func (d *Database) walkAll(ctx context.Context, visitor func(bucket string) func(entry) error) (bitmap, error) {
+	d.file.claimed = newBitmap(d.file.meta.high)
+	defer func() { d.file.claimed = nil }()
+	if _, err := d.file.buckets(ctx); err != nil { // to claim the pages of the top level
+		return nil, err
+	}
+	for _, name := range d.order {
+		if err := d.file.walk(ctx, d.buckets[name], bounds{}, visitor(name)); err != nil {
 			return nil, fmt.Errorf("read bucket %q: %w", name, err)
 		}
 	}
-	return s, d.file.checkFreelist()
+	return d.file.claimed, d.file.checkFreelist()
 }
 
 func (s *scan) record(e entry) error {

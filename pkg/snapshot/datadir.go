@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -13,6 +15,17 @@ type DataDir struct {
 	Database string        // the path of its database
 	Members  []etcd.Member // the last member list that this member knew
 	Revision int64         // of the last record in the database; the write-ahead log may have later ones
+}
+
+// MemberDir returns the folder member of a data directory. That folder is also accepted itself, under any name.
+func MemberDir(dataDir string) string {
+	member := filepath.Join(dataDir, "member")
+	if _, err := os.Stat(member); err != nil {
+		if _, err := os.Stat(filepath.Join(dataDir, "snap")); err == nil {
+			return dataDir
+		}
+	}
+	return member
 }
 
 // triesWhileWritten is how many times a database is read again because a running etcd has changed it.

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"hash"
 	"hash/crc32"
 	"hash/maphash"
 )
@@ -74,6 +75,19 @@ func (s *liveSet) kept() (bitmap, int) {
 	return kept, n
 }
 
+// selection is what HashKV needs of a liveSet. It takes a bit for each record.
+type selection struct {
+	at      int64
+	records uint64
+	kept    bitmap
+	count   int // of kept
+}
+
+func (s *liveSet) selection() selection {
+	kept, count := s.kept()
+	return selection{s.at, s.records, kept, count}
+}
+
 // hashKV returns what a running member would answer to HashKV at a revision (kvHasher in
 // mvcc/hash.go): a crc32c over the bucket's name, the records after the compaction up to the
 // revision, and the older ones that the compaction would keep. It leaves out a tombstone at the
@@ -81,12 +95,22 @@ func (s *liveSet) kept() (bitmap, int) {
 //
 // Asked for the revision of its last compaction, a server answers from a cache, with the hash since
 // the previous compaction; its CompactRevision shows that. Revision 0 is not cached.
-func (d *Database) hashKV(ctx context.Context, set *liveSet, compact int64, later Later) (uint32, error) {
-	kept, n := set.kept()
+func (d *Database) hashKV(ctx context.Context, set selection, compact int64, later Later) (uint32, error) {
+	h, add := newHashKV(set, compact)
+	err := d.file.walk(ctx, d.buckets[keyBucket], bounds{}, add)
+	if err == nil && later != nil {
+		err = later(func(key, value []byte) error { return add(entry{key: key, value: value}) })
+	}
+	return h.Sum32(), err
+}
+
+// newHashKV returns the hash of hashKV, and the func that takes all records in order.
+func newHashKV(set selection, compact int64) (hash.Hash32, func(entry) error) {
+	kept, n := set.kept, set.count
 	h := crc32.New(castagnoli)
 	h.Write([]byte(keyBucket))
 	var ordinal uint64
-	add := func(e entry) error {
+	return h, func(e entry) error {
 		i := ordinal
 		ordinal++
 		if i >= set.records {
@@ -106,11 +130,30 @@ func (d *Database) hashKV(ctx context.Context, set *liveSet, compact int64, late
 		h.Write(e.value)
 		return nil
 	}
-	err := d.file.walk(ctx, d.buckets[keyBucket], bounds{}, add)
-	if err == nil && later != nil {
-		err = later(func(key, value []byte) error { return add(entry{key: key, value: value}) })
+}
+
+// HashKVAs is ContentsAt for a database that was made from f by adding records, at the revision and the compaction of f.
+// It returns HashKV and the number of all records. It knows from f which records count, so it reads the file once.
+func (d *Database) HashKVAs(ctx context.Context, f *File) (hashKV uint32, records int64, err error) {
+	if f.layout == nil {
+		got, err := d.ContentsAt(ctx, f.Contents.Revision, f.Contents.CompactRevision)
+		return got.HashKV, got.Records, err
 	}
-	return h.Sum32(), err
+	h, add := newHashKV(f.layout.hashed, f.Contents.CompactRevision)
+	_, err = d.walkAll(ctx, func(name string) func(entry) error {
+		if name != keyBucket {
+			return func(entry) error { return nil }
+		}
+		return func(e entry) error {
+			records++
+			r, err := ParseRecord(e.key, e.value)
+			if err != nil || r.Revision > f.Contents.Revision {
+				return err
+			}
+			return add(e)
+		}
+	})
+	return h.Sum32(), records, err
 }
 
 // Later calls each for the entries of the bucket "key" that follow those of a database, in order.
@@ -129,7 +172,7 @@ func (d *Database) HashKVWith(ctx context.Context, later Later, revision, compac
 	if err := later(func(key, value []byte) error { return found.record(entry{key: key, value: value}) }); err != nil {
 		return 0, err
 	}
-	return d.hashKV(ctx, found.set, compact, later)
+	return d.hashKV(ctx, found.set.selection(), compact, later)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

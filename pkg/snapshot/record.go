@@ -119,5 +119,5 @@ func isKubernetesKey(key []byte) bool {
 			return true
 		}
 	}
-	return bytes.Equal(key, compactKey)
+	return bytes.Equal(key, compactKey) || bytes.HasSuffix(key, []byte("/namespaces/kube-system"))
 }

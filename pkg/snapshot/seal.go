@@ -12,6 +12,7 @@ import (
 	"os"
 	"unicode/utf8"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
@@ -29,7 +30,7 @@ func checkSeal(r io.ReaderAt, size int64) error {
 	case err != nil:
 		return err
 	}
-	want := int64(meta.high) * int64(meta.pageSize)
+	want := meta.size()
 	switch {
 	case size < want:
 		return damaged("it is cut off: %d bytes of %d", size, want+sealSize)
@@ -44,19 +45,24 @@ func checkSeal(r io.ReaderAt, size int64) error {
 // checkSHA256 compares a snapshot with the sha256 at its end, and returns the sha256 of the whole
 // file as sha256sum prints it.
 func checkSHA256(ctx context.Context, r io.ReaderAt, size int64) (string, error) {
+	return copySealed(ctx, r, size, io.Discard)
+}
+
+// copySealed is checkSHA256 that also copies the snapshot.
+func copySealed(ctx context.Context, r io.ReaderAt, size int64, to io.Writer) (string, error) {
 	var seal [sealSize]byte
 	if _, err := r.ReadAt(seal[:], size-sealSize); err != nil {
 		return "", readError(err)
 	}
 	h := sha256.New()
-	if err := durable.Copy(ctx, h, io.NewSectionReader(r, 0, size-sealSize)); err != nil {
+	if err := pipeline.Copy(ctx, io.NewSectionReader(r, 0, size-sealSize), h, to); err != nil {
 		return "", readError(err)
 	}
 	if sum := h.Sum(nil); !bytes.Equal(sum, seal[:]) {
 		return "", damaged("its sha256 is %x, and should be %x: it was changed or cut off", sum, seal)
 	}
-	h.Write(seal[:])
-	return hex.EncodeToString(h.Sum(nil)), nil
+	_, err := io.MultiWriter(h, to).Write(seal[:])
+	return hex.EncodeToString(h.Sum(nil)), err
 }
 
 // Seal makes a database file a snapshot by appending its sha256, and syncs it to disk.
@@ -65,11 +71,7 @@ func Seal(ctx context.Context, file *os.File) error {
 	if err != nil {
 		return err
 	}
-	h := sha256.New()
-	if err := durable.Copy(ctx, h, io.NewSectionReader(file, 0, size)); err != nil {
-		return err
-	}
-	if _, err := file.WriteAt(h.Sum(nil), size); err != nil {
+	if _, err := appendSeal(ctx, file, size); err != nil {
 		return err
 	}
 	return file.Sync()
@@ -82,24 +84,16 @@ func (f *File) Unseal() (*os.File, error) { return f.file, f.file.Truncate(f.Siz
 // CopyDatabase copies the database without the sha256, and checks that the file hasn't changed
 // since it was verified.
 func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
-	file := f.file
-	if file == nil {
-		opened, _, err := openRegular(f.Path)
-		if err != nil {
-			return err
-		}
-		defer opened.Close() //nolint:errcheck // only read
-		file = opened
-	}
-	size, err := fileSize(file)
+	file, size, done, err := f.reader()
 	if err != nil {
 		return err
 	}
+	defer done()
 	if size != f.Size {
 		return damaged("%s has changed since it was verified", f.Path)
 	}
 	h := sha256.New()
-	if err := durable.Copy(ctx, io.MultiWriter(w, h), io.NewSectionReader(file, 0, size-sealSize)); err != nil {
+	if err := pipeline.Copy(ctx, io.NewSectionReader(file, 0, size-sealSize), h, w); err != nil {
 		return err
 	}
 	if _, err := io.Copy(h, io.NewSectionReader(file, size-sealSize, sealSize)); err != nil {
@@ -109,6 +103,19 @@ func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
 		return damaged("%s has changed since it was verified", f.Path)
 	}
 	return nil
+}
+
+// reader returns the bytes of the snapshot, and their number now. Call done at the end.
+func (f *File) reader() (_ io.ReaderAt, size int64, done func(), err error) {
+	switch {
+	case f.found != nil:
+		return f.found, f.Size, func() {}, nil
+	case f.file != nil:
+		size, err = fileSize(f.file)
+		return f.file, size, func() {}, err
+	}
+	file, size, err := openRegular(f.Path)
+	return file, size, func() { _ = file.Close() }, err
 }
 
 // Copy copies the whole file, and checks that it hasn't changed since it was verified.

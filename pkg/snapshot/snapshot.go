@@ -11,12 +11,15 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -49,14 +52,24 @@ type File struct {
 	// Warnings describe irregularities that don't prevent a restore.
 	Warnings []string `json:"warnings,omitempty"`
 
-	file *os.File // the file given to OpenFile, which the caller closes
+	file  *os.File // the file given to OpenFile, which the caller closes
+	found *Found   // set by Found.Open
+	// layout spares passes over a copy. It is nil unless this package made the File.
+	layout *layout
+}
+
+// layout is what the verification has learned about the pages and records of a database.
+type layout struct {
+	meta   boltMeta
+	used   bitmap // pages
+	hashed selection
 }
 
 // Open verifies a snapshot file (its sha256, the structure of the database, and its revisions) and
 // reads its contents. Errors wrap ErrNotSnapshot (or ErrNoChecksum if nothing else is wrong) or
 // ErrDamaged, or are about reading the file.
 //
-// It reads the file three times and writes nothing. The memory that it needs depends on the number
+// It hashes the file while it reads its pages twice, and writes nothing. The memory that it needs depends on the number
 // of live keys, see liveSet, and on the largest value.
 func Open(ctx context.Context, path string) (*File, error) {
 	return open(ctx, path, checkSHA256)
@@ -66,13 +79,18 @@ func Open(ctx context.Context, path string) (*File, error) {
 // written, whose sha256 is already checked. Comparing it shows whether the same bytes are read
 // back, and costs a tenth of the sha256.
 func Inspect(ctx context.Context, path string, sum uint32) (etcd.Contents, error) {
-	f, err := open(ctx, path, func(ctx context.Context, r io.ReaderAt, size int64) (string, error) {
-		return "", checkCRC(ctx, r, size, sum)
-	})
+	f, err := InspectFile(ctx, path, sum)
 	if err != nil {
 		return etcd.Contents{}, err
 	}
 	return f.Contents, nil
+}
+
+// InspectFile is [Inspect] for all that a File has, except its SHA256.
+func InspectFile(ctx context.Context, path string, sum uint32) (*File, error) {
+	return open(ctx, path, func(ctx context.Context, r io.ReaderAt, size int64) (string, error) {
+		return "", checkCRC(ctx, r, size, sum)
+	})
 }
 
 // OpenFile is Open for an open file, which must stay open while the File is used. sha256 is the hash of the whole file,
@@ -117,16 +135,23 @@ func read(ctx context.Context, r io.ReaderAt, size int64, check check) (*File, e
 	if err := checkSeal(r, size); err != nil {
 		return nil, err
 	}
-	sum, err := check(ctx, r, size)
-	if err != nil {
-		return nil, err
-	}
+	return verifyBeside(ctx, r, size, check)
+}
+
+// verifyBeside verifies the database in r while check runs. The error of check comes first: it explains any other.
+func verifyBeside(ctx context.Context, r io.ReaderAt, size int64, check check) (*File, error) {
+	var sum string
+	checking, ctx := errgroup.WithContext(ctx)
+	checking.Go(func() (err error) {
+		sum, err = check(ctx, r, size)
+		return err
+	})
+	var f *File
 	d, err := OpenDatabase(ctx, r, size)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		f, err = d.verify(ctx)
 	}
-	f, err := d.verify(ctx)
-	if err != nil {
+	if err := cmp.Or(checking.Wait(), err); err != nil {
 		return nil, err
 	}
 	f.Size, f.SHA256 = size, sum
@@ -139,11 +164,14 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{}
-	if f.Contents, err = d.contents(ctx, found, d.CompactRevision); err != nil {
+	f := &File{layout: &layout{meta: d.file.meta, used: found.used, hashed: found.set.selection()}}
+	if f.Contents, err = d.contents(ctx, found, f.layout.hashed, d.CompactRevision); err != nil {
 		return nil, err
 	}
 	if f.Members, err = d.members(ctx); err != nil {
+		return nil, err
+	}
+	if f.Warnings, err = d.formerMembers(ctx, f.Members); err != nil {
 		return nil, err
 	}
 	if f.Alarms, err = d.alarms(ctx); err != nil {

@@ -1,0 +1,103 @@
+package unpack
+
+import (
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/ulikunitz/xz"
+)
+
+type format int
+
+const (
+	plain format = iota
+	tarred
+	zipped
+	gzipped
+	zlibbed
+	zstandard
+	xzipped
+	bzipped
+)
+
+var magics = []struct {
+	format format
+	offset int
+	bytes  string
+}{
+	{tarred, 257, "ustar"}, // first, because a tar file begins with any name
+	{zipped, 0, "PK\x03\x04"},
+	{gzipped, 0, "\x1f\x8b\x08"},
+	{zlibbed, 0, "\x78\x9c"}, // one of Gardener's choices
+	{zlibbed, 0, "\x78\x01"},
+	{zlibbed, 0, "\x78\xda"},
+	{zstandard, 0, "\x28\xb5\x2f\xfd"},
+	{zstandard, 1, "\x2a\x4d\x18"}, // pzstd begins with a frame that is skipped
+	{xzipped, 0, "\xfd7zXZ\x00"},
+	{bzipped, 4, "1AY&SY"},
+}
+
+func formatOf(head []byte) format {
+	for _, m := range magics {
+		if bytes.HasPrefix(head[min(m.offset, len(head)):], []byte(m.bytes)) {
+			return m.format
+		}
+	}
+	return plain
+}
+
+// afterText returns where a packed file begins after lines of text, such as a login's banner. Without either, it is 0.
+func afterText(head []byte) int {
+	if formatOf(head) != plain {
+		return 0
+	}
+	at := 0
+	for line := range bytes.Lines(head) {
+		if f := formatOf(head[at:]); f != plain && f != zlibbed && (f != tarred || bytes.IndexByte(line, 0) >= 0) { // zlib's mark is too short
+			return at
+		}
+		if bytes.IndexByte(line, 0) >= 0 {
+			break
+		}
+		at += len(line)
+	}
+	return 0
+}
+
+// decompress returns the content of a stream in one of the formats that only compress.
+func decompress(f format, r io.Reader) (io.ReadCloser, error) {
+	switch f {
+	case gzipped:
+		inner, err := gzip.NewReader(r)
+		return untilStray{inner}, err
+	case zlibbed:
+		return zlib.NewReader(r)
+	case zstandard:
+		inner, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true))
+		if err != nil {
+			return nil, err
+		}
+		return untilStray{inner.IOReadCloser()}, nil
+	case xzipped:
+		inner, err := xz.NewReader(r)
+		return io.NopCloser(inner), err
+	default:
+		return io.NopCloser(bzip2.NewReader(r)), nil
+	}
+}
+
+// untilStray ends at bytes that follow a complete stream, such as padding or a log line.
+type untilStray struct{ io.ReadCloser }
+
+func (u untilStray) Read(p []byte) (int, error) {
+	n, err := u.ReadCloser.Read(p)
+	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, zstd.ErrMagicMismatch) {
+		err = io.EOF
+	}
+	return n, err
+}

@@ -1,0 +1,288 @@
+// Package unpack gets a snapshot out of a pipe, or out of a file that is compressed or packed.
+//
+// Formats are recognized by their content, and may be nested. No name in a tar or zip file is used as a path: the
+// snapshot goes into an encrypted temporary file.
+package unpack
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+)
+
+const (
+	maxSize  = 64 << 30  // of what one layer unpacks; etcd is made for 8 GiB
+	maxAfter = 256 << 20 // after the pages that a database counts; bbolt grows in steps of 16 MiB
+	maxDepth = 5
+)
+
+// ErrTooLarge means that a file unpacks to more than any snapshot has.
+var ErrTooLarge = errors.New("it unpacks to more than 64 GiB, or to far more than its database")
+
+// Data has a snapshot, if its file has one. It is not verified.
+type Data interface {
+	io.ReaderAt
+	io.Closer
+	Size() int64
+}
+
+// Options configure [Open].
+type Options struct {
+	Stdin io.Reader // is read for the path "-"
+	// Scratch returns a new temporary file with room for size bytes.
+	Scratch func(size int64) (*tmpfile.Scratch, error)
+}
+
+// Open returns the snapshot in a file. A regular file that is not packed is returned as it is.
+func Open(ctx context.Context, path string, o Options) (Data, error) {
+	s := &search{Options: o}
+	if info, err := os.Stat(path); path == "-" || err == nil && !info.Mode().IsRegular() {
+		stream := readInBackground(ctx, path, o.Stdin)
+		defer stream.Close() //nolint:errcheck // a pipe in memory
+		return s.result(ctx, s.in(ctx, stream, path, 0))
+	}
+	file, err := openFile(path)
+	if err != nil {
+		return nil, err
+	}
+	head, _ := io.ReadAll(io.NewSectionReader(file, 0, snapshot.HeadSize)) // a read that fails here fails again later
+	switch f := formatOf(head); {
+	case f == plain && afterText(head) == 0:
+		return file, nil
+	case f == zipped:
+		err = s.inZip(ctx, file, 0)
+	default:
+		err = s.in(ctx, file, path, 0)
+	}
+	return s.result(ctx, errors.Join(err, file.Close()))
+}
+
+type sizedFile struct {
+	*os.File
+	size int64
+}
+
+func (f sizedFile) Size() int64 { return f.size }
+
+func openFile(path string) (sizedFile, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return sizedFile{}, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return sizedFile{}, errors.Join(err, file.Close())
+	}
+	return sizedFile{file, info.Size()}, nil
+}
+
+// readInBackground returns the content of a pipe as a reader that ends with ctx. Opening or reading a pipe blocks until
+// the other side acts.
+func readInBackground(ctx context.Context, path string, stdin io.Reader) io.ReadCloser {
+	r, w := io.Pipe()
+	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
+	go func() {
+		if path != "-" {
+			file, err := os.Open(path)
+			if err != nil {
+				_ = w.CloseWithError(err)
+				return
+			}
+			defer file.Close() //nolint:errcheck // only read
+			stdin = file
+		}
+		_, err := io.Copy(w, stdin)
+		_ = w.CloseWithError(err)
+	}()
+	return r
+}
+
+// search looks for the one snapshot in a file.
+type search struct {
+	Options
+	found   *tmpfile.Scratch
+	name    string // of found
+	instead error  // says what the file has, if it has no snapshot
+	broken  error  // the first file in it that can't be unpacked
+}
+
+func (s *search) result(ctx context.Context, err error) (Data, error) {
+	// What follows a snapshot, or is packed beside it, doesn't matter if its own sha256 is right.
+	if err = cmp.Or(err, s.broken); errors.Is(err, snapshot.ErrDamaged) && s.found != nil {
+		if found, failed := snapshot.Find(ctx, s.found, s.found.Size()); failed == nil && !found.Bare {
+			err = nil
+		}
+	}
+	switch {
+	case err == nil && s.found != nil:
+		return s.found, nil
+	case err == nil:
+		return nil, s.instead
+	case s.found != nil:
+		_ = s.found.Close() // the first error says more
+	}
+	return nil, err
+}
+
+// in searches a stream that is inside of depth layers.
+func (s *search) in(ctx context.Context, r io.Reader, name string, depth int) error {
+	if depth > maxDepth {
+		return fmt.Errorf("%w: it is packed more than %d times", snapshot.ErrNotSnapshot, maxDepth)
+	}
+	r = &layer{Reader: r, stopped: ctx.Err}
+	head, err := io.ReadAll(io.LimitReader(r, snapshot.HeadSize))
+	if errors.Is(err, snapshot.ErrDamaged) { // a small snapshot may be complete
+		s.broken, r = cmp.Or(s.broken, err), bytes.NewReader(nil)
+	} else if err != nil {
+		return err
+	}
+	head = head[afterText(head):]
+	r = io.MultiReader(bytes.NewReader(head), r)
+	switch f := formatOf(head); f {
+	case plain:
+		return s.inPlain(ctx, r, head, name)
+	case tarred:
+		return s.inTar(ctx, r, depth)
+	case zipped: // its list of files is at the end
+		spool, err := s.Scratch(0)
+		if err != nil {
+			return err
+		}
+		defer spool.Close() //nolint:errcheck // a temporary file
+		if _, err := io.Copy(spool, r); err != nil {
+			return err
+		}
+		return s.inZip(ctx, spool, depth)
+	default:
+		inner, err := decompress(f, r)
+		if err != nil {
+			return damaged(err)
+		}
+		defer inner.Close() //nolint:errcheck // only read
+		return s.in(ctx, inner, name, depth+1)
+	}
+}
+
+func (s *search) inPlain(ctx context.Context, r io.Reader, head []byte, name string) (err error) {
+	offset, size, isDatabase := snapshot.Start(head)
+	switch {
+	case !isDatabase:
+		if _, s.instead = snapshot.Find(ctx, bytes.NewReader(head), int64(len(head))); s.instead == nil {
+			s.instead = fmt.Errorf("%w: its first page is not valid", snapshot.ErrDamaged)
+		}
+		return nil
+	case s.found != nil:
+		return fmt.Errorf("%w: it has several, such as %q and %q: unpack the one that you want", snapshot.ErrNotSnapshot, s.name, name)
+	case size > maxSize:
+		return ErrTooLarge
+	}
+	if s.found, err = s.Scratch(size); err != nil {
+		return err
+	}
+	s.name = name
+	limit := offset + size + maxAfter
+	if n, err := io.Copy(s.found, io.LimitReader(r, limit)); n < limit {
+		return err
+	}
+	return ErrTooLarge
+}
+
+// skip lets the search go on after a file that is damaged.
+func (s *search) skip(err error) error {
+	if errors.Is(err, snapshot.ErrDamaged) {
+		s.broken = cmp.Or(s.broken, err)
+		return nil
+	}
+	return err
+}
+
+var errNone = fmt.Errorf("%w: none of the files in it is one", snapshot.ErrNotSnapshot)
+
+func (s *search) inTar(ctx context.Context, r io.Reader, depth int) error {
+	for files := tar.NewReader(r); ; {
+		header, err := files.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			s.instead = errNone
+			_, err = io.Copy(io.Discard, io.LimitReader(r, maxAfter)) // the checksum of a compression is at its end
+			return err
+		case err != nil && !errors.Is(err, tar.ErrInsecurePath):
+			return damaged(err)
+		case header.Size > maxSize:
+			return ErrTooLarge
+		}
+		if err := s.skip(s.in(ctx, files, header.Name, depth+1)); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *search) inZip(ctx context.Context, data Data, depth int) error {
+	files, err := zip.NewReader(data, data.Size())
+	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
+		return damaged(err)
+	}
+	for _, file := range files.File {
+		if file.Flags&1 != 0 {
+			return fmt.Errorf("%w: it is a zip file with a password: unpack it first", snapshot.ErrNotSnapshot)
+		}
+		r, err := file.Open()
+		if errors.Is(err, zip.ErrAlgorithm) {
+			return fmt.Errorf("%w: it is a zip file with an unusual compression: unpack it first", snapshot.ErrNotSnapshot)
+		}
+		if err != nil {
+			return damaged(err)
+		}
+		if err := errors.Join(s.skip(s.in(ctx, r, file.Name, depth+1)), r.Close()); err != nil {
+			return err
+		}
+	}
+	s.instead = errNone
+	return nil
+}
+
+// layer limits a stream, and explains its errors.
+type layer struct {
+	io.Reader
+	stopped func() error
+	size    int64
+}
+
+func (l *layer) Read(p []byte) (int, error) {
+	n, err := l.Reader.Read(p)
+	switch l.size += int64(n); {
+	case l.stopped() != nil:
+		return n, l.stopped()
+	case l.size > maxSize:
+		return n, ErrTooLarge
+	case err == nil, errors.Is(err, io.EOF):
+		return n, err
+	}
+	return n, damaged(err)
+}
+
+var errWindow = fmt.Errorf("%w: it needs more than 512 MiB of memory to unpack: unpack it first, with zstd -d --long=31", snapshot.ErrNotSnapshot)
+
+// damaged returns the error of a decoder as snapshot.ErrDamaged, unless it came from what the decoder reads.
+func damaged(err error) error {
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) {
+		return errWindow
+	}
+	if errors.As(err, new(*fs.PathError)) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, ErrTooLarge) || errors.Is(err, errWindow) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return fmt.Errorf("%w: it can't be unpacked: %w", snapshot.ErrDamaged, err)
+}

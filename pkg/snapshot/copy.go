@@ -1,0 +1,69 @@
+package snapshot
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+)
+
+// OpenCopy is [Open] that copies the file into an empty one on the way. The File then reads the copy, which must stay open.
+// Errors don't name the file.
+func OpenCopy(ctx context.Context, path string, to *os.File) (*File, error) {
+	from, size, err := openRegular(path)
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close() //nolint:errcheck // only read
+	f, err := read(ctx, from, size, func(ctx context.Context, r io.ReaderAt, size int64) (string, error) {
+		return copySealed(ctx, r, size, to)
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.Path, f.file = path, to
+	return f, nil
+}
+
+// OpenSealed is [Seal] and then [OpenFile], at the same time. It doesn't sync the file.
+func OpenSealed(ctx context.Context, file *os.File) (*File, error) {
+	size, err := fileSize(file)
+	if err != nil {
+		return nil, err
+	}
+	f, err := verifyBeside(ctx, file, size, func(ctx context.Context, _ io.ReaderAt, size int64) (string, error) {
+		return appendSeal(ctx, file, size)
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.Path, f.Size, f.file = file.Name(), size+sealSize, file
+	return f, nil
+}
+
+// appendSeal appends the sha256 of a file's size bytes, and returns that of the whole file.
+func appendSeal(ctx context.Context, file *os.File, size int64) (string, error) {
+	h := sha256.New()
+	if err := pipeline.Copy(ctx, io.NewSectionReader(file, 0, size), h); err != nil {
+		return "", err
+	}
+	seal := h.Sum(nil)
+	h.Write(seal)
+	_, err := file.WriteAt(seal, size)
+	return hex.EncodeToString(h.Sum(nil)), err
+}
+
+// MoveDatabase makes the temporary file that f reads a database at path, without a copy, after which f can't be read any
+// more. If that is impossible, it changes nothing, and returns [errors.ErrUnsupported].
+func (f *File) MoveDatabase(path string) error {
+	if f.file == nil || tmpfile.Link(f.file, path) != nil {
+		return errors.ErrUnsupported
+	}
+	_, err := f.Unseal()
+	return err
+}
