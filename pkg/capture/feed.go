@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,10 +46,14 @@ func readHead(ctx context.Context, client *etcd.Client) (head segment.Revision, 
 }
 
 // Head returns etcd's latest revision and the cluster ID from a linearizable read through the first
-// member that answers.
+// member that answers, and that most others agree with.
 func Head(ctx context.Context, sources []etcd.Source, timeout time.Duration) (head segment.Revision, cluster etcd.ID, err error) {
 	var failed []error
-	for _, source := range sources {
+	for i, source := range sources {
+		if err := checkMember(ctx, sources, i, timeout); err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", source.Name, err))
+			continue
+		}
 		one, cancel := context.WithTimeout(ctx, timeout)
 		head, cluster, err = readHead(one, source.Client)
 		cancel()
@@ -58,6 +63,13 @@ func Head(ctx context.Context, sources []etcd.Source, timeout time.Duration) (he
 		failed = append(failed, fmt.Errorf("%s: %w", source.Name, err))
 	}
 	return 0, 0, errors.Join(failed...)
+}
+
+// checkMember returns an error if sources[i] doesn't answer, or if most others have different data. Its changes would
+// not fit a base from one of them.
+func checkMember(ctx context.Context, sources []etcd.Source, i int, timeout time.Duration) error {
+	agreement, err := etcd.Check(ctx, sources, i, timeout)
+	return cmp.Or(agreement.Err(), err)
 }
 
 // open starts a watch at a point. It returns an error if the history doesn't continue there, or if

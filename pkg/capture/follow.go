@@ -94,8 +94,12 @@ func final(err error) bool {
 
 // followOne follows one member until the connection fails.
 func (f *follower) followOne(ctx context.Context) error {
-	source := f.Sources[f.next%len(f.Sources)]
+	i := f.next % len(f.Sources)
+	source := f.Sources[i]
 	f.next++
+	if err := checkMember(ctx, f.Sources, i, f.Timeout); err != nil {
+		return fmt.Errorf("%s: %w", source.Name, err)
+	}
 	began := f.Now()
 	feed, err := open(ctx, source, f.at, f.Timeout)
 	if err != nil {

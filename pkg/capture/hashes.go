@@ -27,7 +27,10 @@ func (n *notes) watch(ctx context.Context) error {
 			return ctx.Err()
 		case <-ticker.C:
 		}
-		for _, source := range n.options.Sources {
+		for i, source := range n.options.Sources {
+			if checkMember(ctx, n.options.Sources, i, n.options.Timeout) != nil {
+				continue
+			}
 			records, err := w.check(ctx, source)
 			if err == nil {
 				n.add(records...)

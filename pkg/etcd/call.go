@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
@@ -82,6 +83,12 @@ func joinCause(first, cause error) error {
 // serverError returns the member's error, with our sentinel if there is one.
 func serverError(call *status.Status) error {
 	err := rpctypes.Error(call.Err())
+	for _, known := range []error{rpctypes.ErrUserEmpty, rpctypes.ErrInvalidAuthToken, rpctypes.ErrPermissionDenied} {
+		// etcd 3.4 passes on the errors of its package auth from snapshots, hashes and defragmentation.
+		if strings.Replace(call.Message(), "auth: ", "etcdserver: ", 1) == known.Error() {
+			err = known
+		}
+	}
 	switch {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return fmt.Errorf("%w: %w", ErrPermission, err)

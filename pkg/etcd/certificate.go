@@ -10,7 +10,7 @@ import (
 )
 
 // certificateError adds a sentinel to an error of a TLS connection if it is about a certificate:
-// ErrServerName, ErrUntrusted, ErrExpired or ErrClientCert.
+// ErrServerName, ErrUntrusted, ErrExpired or ErrClientCert; or ErrNoTLS.
 func certificateError(err error, config *tls.Config) error {
 	var (
 		name      x509.HostnameError
@@ -19,6 +19,8 @@ func certificateError(err error, config *tls.Config) error {
 		remote    *net.OpError
 	)
 	switch {
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return fmt.Errorf("%w: %w", ErrNoTLS, err)
 	case errors.As(err, &name):
 		return fmt.Errorf("%w: %w", ErrServerName, name)
 	case errors.As(err, &authority):

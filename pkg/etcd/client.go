@@ -25,6 +25,8 @@ type Endpoint struct {
 	// Certificates returns the certificates if a relay, and not the client, speaks TLS to the
 	// member. It is optional.
 	Certificates func() []Certificate
+	// DialPages replaces Dial for [Client.Page], if the connections of Dial speak only HTTP/2.
+	DialPages func(ctx context.Context) (net.Conn, error)
 }
 
 // Options are the options that all members of a cluster share.

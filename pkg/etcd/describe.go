@@ -22,6 +22,8 @@ func describe(r *reading) string {
 		return explainShortly(r.err, r.timeout)
 	case r.status == nil:
 		return "there is no way to reach it"
+	case r.proxy:
+		return ErrProxy.Error()
 	case r.status.Leader == 0:
 		return "knows no leader"
 	case r.health != nil:

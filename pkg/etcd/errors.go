@@ -15,6 +15,12 @@ var (
 	ErrExpired = errors.New("certificate has expired or is not yet valid")
 	// ErrClientCert means that the member refused our client certificate, or needs one.
 	ErrClientCert = errors.New("client certificate refused")
+	// ErrNeedsTLS means that the member speaks TLS, and the client doesn't.
+	ErrNeedsTLS = errors.New("this port needs TLS (https)")
+	// ErrNoTLS means that the client speaks TLS, and the member doesn't.
+	ErrNoTLS = errors.New("this port has no TLS (https)")
+	// ErrProxy means that an endpoint is etcd's gRPC proxy, which hides the members.
+	ErrProxy = errors.New("this is a gRPC proxy, not a member")
 	// ErrPermission means that etcd's own roles don't allow this user to do that.
 	ErrPermission = errors.New("not allowed by etcd's roles")
 	// ErrLogin means that etcd needs a user name and password, or refused them.

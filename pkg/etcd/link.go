@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"sync"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc/credentials"
@@ -22,6 +23,7 @@ type link struct {
 	dial       func(ctx context.Context) (net.Conn, error)
 	serverName string
 	tls        *tls.Config // nil without TLS
+	direct     bool        // there is no tunnel
 
 	mu       sync.Mutex
 	failures uint64            // number of failures so far
@@ -31,7 +33,7 @@ type link struct {
 }
 
 func newLink(endpoint Endpoint, u *url.URL, config *tls.Config) *link {
-	l := &link{dial: endpoint.Dial, serverName: endpoint.ServerName}
+	l := &link{dial: endpoint.Dial, serverName: endpoint.ServerName, direct: endpoint.Dial == nil}
 	if l.dial == nil {
 		l.dial = func(ctx context.Context) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", hostPort(u))
@@ -140,6 +142,9 @@ type handshake struct {
 
 func (h *handshake) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := h.TransportCredentials.ClientHandshake(ctx, h.link.serverName, raw)
+	if err != nil && h.link.direct && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) && h.link.answers(plainHTTP) {
+		err = ErrNoTLS
+	}
 	if err != nil {
 		return nil, nil, h.link.failed(certificateError(err, h.link.tls))
 	}
@@ -192,7 +197,11 @@ func (c *watchedConn) Write(p []byte) (int, error) {
 
 func (c *watchedConn) end(err error) {
 	c.once.Do(func() {
-		if !errors.Is(err, net.ErrClosed) { // not after our own Close
+		switch {
+		case errors.Is(err, net.ErrClosed): // our own Close
+		case c.link.tls == nil && c.link.direct && !c.works && c.link.answers(anyTLS):
+			_ = c.link.failed(ErrNeedsTLS)
+		default:
 			_ = c.link.failed(readError(err, c.link.tls))
 		}
 		close(c.ended)

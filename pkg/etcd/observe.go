@@ -21,6 +21,13 @@ func Observe(ctx context.Context, sources []Source, timeout time.Duration) Overv
 		asked.Go(func() { readings[i] = read(ctx, source, timeout) })
 	}
 	asked.Wait()
+	statuses := make([]*Status, len(sources))
+	for i, r := range readings {
+		statuses[i] = r.status
+	}
+	for i, agreement := range Compare(ctx, sources, statuses, timeout) {
+		readings[i].agreement = agreement
+	}
 	return compose(readings, time.Now())
 }
 
@@ -35,6 +42,9 @@ type reading struct {
 	alarms  []Alarm
 	health  error // why a linearizable read failed; nil also if none was tried
 	passed  bool  // a linearizable read succeeded
+	proxy   bool  // it is a gRPC proxy
+
+	agreement Agreement
 }
 
 // read asks one source. It requests the status first and alone, because the other answers are useless without
@@ -67,7 +77,11 @@ func read(ctx context.Context, source Source, timeout time.Duration) reading {
 // leader they would only wait for the timeout.
 func (r *reading) readRest(ctx context.Context) {
 	var asked sync.WaitGroup
-	asked.Go(func() { r.members, _ = r.source.Reader.Members(ctx) })
+	asked.Go(func() {
+		var err error
+		r.members, err = r.source.Reader.Members(ctx)
+		r.proxy = errors.Is(err, ErrProxy)
+	})
 	if r.status.Leader != 0 {
 		asked.Go(func() { r.alarms, _ = r.source.Reader.Alarms(ctx) })
 		if reader, ok := r.source.Reader.(HealthReader); ok {
@@ -104,6 +118,9 @@ func compose(readings []reading, at time.Time) Overview {
 	views := make([]MemberView, len(rows))
 	for i, row := range rows {
 		views[i] = row.view(alarms, highest)
+		if row.reading == nil && !views[i].unstarted() && readings[0].source.Given {
+			views[i].NotAsked, views[i].Error = true, "not among the endpoints"
+		}
 	}
 	unclaimed := unclaimedAlarms(alarms, views)
 	slices.SortStableFunc(views, func(a, b MemberView) int { return cmp.Compare(a.Name, b.Name) })
@@ -135,7 +152,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Name = cmp.Or(v.Name, source.Name)
 	v.Pod, v.Node = source.Pod, source.Node
 	v.Status, v.Certificates = r.reading.status, r.reading.certs
-	v.Source = source.Name
+	v.Source, v.Agreement, v.proxy = source.Name, r.reading.agreement, r.reading.proxy
 	v.Quota = cmp.Or(quotaOf(v.Status), source.Quota)
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,10 @@ type Source struct {
 	Reader  Reader
 	Client  *Client // nil if the member is read with etcdctl or can't be reached
 	Err     error   // why there is no Reader
+	// Given means that the user gave its address. A member without a source was then not asked, and may be running.
+	Given bool
+	// Others returns the members that the user left out, so that [Check] can compare with them. It may be nil.
+	Others func(context.Context) []Source
 }
 
 // Overview is the state of all members of a cluster.
@@ -49,6 +54,10 @@ type MemberView struct {
 	// leader, has no CORRUPT alarm, and that a linearizable read through it did not fail.
 	// Learners can't do such reads.
 	Healthy bool `json:"healthy"`
+	// Agreement is empty unless its revision doesn't fit those of the others.
+	Agreement Agreement `json:"agreement,omitempty"`
+	// NotAsked means that it is not among the addresses that the user gave.
+	NotAsked bool `json:"notAsked,omitempty"`
 	// Certificates are the certificates of the connection to the member. It is empty without
 	// TLS, and with exec.
 	Certificates []Certificate `json:"certificates,omitempty"`
@@ -60,12 +69,16 @@ type MemberView struct {
 	// Whether a linearizable read through the member succeeded or failed. Both are false if
 	// none was tried or it timed out, which says nothing about etcd.
 	passed, failed bool
+	proxy          bool // the source is a gRPC proxy
 }
 
 // Leads reports whether the member says that it is the leader.
 func (v MemberView) Leads() bool {
 	return v.Status != nil && v.Status.Leader != 0 && v.Status.Leader == v.Status.MemberID
 }
+
+// IsProxy reports whether the source is a gRPC proxy.
+func (v MemberView) IsProxy() bool { return v.proxy }
 
 // ID returns the member's ID, or 0 if it is unknown.
 func (v MemberView) ID() ID {

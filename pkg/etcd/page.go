@@ -38,6 +38,9 @@ func (c *Client) Page(ctx context.Context, path string) (Page, error) {
 // pages returns an HTTP client that connects through the member's link.
 func (c *Client) pages() *http.Client {
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return c.link.dialContext(ctx, "") }}
+	if dial := c.endpoint.DialPages; dial != nil {
+		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	}
 	if c.link.tls != nil {
 		transport.TLSClientConfig = c.link.tls.Clone()
 		transport.TLSClientConfig.ServerName = c.link.serverName

@@ -65,6 +65,9 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	}
 	members := make([]Member, len(r.Members))
 	for i, m := range r.Members {
+		if m.ID == 0 { // a proxy lists itself (server/v3 proxy/grpcproxy, MemberList)
+			return nil, fmt.Errorf("list members: %w", ErrProxy)
+		}
 		members[i] = Member{ID: ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner}
 	}
 	return members, nil

@@ -29,6 +29,7 @@ func judge(o Overview) Verdict {
 	}
 	j.judgeQuorum(o.Members)
 	j.judgeAlarms(o)
+	j.judgeAgreement(o.Members)
 	j.judgeMembers(o.Members)
 	for _, member := range o.Members {
 		j.judgeQuota(member)
@@ -40,8 +41,11 @@ func judge(o Overview) Verdict {
 
 // Fixes that several problems share.
 var (
-	seeHealth = command.Textf("find the cause: %s", command.New(command.Cluster, "health"))
-	makeRoom  = command.Textf("%s", command.New(command.Cluster, "defrag"))
+	seeHealth  = command.Textf("find the cause: %s", command.New(command.Cluster, "health"))
+	makeRoom   = command.Textf("%s", command.New(command.Cluster, "defrag"))
+	backUpEach = command.Textf("back up every member, one after the other, and then choose what to restore: %s", command.New(command.Cluster, "backup", "--from", "MEMBER"))
+	askAll     = command.Textf("ask all members: %s", command.New(command.Cluster, "status", "--all-members"))
+	pastProxy  = command.Textf("connect to the members themselves: %s", command.New(command.Nothing, "status", "--endpoints", "URL"))
 )
 
 // judgement is a verdict under construction.
@@ -259,7 +263,7 @@ func (j *judgement) judgeAlarms(o Overview) {
 		who := strings.Join(raised[alarm], ", ")
 		switch alarm {
 		case "NOSPACE":
-			j.add(ReadOnly, LevelCritical, makeRoom, "the database is full (%s)", who)
+			j.add(ReadOnly, LevelCritical, roomFor(o.Members...), "the database is full (%s)", who)
 		case "CORRUPT":
 			j.add(AtRisk, LevelCritical, command.Textf("find the member that differs: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep")),
 				"members hold different data (alarm CORRUPT: %s)", who)
@@ -267,6 +271,19 @@ func (j *judgement) judgeAlarms(o Overview) {
 			j.add(AtRisk, LevelCritical, seeHealth, "the alarm %s is raised (%s)", alarm, who)
 		}
 	}
+}
+
+// mostlyInUse is the share of the quota above which a defragmented database is soon full again.
+const mostlyInUse = 2.0 / 3
+
+// roomFor returns the fix for full databases. Defragmenting frees only what is not in use.
+func roomFor(members ...MemberView) command.Text {
+	for _, m := range members {
+		if m.Status != nil && m.Quota > 0 && float64(m.Status.DBSizeInUse) > mostlyInUse*float64(m.Quota) {
+			return command.Textf("%s; that frees little, so see what fills it: %s", makeRoom, command.New(command.Cluster, "top"))
+		}
+	}
+	return makeRoom
 }
 
 // fullness returns, for example, " at 108% of its quota", or "" if that is unknown.
@@ -280,9 +297,11 @@ func (v MemberView) fullness() string {
 // judgeMembers adds the problems of individual members. Members that are down are reported as
 // one problem.
 func (j *judgement) judgeMembers(members []MemberView) {
-	var down []string
+	var down, notAsked []string
 	listed := slices.ContainsFunc(members, func(m MemberView) bool { return m.Member != nil })
-	if !listed && j.reached {
+	if at := slices.IndexFunc(members, MemberView.IsProxy); at >= 0 {
+		j.add(Unknown, LevelWarning, pastProxy, "%s is a gRPC proxy, which hides the members", members[at].Name)
+	} else if !listed && j.reached {
 		j.add(Attention, LevelWarning, seeHealth, "no member reported the member list")
 	}
 	for _, m := range members {
@@ -290,6 +309,8 @@ func (j *judgement) judgeMembers(members []MemberView) {
 		case m.unstarted():
 			j.add(Degraded, LevelWarning, command.Textf("show how to start it (NAME is its node): %s; if it is not needed, remove it: %s", m.AddCommand(), command.New(command.Cluster, "member", "remove", m.ID().String())),
 				"member %s was added but never started", m.Name)
+		case m.NotAsked:
+			notAsked = append(notAsked, m.Name)
 		case m.Status == nil:
 			down = append(down, m.Name)
 		case listed && m.Member == nil && !m.learner():
@@ -297,6 +318,11 @@ func (j *judgement) judgeMembers(members []MemberView) {
 		case !m.Healthy && m.Error != "" && j.HasQuorum != nil && *j.HasQuorum:
 			j.add(Degraded, LevelWarning, seeHealth, "%s is not healthy: %s", m.Name, m.Error)
 		}
+	}
+	if len(notAsked) == 1 {
+		j.add(Attention, LevelWarning, askAll, "%s was not asked, so its state is not known", notAsked[0])
+	} else if len(notAsked) > 1 {
+		j.add(Attention, LevelWarning, askAll, "%s were not asked, so their state is not known", strings.Join(notAsked, " and "))
 	}
 	if len(down) == 0 || j.HasQuorum == nil || !*j.HasQuorum { // judgeQuorum has added a problem
 		return
@@ -318,7 +344,7 @@ func (j *judgement) judgeQuota(m MemberView) {
 		return
 	}
 	if share := float64(m.Status.DBSize) / float64(m.Quota); share > quotaWarning && !m.has("NOSPACE") {
-		j.add(AtRisk, LevelWarning, makeRoom, "%s uses %.0f%% of its quota; etcd stops taking writes when it is full", m.Name, share*100)
+		j.add(AtRisk, LevelWarning, roomFor(m), "%s uses %.0f%% of its quota; etcd stops taking writes when it is full", m.Name, share*100)
 	}
 	if m.Quota > maxQuota {
 		j.add(Attention, LevelWarning, command.Textf("set --quota-backend-bytes=8589934592 in /etc/kubernetes/manifests/etcd.yaml (kubeadm) on its node"),
@@ -329,4 +355,13 @@ func (j *judgement) judgeQuota(m MemberView) {
 // AddCommand returns the command that added a member which never started. Run again, it only prints the next steps.
 func (v MemberView) AddCommand() command.Command {
 	return command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", strings.Join(v.Member.PeerURLs, ","))
+}
+
+// Repair returns the fix for a member that doesn't agree with the others.
+func (v MemberView) Repair() command.Text {
+	if v.Agreement == Disputed || v.Member == nil {
+		return backUpEach
+	}
+	return command.Textf("back it up, in case it has writes that the others lack: %s; then replace it: %s",
+		command.New(command.Cluster, "backup", "--from", v.Argument()), command.New(command.Cluster, "member", "replace", v.Argument(), "--force"))
 }

@@ -129,6 +129,19 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
+func TestFullOfDataLeadsToTop(t *testing.T) {
+	for _, alarms := range [][]Alarm{nil, {{1, "NOSPACE"}}} {
+		for inUse, want := range map[int64]string{66: "kubectl etcd defrag", 67: "kubectl etcd defrag; that frees little, so see what fills it: kubectl etcd top"} {
+			full := change(healthy(1, 1), func(r *reading) {
+				r.alarms, r.status.DBSizeQuota, r.status.DBSize, r.status.DBSizeInUse = alarms, 100, 99, inUse
+			})
+			if got := compose([]reading{full}, time.Now()).Verdict.Fix.String(); got != want {
+				t.Errorf("%d%% in use, alarms %v: %q, want %q", inUse, alarms, got, want)
+			}
+		}
+	}
+}
+
 // An alarm for the whole cluster, with member ID 0, doesn't belong to a pod whose member ID is unknown.
 func TestAlarmsFindTheirRows(t *testing.T) {
 	overview := compose([]reading{

@@ -141,5 +141,5 @@ func fittest(overview etcd.Overview, but ...etcd.ID) (etcd.MemberView, bool) {
 }
 
 func fitToLead(view etcd.MemberView) bool {
-	return view.Member != nil && view.Healthy && !isLearner(view) && inStep(view)
+	return view.Member != nil && view.Healthy && !isLearner(view) && inStep(view) && view.Agreement != etcd.Outvoted
 }

@@ -159,6 +159,9 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 		p.refuse(replaceAnyway,
 			"%s answers: it is not lost", listName(view))
 	}
+	if view.NotAsked && !options.Force {
+		p.refuse(command.Textf("add its address to --endpoints; or, if you know that it is lost: %s", rerun.Add("--force")), "%s was not asked, so it may be running", listName(view))
+	}
 	if options.With.Name == "" && len(options.With.PeerURLs) > 0 {
 		p.refuse(command.Textf("choose a name for the new member: %s", rerun.Set("--name", rerun.Member)), "%s never started, so its name is unknown", listName(view))
 	}
@@ -222,6 +225,8 @@ func (p *memberPlanner) steady() {
 	switch has := p.overview.Verdict.HasQuorum; {
 	case p.overview.Disagree:
 		p.refuse(seeHealth, "the members disagree about the member list")
+	case slices.ContainsFunc(p.overview.Members, etcd.MemberView.IsProxy):
+		p.refuse(p.overview.Verdict.Fix, "the member list is unknown: %v", etcd.ErrProxy)
 	case len(p.list) == 0:
 		p.refuse(seeHealth, "the member list is unknown: no member could be asked")
 	case has == nil:
@@ -234,6 +239,9 @@ func (p *memberPlanner) steady() {
 	if len(alarmsOf(p.overview, Corrupt)) > 0 {
 		p.warn("the alarm CORRUPT is active: a member has different data, and a new one copies the leader's; find the damaged one first: %s",
 			command.New(command.Cluster, "health", "--check", "H40", "--deep"))
+	}
+	if p.leader.Agreement != etcd.Agrees {
+		p.warn("the leader %s has other data than most members, and a new member copies the leader's; see which is wrong: %s", listName(p.leader), statusCommand)
 	}
 	if len(alarmsOf(p.overview, NoSpace)) > 0 {
 		p.warn("etcd is full (NOSPACE) and accepts no writes; delete old history first: %s; then free the space: %s", compactCommand, defragCommand)

@@ -29,6 +29,7 @@ type Layout struct {
 	DataDir     string // on the node: /var/lib/etcd
 	// DataDirFlag is the value of --data-dir on etcd's command line; empty if it is not set there.
 	DataDirFlag string
+	LogDir      string // of etcd's --wal-dir, on the node; empty if the log is in DataDir
 }
 
 func (l Layout) withDefaults() Layout {
@@ -115,11 +116,13 @@ func (w joinSteps) stop() runbook.Step {
 // the new member's and stays.
 func (w joinSteps) moveData() runbook.Step {
 	member, old := command.Quote(w.DataDir+"/member"), command.Quote(w.old)
+	commands := []string{fmt.Sprintf("test -e %s || test -e %s || test ! -e %s || mv -T %s %s", command.Quote(w.before), old, member, member, old)}
+	if w.LogDir != "" { // etcd would start as the removed member
+		commands = append(commands, fmt.Sprintf("test -e %[1]s || test ! -e %[2]s || { mkdir -p %[3]s/wal && find %[2]s -maxdepth 1 -name '*.wal' -exec mv -t %[3]s/wal {} +; }",
+			command.Quote(w.before), command.Quote(w.LogDir+"/"), old))
+	}
 	return w.onNode(runbook.Step{
-		ID: "aside", Title: "Move its old data away",
-		Commands: []string{
-			fmt.Sprintf("test -e %s || test -e %s || test ! -e %s || mv -T %s %s", command.Quote(w.before), old, member, member, old),
-		},
+		ID: "aside", Title: "Move its old data away", Commands: commands,
 		Why: "A new member starts empty, and receives all data from the leader.",
 	})
 }

@@ -217,3 +217,21 @@ func sh(t *testing.T, command string) {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
 }
+
+func TestNodeStepsMoveALogInAnotherFolder(t *testing.T) {
+	t.Parallel()
+	needs.Linux(t, "the commands for a node use its programs")
+	dir := filepath.Join(t.TempDir(), "no de")
+	j := joiningIn(dir)
+	j.Layout.LogDir = filepath.Join(dir, "log")
+	put(t, filepath.Join(j.Layout.DataDir, "member", "snap", "db"), "old")
+	put(t, filepath.Join(j.Layout.LogDir, "1.wal"), "log")
+	for range 2 {
+		for _, command := range j.NodeSteps()[1].Commands {
+			sh(t, command)
+		}
+	}
+	if left, err := os.ReadDir(j.Layout.LogDir); err != nil || len(left) > 0 || read(t, filepath.Join(j.Layout.DataDir, "member.before-ab", "wal", "1.wal")) != "log" {
+		t.Errorf("left: %v, %v", left, err)
+	}
+}

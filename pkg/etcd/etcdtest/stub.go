@@ -19,6 +19,18 @@ type Stub struct {
 	OnStatus func() (*pb.StatusResponse, error)
 	// Messages are the messages that Snapshot sends.
 	Messages []*pb.SnapshotResponse
+	// ReadError is the answer to every read. If it is nil, reads find no key.
+	ReadError error
+}
+
+// stubKeys is the key-value API of a Stub.
+type stubKeys struct {
+	pb.UnimplementedKVServer
+	err error
+}
+
+func (s stubKeys) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return &pb.RangeResponse{}, s.err
 }
 
 // Status calls OnStatus.
@@ -46,6 +58,7 @@ func (s *Stub) Open(t testing.TB, name string) *etcd.Client {
 	must(t, "listen", err)
 	server := grpc.NewServer()
 	pb.RegisterMaintenanceServer(server, s)
+	pb.RegisterKVServer(server, stubKeys{err: s.ReadError})
 	served := make(chan struct{})
 	go func() {
 		defer close(served)

@@ -1,0 +1,182 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// ErrOutvoted means that a member has other data than most others.
+var ErrOutvoted = errors.New("it has other data than the majority")
+
+// Agreement says whether a member's revision fits those of the others. Members with equal revisions may still differ:
+// only their hashes show that.
+type Agreement string
+
+// The agreements.
+const (
+	Agrees   Agreement = ""         // or it could not be compared
+	Outvoted Agreement = "outvoted" // it differs from most others, and those agree
+	Disputed Agreement = "disputed" // every member differs from most others
+)
+
+// Err returns nil for Agrees, and else an error that is [ErrOutvoted].
+func (a Agreement) Err() error {
+	return map[Agreement]error{Outvoted: ErrOutvoted, Disputed: disputedError{}}[a]
+}
+
+type disputedError struct{}
+
+func (disputedError) Error() string { return "the members have different data, and no majority agrees" }
+func (disputedError) Unwrap() error { return ErrOutvoted }
+
+// maxUnapplied is how many committed entries a member may lack and still be compared. One that is installing the leader's
+// snapshot lacks thousands, and its revision and applied index don't belong together.
+const maxUnapplied = 100
+
+// sample is a member's status at two times. etcd doesn't read the revision and the applied index at once, but all of
+// before is older than all of after.
+type sample struct{ before, after *Status }
+
+func (s sample) usable() bool {
+	return s.before != nil && s.after != nil && s.before.MemberID == s.after.MemberID &&
+		s.before.RaftApplied > 0 && s.before.RaftApplied+maxUnapplied >= s.before.RaftIndex
+}
+
+// ahead reports whether s has more revisions than other can still get from the entries that it lacks. An entry makes at
+// most one revision, and one may be half applied.
+func (s sample) ahead(other sample) bool {
+	applied := min(s.after.RaftApplied+1, max(s.after.RaftIndex, s.after.RaftApplied))
+	lacks := applied - min(applied, other.before.RaftApplied)
+	return s.before.Revision > other.after.Revision && uint64(s.before.Revision-other.after.Revision) > lacks
+}
+
+// vote compares every member with every other one of its cluster. conflicts is false if all fit together.
+func vote(samples []sample) (agreements []Agreement, conflicts bool) {
+	agreements, someAgree := make([]Agreement, len(samples)), false
+	for i, s := range samples {
+		differs, against := map[ID]bool{}, 0 // a member may be reached at two addresses
+		for _, other := range samples {
+			if !s.usable() || !other.usable() || other.before.ClusterID != s.before.ClusterID || other.before.MemberID == s.before.MemberID {
+				continue
+			}
+			if _, seen := differs[other.before.MemberID]; !seen {
+				if differs[other.before.MemberID] = s.ahead(other) || other.ahead(s); differs[other.before.MemberID] {
+					against++
+				}
+			}
+		}
+		conflicts = conflicts || against > 0
+		if 2*against > len(differs) {
+			agreements[i] = Outvoted
+		} else if len(differs) > 0 {
+			someAgree = true
+		}
+	}
+	for i := range agreements {
+		if agreements[i] == Outvoted && !someAgree {
+			agreements[i] = Disputed
+		}
+	}
+	return agreements, conflicts
+}
+
+func samplesOf(statuses []*Status) []sample {
+	samples := make([]sample, len(statuses))
+	for i, status := range statuses {
+		samples[i] = sample{status, status}
+	}
+	return samples
+}
+
+// Compare returns the agreement of each source. statuses are their answers, or nil. If those don't fit together, it asks
+// again, because a write may have come in between.
+func Compare(ctx context.Context, sources []Source, statuses []*Status, timeout time.Duration) []Agreement {
+	samples := samplesOf(statuses)
+	agreements, conflicts := vote(samples)
+	if !conflicts {
+		return agreements
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var asked sync.WaitGroup
+	for i, source := range sources {
+		if statuses[i] != nil {
+			asked.Go(func() { samples[i].after, _ = source.status(ctx) }) // without an answer, it isn't compared
+		}
+	}
+	asked.Wait()
+	agreements, _ = vote(samples)
+	return agreements
+}
+
+// Check returns the agreement of sources[i], before something is read from it. It doesn't wait for the rest once a
+// majority fits together. The error is that of this member.
+func Check(ctx context.Context, sources []Source, i int, timeout time.Duration) (Agreement, error) {
+	if others := sources[i].Others; others != nil {
+		sources = slices.Concat(sources, others(ctx))
+	}
+	if len(sources) == 1 {
+		return Agrees, nil
+	}
+	type answer struct {
+		from   int
+		status *Status
+		err    error
+	}
+	asking, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	answers := make(chan answer, len(sources))
+	for from, source := range sources {
+		go func() {
+			status, err := source.status(asking)
+			answers <- answer{from, status, err}
+		}()
+	}
+	statuses, answered := make([]*Status, len(sources)), map[ID]bool{} // a member may be reached at two addresses
+	for range sources {
+		a := <-answers
+		if a.from == i && a.err != nil {
+			return Agrees, a.err
+		}
+		if statuses[a.from] = a.status; a.err == nil {
+			answered[a.status.MemberID] = true
+		}
+		if _, conflicts := vote(samplesOf(statuses)); !conflicts && statuses[i] != nil && 2*len(answered) > len(sources) {
+			return Agrees, nil
+		}
+	}
+	return Compare(ctx, sources, statuses, timeout)[i], nil
+}
+
+func (s Source) status(ctx context.Context) (*Status, error) {
+	reader := s.Reader
+	if reader == nil && s.Client != nil {
+		reader = s.Client
+	}
+	if reader == nil {
+		return nil, errors.Join(fmt.Errorf("%s can't be reached", s.Name), s.Err)
+	}
+	status, err := reader.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &status, nil
+}
+
+// judgeAgreement adds a problem for members whose revisions don't fit together.
+func (j *judgement) judgeAgreement(members []MemberView) {
+	for _, m := range members {
+		switch m.Agreement {
+		case Agrees:
+		case Disputed:
+			j.add(AtRisk, LevelCritical, m.Repair(), "the members have different data, and no majority agrees")
+			return
+		case Outvoted:
+			j.add(AtRisk, LevelCritical, m.Repair(), "%s has other data than the majority: revision %d at raft index %d", m.Name, m.Status.Revision, m.Status.RaftApplied)
+		}
+	}
+}
