@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/cbor/direct"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -41,6 +42,11 @@ func Decode(value []byte) (*unstructured.Unstructured, error) {
 		}
 		object.SetGroupVersionKind(*kind)
 		showClaims(object.Object)
+	case bytes.HasPrefix(value, cborMagic):
+		if err := direct.Unmarshal(value, &object.Object); err != nil {
+			return nil, fmt.Errorf("decode stored object: %w", err)
+		}
+		convertDefinition(object.Object)
 	default:
 		if err := utiljson.Unmarshal(value, &object.Object); err != nil { // unlike encoding/json, it decodes whole numbers as int64
 			return nil, fmt.Errorf("decode stored object: %w", err)
@@ -48,6 +54,19 @@ func Decode(value []byte) (*unstructured.Unstructured, error) {
 		convertDefinition(object.Object)
 	}
 	return object, nil
+}
+
+// asJSON converts a value in CBOR, and returns any other as it is. Kubernetes' CBOR decoder refuses fields that a Go
+// type lacks, so it can't read just a part of an object.
+func asJSON(value []byte) ([]byte, error) {
+	if !bytes.HasPrefix(value, cborMagic) {
+		return value, nil
+	}
+	var object map[string]any
+	if err := direct.Unmarshal(value, &object); err != nil {
+		return nil, err
+	}
+	return utiljson.Marshal(object)
 }
 
 // showClaims adds the apiVersion and kind of a StatefulSet's claims. The API server shows them, but doesn't store them.
@@ -99,7 +118,11 @@ func Metadata(value []byte) (*metav1.PartialObjectMetadata, error) {
 	case bytes.HasPrefix(value, encryptedPrefix):
 		return nil, ErrEncrypted
 	case !isProtobuf:
-		if err := utiljson.Unmarshal(value, object); err != nil { // unlike encoding/json, it does not accept "Metadata"
+		text, err := asJSON(value)
+		if err != nil {
+			return nil, fmt.Errorf("decode stored metadata: %w", err)
+		}
+		if err := utiljson.Unmarshal(text, object); err != nil { // unlike encoding/json, it does not accept "Metadata"
 			return nil, fmt.Errorf("decode stored metadata: %w", err)
 		}
 		return object, nil

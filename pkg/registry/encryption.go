@@ -56,7 +56,8 @@ func ParseProviders(config []byte) (Keys, error) {
 			} `json:"providers"`
 		} `json:"resources"`
 	}
-	if err := yaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" {
+	// API servers also accept the older name (k8s.io/apiserver's pkg/apis/apiserver/v1/register.go).
+	if err := yaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
 		return nil, fmt.Errorf("%w: it is not a valid EncryptionConfiguration", ErrNoKeys) // err might quote a key
 	}
 	keys := Keys{}
@@ -129,11 +130,17 @@ func (k Keys) Decrypt(path string, value []byte) (plain []byte, ok bool) {
 	name := EncryptionKey(value)
 	for _, open := range k[name] {
 		plain := open(path, value[len(name)+1:])
-		if bytes.HasPrefix(plain, protobufMagic) || bytes.HasPrefix(plain, []byte("{")) && json.Valid(plain) {
+		if isObject(plain) {
 			return plain, true
 		}
 	}
 	return nil, false
+}
+
+// isObject reports whether a value has a format in which API servers store objects.
+func isObject(value []byte) bool {
+	text, err := asJSON(value)
+	return bytes.HasPrefix(value, protobufMagic) || err == nil && bytes.HasPrefix(text, []byte("{")) && json.Valid(text)
 }
 
 // Cover reports whether an API server with these keys can read what is stored under a path. For a KMS plugin, only the

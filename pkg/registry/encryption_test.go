@@ -126,3 +126,17 @@ func TestParseKeysOfOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderNameOfTheConfiguration(t *testing.T) {
+	keys, err := registry.ParseKeys([]byte("apiVersion: v1\nkind: EncryptionConfig\nresources: [{providers: [aescbc: {keys: [{name: key1, secret: " + key + "}]}]}]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := base64.StdEncoding.DecodeString(made["aescbc"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, ok := keys.Decrypt("/registry/secrets/shop/password", append([]byte("k8s:enc:aescbc:v1:key1:"), data...)); !ok {
+		t.Error("its key does not decrypt")
+	}
+}

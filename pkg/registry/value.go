@@ -20,6 +20,8 @@ type Meta struct {
 var (
 	// protobufMagic starts every value in protobuf (k8s.io/apimachinery's pkg/runtime/serializer/protobuf).
 	protobufMagic = []byte("k8s\x00")
+	// cborMagic starts every value in CBOR (k8s.io/apimachinery's pkg/runtime/serializer/cbor).
+	cborMagic = []byte{0xd9, 0xd9, 0xf7}
 	// encryptedPrefix starts every encrypted value (k8s.io/apiserver's pkg/storage/value/encrypt).
 	encryptedPrefix = []byte("k8s:enc:")
 )
@@ -41,7 +43,7 @@ const (
 )
 
 // Peek reads a few fields of a stored value. The API server stores built-in types as protobuf, and custom resources as
-// JSON. The result doesn't refer to the memory of value.
+// JSON or CBOR. The result doesn't refer to the memory of value.
 func Peek(value []byte) Meta {
 	if bytes.HasPrefix(value, encryptedPrefix) {
 		return Meta{Encrypted: true}
@@ -49,8 +51,8 @@ func Peek(value []byte) Meta {
 	m, ok := Meta{Known: true}, false
 	if message, found := bytes.CutPrefix(value, protobufMagic); found {
 		ok = m.readProtobuf(message)
-	} else {
-		ok = m.readJSON(value)
+	} else if text, err := asJSON(value); err == nil {
+		ok = m.readJSON(text)
 	}
 	if !ok || m.Kind == "" {
 		return Meta{}
