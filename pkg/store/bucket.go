@@ -253,13 +253,21 @@ func (b *Bucket) open(ctx context.Context, key string, length int64) (io.ReadClo
 	return await(ctx, b.share, 0, func(func()) (io.ReadCloser, error) { return b.openReader(ctx, key, length) })
 }
 
-func (b *Bucket) openReader(ctx context.Context, key string, length int64) (io.ReadCloser, error) {
-	r, err := b.NewRangeReader(ctx, key, 0, length, nil)
+func (b *Bucket) newReader(ctx context.Context, key string, offset, length int64) (*blob.Reader, error) {
+	r, err := b.NewRangeReader(ctx, key, offset, length, nil)
 	if unreadable(err) {
 		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, b.explainObject(ctx, key, err))
+	}
+	return r, nil
+}
+
+func (b *Bucket) openReader(ctx context.Context, key string, length int64) (io.ReadCloser, error) {
+	r, err := b.newReader(ctx, key, 0, length)
+	if err != nil {
+		return nil, err
 	}
 	if b.share != nil {
 		size := min(r.Size()+1, 128<<10)

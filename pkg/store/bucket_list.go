@@ -130,21 +130,34 @@ func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
 // hasFile reports whether there is a file anywhere below dir. If it finds none, it returns the error of a folder that
 // it couldn't read.
 func hasFile(dir string) (bool, error) {
-	entries, failed := os.ReadDir(dir)
-	if errors.Is(failed, fs.ErrNotExist) {
+	folder, err := os.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	for _, entry := range entries {
-		if !entry.IsDir() {
-			return true, nil
-		}
-		has, err := hasFile(filepath.Join(dir, entry.Name()))
-		if has {
-			return true, nil
-		}
-		failed = cmp.Or(failed, err)
+	if err != nil {
+		return false, err
 	}
-	return false, failed
+	defer folder.Close() //nolint:errcheck // only read
+	var failed error
+	for {
+		entries, err := folder.ReadDir(16) // a timeline has a hundred thousand
+		for _, entry := range entries {
+			if !entry.IsDir() {
+				return true, nil
+			}
+			has, err := hasFile(filepath.Join(dir, entry.Name()))
+			if has {
+				return true, nil
+			}
+			failed = cmp.Or(failed, err)
+		}
+		if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
+			return false, failed
+		}
+		if err != nil {
+			return false, err
+		}
+	}
 }
 
 // checkFolder returns ErrNoBucket if the whole folder is gone, for example because a share is no longer mounted.

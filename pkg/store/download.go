@@ -21,7 +21,7 @@ type download struct {
 	ctx     context.Context // open's
 	bucket  *Bucket
 	key     string
-	length  int64 // as requested; -1 means all
+	length  int64 // the offset at which it ends; -1 means all
 	body    *blob.Reader
 	version string
 	size    int64 // of the object; 0 if the answer didn't say

@@ -2,17 +2,20 @@ package store
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ed25519"
+	"crypto/rsa"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
+	"golang.org/x/crypto/ssh"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 )
 
@@ -71,7 +74,7 @@ func ParseRecipients(texts []string) (list []age.Recipient, err error) {
 		if secret.In(text) {
 			return nil, fmt.Errorf("%w: recipient: that is a secret key: a recipient is the public one, age1…", ErrKeys)
 		}
-		more, err := parseRecipient(strings.TrimSpace(text))
+		more, err := parseRecipient(string(input.Unquote([]byte(text))))
 		if err != nil {
 			return nil, fmt.Errorf("%w: recipient %q: %w", ErrKeys, text, err)
 		}
@@ -93,7 +96,7 @@ func parseRecipient(text string) ([]age.Recipient, error) {
 		}
 		return []age.Recipient{one}, nil
 	}
-	content, err := os.ReadFile(text)
+	content, err := input.ReadLines(text)
 	if err != nil {
 		return nil, fmt.Errorf("it is not age1…, ssh-ed25519 …, ssh-rsa … or a file with such keys: %w", err)
 	}
@@ -126,6 +129,9 @@ func parsePublicKey(text string) (age.Recipient, error) {
 	if strings.HasPrefix(text, "AGE-SECRET-KEY-") || secret.In(text) {
 		return nil, errors.New("there is a secret key: a recipient is the public one, age1…")
 	}
+	if !strings.HasPrefix(text, "age1") { // age's error would show the line, which may be another program's secret
+		return nil, errors.New("it is not age1…, ssh-ed25519 … or ssh-rsa …")
+	}
 	if strings.HasPrefix(text, "age1pq1") {
 		return age.ParseHybridRecipient(text)
 	}
@@ -135,14 +141,14 @@ func parsePublicKey(text string) (age.Recipient, error) {
 var errNotFile = errors.New("that is the secret key itself: save it in a file, and pass the file's name")
 
 // ReadIdentities reads files with age's secret keys or ssh's private keys. passphrase is called for
-// a file of age keys that is itself encrypted; if it is nil, such a file is an error. Errors are
+// a file that is protected by one; if it is nil, such a file is an error. Errors are
 // ErrKeys.
 func ReadIdentities(paths []string, passphrase func(file string) (string, error)) (list []age.Identity, err error) {
 	for _, path := range paths {
 		if secret.In(path) {
 			return nil, fmt.Errorf("%w %s: %w", ErrIdentity, secret.Hidden, errNotFile)
 		}
-		content, err := os.ReadFile(path)
+		content, err := input.Read(path)
 		if err == nil {
 			var more []age.Identity
 			if more, err = parseIdentities(content, func() (string, error) { return ask(passphrase, path) }); err == nil {
@@ -163,19 +169,60 @@ func ask(passphrase func(string) (string, error), path string) (string, error) {
 }
 
 func parseIdentities(content []byte, passphrase func() (string, error)) ([]age.Identity, error) {
-	switch {
-	case bytes.HasPrefix(content, []byte("-----BEGIN AGE ENCRYPTED FILE-----")):
-		return openIdentities(armor.NewReader(bytes.NewReader(content)), passphrase)
-	case bytes.HasPrefix(content, []byte("age-encryption.org/")):
+	switch text := input.Lines(content); {
+	case bytes.HasPrefix(content, []byte("age-encryption.org/")): // not a text
 		return openIdentities(bytes.NewReader(content), passphrase)
-	case bytes.Contains(content, []byte("PRIVATE KEY-----")):
-		one, err := agessh.ParseIdentity(content)
+	case bytes.HasPrefix(text, []byte(armor.Header)):
+		return openIdentities(armor.NewReader(bytes.NewReader(text)), passphrase)
+	case bytes.Contains(text, []byte("PRIVATE KEY-----")):
+		one, err := parseSSHIdentity(text, passphrase)
 		if err != nil {
 			return nil, err
 		}
 		return []age.Identity{one}, nil
+	default:
+		return parseLines(string(text), parseAgeIdentity)
 	}
-	return age.ParseIdentities(bytes.NewReader(content))
+}
+
+// parseAgeIdentity has its own errors, because age's can show a part of the line.
+func parseAgeIdentity(line string) (age.Identity, error) {
+	switch list, err := age.ParseIdentities(strings.NewReader(line)); {
+	case err == nil:
+		return list[0], nil
+	case strings.HasPrefix(line, "AGE-SECRET-KEY-"):
+		return nil, errors.New("the key is cut off or mistyped")
+	case strings.HasPrefix(line, "age1"), strings.HasPrefix(line, "ssh-"):
+		return nil, errors.New("this is a public key, and the private one is needed")
+	}
+	return nil, errors.New("it is not a private key of age or SSH")
+}
+
+func parseSSHKey(text []byte, passphrase func() (string, error)) (crypto.PrivateKey, error) {
+	key, err := ssh.ParseRawPrivateKey(text)
+	if errors.As(err, new(*ssh.PassphraseMissingError)) {
+		var word string
+		if word, err = passphrase(); err == nil {
+			key, err = ssh.ParseRawPrivateKeyWithPassphrase(text, []byte(word))
+		}
+	}
+	return key, err
+}
+
+func parseSSHIdentity(text []byte, passphrase func() (string, error)) (age.Identity, error) {
+	key, err := parseSSHKey(text, passphrase)
+	if err != nil {
+		return nil, err
+	}
+	switch key := key.(type) {
+	case *ed25519.PrivateKey: // OpenSSH format
+		return agessh.NewEd25519Identity(*key)
+	case ed25519.PrivateKey: // PKCS #8
+		return agessh.NewEd25519Identity(key)
+	case *rsa.PrivateKey:
+		return agessh.NewRSAIdentity(key)
+	}
+	return nil, errors.New("it is neither an ed25519 nor an RSA key")
 }
 
 func openIdentities(r io.Reader, passphrase func() (string, error)) ([]age.Identity, error) {
@@ -191,5 +238,9 @@ func openIdentities(r io.Reader, passphrase func() (string, error)) ([]age.Ident
 	if err != nil {
 		return nil, err
 	}
-	return age.ParseIdentities(plain)
+	content, err := io.ReadAll(plain) // no larger than its file
+	if err != nil {
+		return nil, err
+	}
+	return parseLines(string(input.Lines(content)), parseAgeIdentity)
 }

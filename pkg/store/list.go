@@ -67,7 +67,7 @@ const maxInfo = 64 << 10
 // Contents lists the objects of a timeline. A base with a damaged .info is listed in Damaged; the
 // error is that of the store.
 func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
-	objects, err := a.bucket.objects(ctx, a.key(t.ID, ""))
+	objects, err := a.bucket.timelineObjects(ctx, a.key(t.ID, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -180,8 +180,16 @@ func (a *Archive) dataOf(ctx context.Context, timeline TimelineID, b Base, data 
 }
 
 func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]stored, infos []Mark) error {
-	for _, m := range infos {
+	type result struct {
+		Base
+		err error
+	}
+	read := func(ctx context.Context, m Mark) (result, error) {
 		b, err := a.readInfo(ctx, c.Timeline.ID, m)
+		return result{b, err}, nil
+	}
+	for one := range readAhead(ctx, infos, aheadSmall, func(Mark) int64 { return 0 }, read, func(result) {}) {
+		m, b, err := one.Mark, one.Base, one.err
 		var o stored
 		var there bool
 		if err == nil {
@@ -232,7 +240,11 @@ func (c *Contents) Without(bases []Mark, segments []Segment) *Contents {
 	rest := *c
 	rest.runs = nil
 	rest.Bases = slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return slices.Contains(bases, b.Mark) })
-	rest.Segments = slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return slices.Contains(segments, s) })
+	gone := make(map[Segment]bool, len(segments))
+	for _, s := range segments {
+		gone[s] = true
+	}
+	rest.Segments = slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return gone[s] })
 	return &rest
 }
 

@@ -6,12 +6,12 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -153,7 +153,7 @@ func ParseWriters(texts []string) (list []ed25519.PublicKey, err error) {
 		if secret.In(text) {
 			return nil, fmt.Errorf("%w %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrTrustedWriter, secret.Hidden)
 		}
-		more, err := parseWriter(strings.TrimSpace(text))
+		more, err := parseWriter(string(input.Unquote([]byte(text))))
 		if err != nil {
 			return nil, fmt.Errorf("%w %q: %w", ErrTrustedWriter, text, err)
 		}
@@ -166,7 +166,7 @@ func parseWriter(text string) ([]ed25519.PublicKey, error) {
 	if strings.HasPrefix(text, "ssh-") {
 		return parseLines(text, parseWriterKey)
 	}
-	content, err := os.ReadFile(text)
+	content, err := input.ReadLines(text)
 	if err != nil {
 		return nil, fmt.Errorf("it is not ssh-ed25519 … or a file with such keys: %w", err)
 	}
@@ -191,23 +191,26 @@ func parseWriterKey(line string) (ed25519.PublicKey, error) {
 
 // ReadSigner reads a writer's private key: ed25519, in the format of ssh-keygen or PKCS #8. It must
 // have no passphrase, because no one can type it for a continuous backup. Errors are ErrKeys.
-func ReadSigner(path string) (ed25519.PrivateKey, error) {
+func ReadSigner(path string) (ed25519.PrivateKey, error) { return ReadSignerWith(path, nil) }
+
+// ReadSignerWith is [ReadSigner] for a key that may have a passphrase. passphrase is as for [ReadIdentities].
+func ReadSignerWith(path string, passphrase func(file string) (string, error)) (ed25519.PrivateKey, error) {
 	if secret.In(path) {
 		return nil, fmt.Errorf("%w %s: %w", ErrSigner, secret.Hidden, errNotFile)
 	}
-	key, err := readSigner(path)
+	key, err := readSigner(path, passphrase)
 	if err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrSigner, path, err)
 	}
 	return key, nil
 }
 
-func readSigner(path string) (ed25519.PrivateKey, error) {
-	content, err := os.ReadFile(path)
+func readSigner(path string, passphrase func(string) (string, error)) (ed25519.PrivateKey, error) {
+	content, err := input.ReadLines(path)
 	if err != nil {
 		return nil, err
 	}
-	raw, err := ssh.ParseRawPrivateKey(content)
+	raw, err := parseSSHKey(content, func() (string, error) { return ask(passphrase, path) })
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,9 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 		}
 	}
 	if a.bucket.dir != "" {
-		_ = os.Remove(filepath.Join(a.bucket.dir, filepath.FromSlash(a.key(p.Timeline, "")))) // it stays if other files are in it
+		for _, folder := range []string{indexFolder, ""} {
+			_ = os.Remove(filepath.Join(a.bucket.dir, filepath.FromSlash(a.key(p.Timeline, folder)))) // it stays if other files are in it
+		}
 	}
 	return nil
 }
@@ -58,9 +60,13 @@ func (a *Archive) recordHoles(ctx context.Context, p *Pruning) error {
 	return a.replaceDocument(ctx, p.Timeline, prunedObject, mergeHoles(append(holes, p.Holes...)))
 }
 
-// removeRest deletes the segments, idle notes and leftovers of a Pruning.
+// removeRest deletes the segments with their indexes, and the idle notes and leftovers of a Pruning.
 func (a *Archive) removeRest(ctx context.Context, p *Pruning) error {
-	objects := append([]string{}, p.Data...)
+	objects, err := a.expiredIndexes(ctx, p)
+	if err != nil {
+		return err
+	}
+	objects = append(objects, p.Data...)
 	for _, s := range p.Segments {
 		objects = append(objects, s.object())
 	}

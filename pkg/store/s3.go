@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +24,8 @@ import (
 	"github.com/aws/smithy-go/logging"
 	gcaws "gocloud.dev/aws"
 	"gocloud.dev/blob/s3blob"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 )
 
 // fallbackRegion is used if nothing names a region. Most other servers accept it, and AWS answers with the right one.
@@ -143,7 +144,7 @@ func s3Roots(cfg aws.Config, access Access) (*x509.CertPool, error) {
 	if err != nil || path == "" {
 		return roots, err
 	}
-	bundle, err := os.ReadFile(path)
+	bundle, err := input.ReadLines(path)
 	if err != nil {
 		return nil, fmt.Errorf("read AWS_CA_BUNDLE: %w", err)
 	}

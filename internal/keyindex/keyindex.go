@@ -1,0 +1,180 @@
+// Package keyindex encodes which keys changed in which ranges of revisions. docs/archive-format.md describes the bytes.
+//
+// An index has hashes in place of keys. So it may name a range in which a key did not change, but never leaves one out.
+package keyindex
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+const (
+	// MaxParts is the number of segments that a writer completes in half an hour, the usual time between two bases.
+	MaxParts = 225
+	// maxEntries limits a Builder's memory to 16 MB, in pairs of a key and a part.
+	maxEntries = 2 << 20
+	// MaxSize limits an encoded index.
+	MaxSize = 4 << 20
+
+	version = 1
+)
+
+// ErrInvalid means that bytes are not an index of this version.
+var ErrInvalid = errors.New("invalid index")
+
+// Hash stands for a key.
+type Hash uint32
+
+// HashOf returns the hash of a key.
+func HashOf(key []byte) Hash {
+	sum := sha256.Sum256(key)
+	return Hash(binary.BigEndian.Uint32(sum[:]))
+}
+
+// Part is a range of revisions, and all keys that changed in it.
+type Part struct {
+	First, Last segment.Revision
+	keys        []Hash
+}
+
+// Add adds the next change, which must be valid.
+func (p *Part) Add(c segment.Change) {
+	if p.First == 0 {
+		p.First = c.Revision
+	}
+	p.Last = c.Revision
+	for _, event := range c.Events {
+		if len(p.keys) == cap(p.keys) { // most keys repeat
+			slices.Sort(p.keys)
+			p.keys = slices.Compact(p.keys)
+			p.keys = slices.Grow(p.keys, len(p.keys))
+		}
+		p.keys = append(p.keys, HashOf(event.Key()))
+	}
+}
+
+// Head says where an index belongs, and which parts it has.
+type Head struct {
+	Version       int              `json:"version"`
+	Timeline      string           `json:"timeline"`
+	KubeSystemUID string           `json:"kubeSystemUID,omitempty"`
+	Cluster       segment.ID       `json:"clusterID"`
+	First         segment.Revision `json:"first"`
+	Lengths       []int64          `json:"lengths"` // of the parts, in revisions
+}
+
+// Builder collects parts that follow one another. Its zero value is empty.
+type Builder struct {
+	first, last segment.Revision
+	lengths     []int64
+	entries     []uint64 // the hash, and then the number of the part
+}
+
+// Span returns the first and the last revision. They are 0 if b is empty.
+func (b *Builder) Span() (first, last segment.Revision) { return b.first, b.last }
+
+// Fits reports whether p can be added: b is empty, or has room and ends in or just before p.
+func (b *Builder) Fits(p Part) bool {
+	return b.last == 0 || p.First <= b.last+1 && p.Last > b.last && !b.Full() && len(b.entries)+len(p.keys) <= maxEntries
+}
+
+// Full reports whether b has all its parts.
+func (b *Builder) Full() bool { return len(b.lengths) == MaxParts }
+
+// Add adds a part that fits.
+func (b *Builder) Add(p Part) {
+	if b.last == 0 {
+		b.first, b.last = p.First, p.First-1
+	}
+	for _, key := range p.keys {
+		b.entries = append(b.entries, uint64(key)<<32|uint64(len(b.lengths)))
+	}
+	b.lengths, b.last = append(b.lengths, int64(p.Last-b.last)), p.Last
+}
+
+// Encode returns the index, for the place that head names.
+func (b *Builder) Encode(head Head) ([]byte, error) {
+	head.Version, head.First, head.Lengths = version, b.first, b.lengths
+	out, err := json.Marshal(head)
+	if err != nil {
+		return nil, err
+	}
+	out = append(out, '\n')
+	slices.Sort(b.entries)
+	b.entries = slices.Compact(b.entries)
+	for rest := b.entries; len(rest) > 0; {
+		count := 1
+		for count < len(rest) && rest[count]>>32 == rest[0]>>32 {
+			count++
+		}
+		out = append(binary.BigEndian.AppendUint32(out, uint32(rest[0]>>32)), byte(count))
+		before := byte(0)
+		for _, entry := range rest[:count] {
+			out, before = append(out, byte(entry)-before), byte(entry)
+		}
+		rest = rest[count:]
+	}
+	return out, nil
+}
+
+// Range is a range of revisions, including both ends.
+type Range struct{ First, Last segment.Revision }
+
+// Unchanged returns the head of an index, and the ranges in which a key certainly did not change, ascending. The index
+// must end at the revision last.
+func Unchanged(index []byte, last segment.Revision, key Hash) (head Head, ranges []Range, err error) {
+	line, entries, _ := bytes.Cut(index, []byte("\n"))
+	if len(line) > 16<<10 || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > MaxParts || head.First < 1 {
+		return head, nil, fmt.Errorf("%w: its first line", ErrInvalid)
+	}
+	changed, err := partsOf(entries, key)
+	if err != nil {
+		return head, nil, err
+	}
+	end := head.First - 1
+	for part, length := range head.Lengths {
+		if length < 1 || length > int64(last-end) {
+			return head, nil, fmt.Errorf("%w: a part has %d revisions", ErrInvalid, length)
+		}
+		first := end + 1
+		end += segment.Revision(length)
+		switch n := len(ranges); {
+		case changed[part]:
+		case n > 0 && ranges[n-1].Last+1 == first:
+			ranges[n-1].Last = end
+		default:
+			ranges = append(ranges, Range{first, end})
+		}
+	}
+	if end != last {
+		return head, nil, fmt.Errorf("%w: it ends at revision %d", ErrInvalid, end)
+	}
+	return head, ranges, nil
+}
+
+// partsOf returns for each part whether a key has changed in it.
+func partsOf(entries []byte, key Hash) (changed [256]bool, err error) {
+	const head = 5
+	for len(entries) > 0 {
+		if len(entries) < head || len(entries) < head+int(entries[4]) {
+			return changed, fmt.Errorf("%w: it is cut off", ErrInvalid)
+		}
+		steps := entries[head : head+int(entries[4])]
+		if Hash(binary.BigEndian.Uint32(entries)) == key {
+			part := byte(0)
+			for _, step := range steps {
+				part += step
+				changed[part] = true
+			}
+		}
+		entries = entries[head+len(steps):]
+	}
+	return changed, nil
+}
