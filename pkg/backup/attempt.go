@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,7 @@ type attempt struct {
 // stream returns.
 func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer) (*Report, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
+	a.catchUp(ctx)
 	meter := &meter{attempt: a, w: to(ctx), began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
 	for _, warning := range a.candidate.warnings {
@@ -49,6 +51,19 @@ func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer
 		return nil, cause // the guard's reason, or the caller's deadline
 	}
 	return report, err
+}
+
+// catchUp waits until the member has applied every write that the cluster has acknowledged. A snapshot has only what
+// its member has applied, and a linearizable read waits for the rest.
+func (a *attempt) catchUp(ctx context.Context) {
+	if a.candidate.withoutQuorum {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.options.Timeout)
+	defer cancel()
+	if err := a.candidate.Client.Health(ctx); err != nil && len(a.candidate.warnings) == 0 {
+		a.candidate.warnings = []string{fmt.Sprintf("the latest writes may be missing, because %s could not confirm that it has them (%v); to get them, back up another member with --from", a.candidate.Name, err)}
+	}
 }
 
 func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
@@ -78,6 +93,23 @@ func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
 		WithoutQuorum: a.candidate.withoutQuorum,
 		Warnings:      append(a.candidate.warnings, etcd.Expiring(a.candidate.Name, a.candidate.Client.Certificates(), time.Now())...),
 	}, nil
+}
+
+// formerMembers warns of members that the snapshot has, and the cluster doesn't. etcdctl 3.4 leaves those of the old
+// cluster in the database when it restores one (etcd issue 13196).
+func (a *attempt) formerMembers(ctx context.Context, stored []etcd.Member) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, a.options.Timeout)
+	defer cancel()
+	live, err := a.candidate.Client.Members(ctx)
+	if err != nil { // the snapshot itself is complete
+		return nil
+	}
+	for _, m := range stored {
+		if !slices.ContainsFunc(live, func(l etcd.Member) bool { return l.ID == m.ID }) {
+			warnings = append(warnings, fmt.Sprintf("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost", m.Name, m.ID))
+		}
+	}
+	return warnings
 }
 
 // meter counts and reports what is written to w, and knows how long the member has been silent. The

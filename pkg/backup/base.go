@@ -61,6 +61,9 @@ var errStore = errors.New("store base")
 
 // tryMember streams the base from one member, reads it back, and commits it.
 func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (*Report, error) {
+	if err := a.candidate.agreement.Err(); err != nil { // the changes may come from another member
+		return nil, fmt.Errorf("%w, so its snapshot can go only into a file", err)
+	}
 	// Ask the member that streams: another one may be ahead of it, and the base would lack the
 	// difference.
 	head, _, err := capture.Head(ctx, []etcd.Source{a.candidate.Source}, a.options.Timeout)
@@ -93,6 +96,7 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	if err != nil {
 		return nil, fmt.Errorf("look into the base: %w", err)
 	}
+	report.Warnings = append(report.Warnings, a.formerMembers(ctx, contents.File.Members)...)
 	info := b.info(report, contents)
 	info.StoredSize, info.StoredSHA256 = size, sum
 	if info.Last < mark.Revision {

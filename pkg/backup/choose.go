@@ -28,6 +28,7 @@ type candidate struct {
 	status etcd.Status
 	// Both describe the member when it was chosen; status is refreshed later.
 	withoutQuorum bool
+	agreement     etcd.Agreement
 	warnings      []string // reasons to doubt its snapshot
 }
 
@@ -35,16 +36,21 @@ type candidate struct {
 // Learners never give one; they count as failures only if no other member is left. With
 // options.From only that member is considered.
 func choose(ctx context.Context, sources []etcd.Source, options Options) (candidates []candidate, failures []Failure, err error) {
+	all := sources
 	if options.From != "" {
 		if sources, err = only(sources, options.From); err != nil {
 			return nil, nil, err
 		}
 	}
+	answers := askAll(ctx, sources, options)
+	compare(ctx, answers, all, options)
 	var learners []Failure
-	for _, answer := range askAll(ctx, sources, options) {
+	for _, answer := range answers {
 		switch {
 		case answer.err != nil:
 			failures = append(failures, Failure{answer.Name, answer.err})
+		case answer.agreement == etcd.Outvoted && options.From == "":
+			failures = append(failures, Failure{answer.Name, etcd.ErrOutvoted})
 		case answer.status.Learner:
 			learners = append(learners, Failure{answer.Name, errLearner})
 		default:
@@ -100,6 +106,31 @@ func askAll(ctx context.Context, sources []etcd.Source, options Options) []answe
 	return answers
 }
 
+// compare sets the agreement of the answers. Members that the user chose are compared with all others.
+func compare(ctx context.Context, answers []answer, all []etcd.Source, options Options) {
+	answered := slices.IndexFunc(answers, func(a answer) bool { return a.err == nil })
+	if answered < 0 {
+		return
+	}
+	if others := answers[answered].Others; options.From != "" || others != nil && len(others(ctx)) > 0 {
+		for i, a := range answers {
+			if at := slices.IndexFunc(all, func(s etcd.Source) bool { return s.Name == a.Name }); a.err == nil {
+				answers[i].agreement, answers[i].err = etcd.Check(ctx, all, at, options.Timeout)
+			}
+		}
+		return
+	}
+	statuses := make([]*etcd.Status, len(answers))
+	for i, a := range answers {
+		if a.err == nil {
+			statuses[i] = &a.status
+		}
+	}
+	for i, agreement := range etcd.Compare(ctx, all, statuses, options.Timeout) {
+		answers[i].agreement = agreement
+	}
+}
+
 // sameCluster returns an error if the members belong to different clusters.
 func sameCluster(candidates []candidate) error {
 	for _, c := range candidates {
@@ -133,7 +164,8 @@ func sameAuthority(sources []etcd.Source, failures []Failure, options Options) e
 }
 
 // rank sorts by how good a snapshot will be and how little it disturbs: members without a CORRUPT
-// alarm first, then those that know a leader, those in sync, followers before the leader (which has
+// alarm first, then those that know a leader, the highest revision if they all differ, those in sync,
+// followers before the leader (which has
 // the most to do), the smallest database (which is read for the shortest time), and the name.
 func rank(candidates []candidate) {
 	highest := highestIndex(candidates)
@@ -141,6 +173,7 @@ func rank(candidates []candidate) {
 		return cmp.Or(
 			falseFirst(a.corrupt(), b.corrupt()),
 			falseFirst(a.leaderless(), b.leaderless()),
+			cmp.Compare(b.disputedRevision(), a.disputedRevision()),
 			falseFirst(a.behind(highest), b.behind(highest)),
 			falseFirst(a.leads(), b.leads()),
 			cmp.Compare(a.status.DBSize, b.status.DBSize),
@@ -160,6 +193,10 @@ func highestIndex(candidates []candidate) (highest uint64) {
 // member is left.
 func (c candidate) warn(highest uint64) (warnings []string) {
 	switch {
+	case c.agreement == etcd.Outvoted:
+		warnings = append(warnings, c.Name+" has other data than the majority; to back up theirs, leave out --from")
+	case c.agreement == etcd.Disputed:
+		warnings = append(warnings, "the members have different data, and no majority agrees, so "+c.Name+"'s may be wrong; back up every member, one after the other, with --from")
 	case c.hasCorruptAlarm(c.status.MemberID):
 		warnings = append(warnings, c.Name+" has the alarm CORRUPT: its data differs from the other members'; back up another member, too, with --from")
 	case c.hasCorruptAlarm(0):
@@ -188,6 +225,14 @@ func (c candidate) leaderlessWarnings() []string {
 		"later writes that the other members acknowledged may be missing, and this member can't detect that: " +
 			"before you restore it, see if another member, or its data directory, has a higher revision; if the others still have a quorum, this snapshot is out of date",
 	}
+}
+
+// disputedRevision returns 0 unless no majority agrees.
+func (c candidate) disputedRevision() int64 {
+	if c.agreement != etcd.Disputed {
+		return 0
+	}
+	return c.status.Revision
 }
 
 func (c candidate) leads() bool { return c.status.Leader == c.status.MemberID }

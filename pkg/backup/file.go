@@ -132,11 +132,11 @@ func saveOnce(ctx context.Context, a *attempt, target *durable.File) (*Report, e
 	if err != nil {
 		return nil, err
 	}
-	contents, err := snapshot.Inspect(ctx, target.Temp(), sum.Sum32())
+	file, err := snapshot.InspectFile(ctx, target.Temp(), sum.Sum32())
 	if err != nil {
 		return nil, fmt.Errorf("inspect snapshot: %w", err)
 	}
-	report.Contents = &contents
+	report.Contents, report.Warnings = &file.Contents, append(report.Warnings, a.formerMembers(ctx, file.Members)...)
 	return report, nil
 }
 

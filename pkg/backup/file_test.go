@@ -6,11 +6,14 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,6 +31,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // testTimeout is long: only a failing test reaches it.
@@ -514,4 +518,60 @@ func TestOverwrite(t *testing.T) {
 	}
 	checkFile(t, report)
 	onlyFiles(t, dir, "s.db")
+}
+
+// A follower applies a write some time after the cluster has acknowledged it.
+func TestSnapshotHasEveryAcknowledgedWrite(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
+	sources, leader, follower := sourcesOf(cluster), cluster.Open(cluster.Leader()), cluster.Follower()
+	disk := cluster.Members[follower].Server.Server.Backend().BatchTx()
+	disk.LockOutsideApply()
+	written, saved := make(chan struct{}), make(chan struct{})
+	release := sync.OnceFunc(func() { close(written) })
+	var slow sync.WaitGroup
+	slow.Go(func() { // the follower's disk stands still, and then takes one request at a time
+		defer disk.Unlock()
+		for <-written; ; disk.LockOutsideApply() {
+			select {
+			case <-saved:
+				return
+			case <-time.After(30 * time.Millisecond):
+				disk.Unlock()
+			}
+		}
+	})
+	defer func() { release(); close(saved); slow.Wait() }()
+	for i := range 100 {
+		etcdtest.Put(t, leader.Raw(), "/late/"+strconv.Itoa(i), "x")
+	}
+	acknowledged, err := leader.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	release()
+	report, err := backup.SaveFile(timeout(t), sources[follower:follower+1], backup.Options{Path: filepath.Join(t.TempDir(), "snapshot.db"), Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if report.Contents.Revision != acknowledged.Revision || len(report.Warnings) > 0 {
+		t.Errorf("the snapshot ends at revision %d, want %d; warnings: %q", report.Contents.Revision, acknowledged.Revision, report.Warnings)
+	}
+}
+
+func TestUnconfirmedSnapshotWarns(t *testing.T) {
+	t.Parallel()
+	content := database(t)
+	sum := sha256.Sum256(content)
+	server := &etcdtest.Stub{
+		Messages: etcdtest.SnapshotMessages(content, sum[:]), ReadError: errors.New("leader changed"),
+		OnStatus: func() (*pb.StatusResponse, error) {
+			return &pb.StatusResponse{Header: &pb.ResponseHeader{ClusterId: 7, MemberId: 1}, Leader: 99}, nil
+		},
+	}
+	report, err := backup.WriteTo(timeout(t), []etcd.Source{{Name: "a", Client: server.Open(t, "a")}}, io.Discard, backup.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantWarnings(t, report, "the latest writes may be missing")
 }

@@ -181,6 +181,7 @@ func (s *session) follow(ctx context.Context) error {
 		s.up.decide(s.timeline, s.tip.before)
 	}
 	err := s.work(ctx, rec)
+	defer s.up.endIndex(ctx)
 	return s.finish(ctx, rec, err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -17,6 +18,7 @@ const maxSegment = 16 << 20
 type sealedBody struct {
 	file    *spoolFile
 	summary segment.Summary
+	keys    keyindex.Part
 }
 
 // recorder writes records into the bodies of segments.
@@ -42,6 +44,7 @@ type openBody struct {
 	sealed  io.WriteCloser
 	encoder *segment.Encoder
 	since   time.Time
+	keys    keyindex.Part
 }
 
 // take writes the next record. The errors segment.ErrTooLarge and ErrSpoolFull are final.
@@ -86,6 +89,7 @@ func (r *recorder) change(c segment.Change) error {
 		return err
 	}
 	r.changed = c.Revision
+	r.open.keys.Add(c)
 	if r.open.encoder.Size() >= maxSegment {
 		return r.finish()
 	}
@@ -126,7 +130,7 @@ func (r *recorder) finish() error {
 	if summary.Attestation.IsZero() {
 		summary.Attestation = r.last
 	}
-	r.done(sealedBody{open.file, summary})
+	r.done(sealedBody{open.file, summary, open.keys})
 	return nil
 }
 

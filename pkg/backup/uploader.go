@@ -25,6 +25,7 @@ type uploader struct {
 	identity segment.Identity
 	writer   segment.WriterID
 	notify   func(Notice)
+	indexer  *store.Indexer // nil before the first upload
 
 	mu       sync.Mutex
 	timeline store.TimelineID // empty until decide is called
@@ -109,6 +110,7 @@ func (u *uploader) drain(ctx context.Context) error {
 		size := body.file.size
 		body.file.close()
 		u.notify(Notice{Segment: &SegmentNotice{Summary: e.Summary, Writer: e.Writer, Bytes: size, Waiting: u.waiting()}})
+		u.index(ctx, timeline, body.keys)
 	}
 }
 

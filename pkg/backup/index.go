@@ -1,0 +1,32 @@
+package backup
+
+import (
+	"context"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// index adds the keys of an uploaded segment to the index.
+func (u *uploader) index(ctx context.Context, timeline store.TimelineID, keys keyindex.Part) {
+	if u.indexer == nil {
+		u.indexer = u.archive.NewIndexer(timeline, u.identity)
+	}
+	u.tryIndex(ctx, func(ctx context.Context) error { return u.indexer.Add(ctx, keys) })
+}
+
+// endIndex stores the index of the last segments.
+func (u *uploader) endIndex(ctx context.Context) {
+	if u.indexer != nil {
+		u.tryIndex(ctx, u.indexer.Flush)
+	}
+}
+
+// tryIndex gives an index one short try, because no change may wait for it. It goes on for that long after ctx has ended.
+func (u *uploader) tryIndex(ctx context.Context, put func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
+	if err := put(ctx); err != nil {
+		u.notify(Notice{Warning: "an index was not stored, so history is slower for that time; no change is lost: " + err.Error()})
+	}
+}
