@@ -13,7 +13,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -25,15 +25,15 @@ func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 	if err := CheckBaseSpace(b, filepath.Dir(file.Name())); err != nil {
 		return nil, err
 	}
-	r, err := a.OpenBase(ctx, timeline, b)
+	r, err := a.ReadBase(ctx, timeline, b)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close() //nolint:errcheck // reading it to its end has checked it
-	if err := durable.Copy(ctx, file, r); err != nil {
+	if err := pipeline.Copy(ctx, r, file); err != nil {
 		return nil, err
 	}
-	s, err := snapshot.OpenFile(ctx, file, b.Info.SHA256) // OpenBase has compared the sha256 while it was read
+	s, err := snapshot.OpenFile(ctx, file, b.Info.SHA256) // ReadBase has compared the sha256 while it was read
 	if err == nil && segment.Revision(s.Contents.Revision) != b.Info.Last {
 		err = fmt.Errorf("%w: it ends at revision %d, but its .info file says %d", store.ErrDamaged, s.Contents.Revision, b.Info.Last)
 	}

@@ -95,9 +95,15 @@ func readIdentity(path string) (identity, error) {
 // edit turns the copy of a snapshot into the database of the new cluster, in one transaction. Its
 // pages were checked when the snapshot was opened.
 func edit(path string, plan *Plan, id identity) error {
-	db, err := bolt.Open(path, 0o600, &bolt.Options{
-		NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
-	})
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(plan.Snapshot.ListFreePages(file), file.Close()); err != nil {
+		return err
+	}
+	// The list stays for verifyLog, which drops it as etcd does.
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistArrayType})
 	if err != nil {
 		return err
 	}
@@ -193,18 +199,23 @@ func bump(tx *bolt.Tx, revision int64) error {
 	return tx.Bucket(schema.Meta.Name()).Put(schema.ScheduledCompactKeyName, revisionKey(revision))
 }
 
-// prove reads back what was built. Up to the snapshot's revision each member must have the
-// snapshot's HashKV, with the record of the bump as the only one above it, and its log must match
-// its database.
+// prove reads back what was built. Up to the snapshot's revision the first member must have the snapshot's HashKV, with
+// the record of the bump as the only one above it. The others must have the same bytes. Each log must match its database.
 func (b *builder) prove(ctx context.Context) error {
-	for _, w := range b.works {
+	first := b.works[0]
+	for _, w := range slices.Backward(b.works) { // the first one last, because verifyLog commits to a database
 		b.onStep("read back and prove " + w.target.Name)
+		if w.dir != first.dir {
+			if err := sameFile(ctx, first.database(), w.database()); err != nil {
+				return fmt.Errorf("prove %s: %w", w.target.Name, err)
+			}
+		}
 		if err := verifyLog(w.dir); err != nil {
 			return fmt.Errorf("verify %s: %w", w.target.Name, err)
 		}
-		if err := proveDatabase(ctx, w.database(), b.plan); err != nil {
-			return fmt.Errorf("prove %s: %w", w.target.Name, err)
-		}
+	}
+	if err := proveDatabase(ctx, first.database(), b.plan); err != nil {
+		return fmt.Errorf("prove %s: %w", first.target.Name, err)
 	}
 	b.proven = true
 	return nil
@@ -238,7 +249,7 @@ func proveDatabase(ctx context.Context, path string, plan *Plan) error {
 		return fmt.Errorf("its revision is %d, and should be %d", d.Revision, plan.NewRevision)
 	}
 	want := plan.Snapshot.Contents
-	got, err := d.ContentsAt(ctx, want.Revision, want.CompactRevision) // as before the bump
+	hashKV, found, err := d.HashKVAs(ctx, &plan.Snapshot) // as before the bump
 	if err != nil {
 		return err
 	}
@@ -246,8 +257,8 @@ func proveDatabase(ctx context.Context, path string, plan *Plan) error {
 	if plan.Bump > 0 {
 		records++
 	}
-	if got.HashKV != want.HashKV || got.Records != records {
-		return fmt.Errorf("its HashKV is %d with %d records, and should be %d with %d", got.HashKV, got.Records, want.HashKV, records)
+	if hashKV != want.HashKV || found != records {
+		return fmt.Errorf("its HashKV is %d with %d records, and should be %d with %d", hashKV, found, want.HashKV, records)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ type Loss struct {
 	first, last segment.Revision
 	revisions   int
 	keys        map[string]keyLoss
+	prefixes    registry.Prefixes
 }
 
 // keyLoss is what happened to one key.
@@ -59,6 +61,18 @@ func (l *Loss) Add(c segment.Change) error {
 	return nil
 }
 
+// AddDifference adds a key that differs between the restored moment and the end, if the changes in between are not
+// known. value is the last one that the key had.
+func (l *Loss) AddDifference(key string, value []byte, existed, exists bool) {
+	kv := &mvccpb.KeyValue{Key: []byte(key), Value: value, Version: 1}
+	if existed {
+		kv.Version++
+	}
+	if l.add(kv, false); !exists {
+		l.add(kv, true)
+	}
+}
+
 func keyValues(c segment.Change) ([]*mvccpb.KeyValue, error) {
 	kvs := make([]*mvccpb.KeyValue, len(c.Events))
 	for i, event := range c.Events {
@@ -78,6 +92,7 @@ func (l *Loss) add(kv *mvccpb.KeyValue, tombstone bool) {
 	}
 	k, touched := l.keys[string(kv.Key)]
 	if !touched {
+		l.prefixes.Learn(string(kv.Key))
 		k.existed = tombstone || kv.Version > 1
 	}
 	k.exists = !tombstone
@@ -92,9 +107,7 @@ func (l *Loss) add(kv *mvccpb.KeyValue, tombstone bool) {
 
 // inspect keeps what Report needs from a value.
 func (k *keyLoss) inspect(kv *mvccpb.KeyValue) {
-	object, ok := registry.ParseKey(kv.Key)
-	service := object.ResourceName() == "services"
-	if !ok || k.existed && !service {
+	if service := bytes.Contains(kv.Key, []byte("/services/specs/")); k.existed && !service { // its prefix may not be known yet
 		return
 	}
 	m := registry.Peek(kv.Value)
@@ -190,7 +203,7 @@ func (l *Loss) Report(limit int) LossReport {
 	r := LossReport{First: int64(l.first), Last: int64(l.last), Revisions: l.revisions, Resources: []LossCount{}}
 	counts := map[string]*LossCount{}
 	for key, k := range l.keys {
-		object, ok := registry.ParseKey([]byte(key))
+		object, ok := l.prefixes.Parse(key)
 		resource := object.ResourceName()
 		if !ok {
 			resource = firstSegment(key)

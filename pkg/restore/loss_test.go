@@ -382,3 +382,14 @@ func (m *lossModel) want(before map[string]bool) []LossCount {
 	}
 	return []LossCount{c}
 }
+
+func TestLossWithAnotherPrefix(t *testing.T) {
+	t.Parallel()
+	report := lossOf(t,
+		[]lossEvent{put("/a/b/services/specs/shop/web", 1, storedService(t, corev1.ServiceTypeLoadBalancer))},
+		[]lossEvent{put("/a/b/masterleases/10.0.0.1", 2)},
+	).Report(-1)
+	if len(report.Outside) != 1 || report.Outside[0].Object.String() != "services shop/web" {
+		t.Errorf("%+v", report)
+	}
+}

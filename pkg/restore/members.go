@@ -123,8 +123,14 @@ func checkVacant(dir string) error {
 			return fmt.Errorf("%s %w, and is not a directory", dir, ErrExists)
 		}
 		return err
-	case len(entries) > 0:
+	case slices.ContainsFunc(entries, isContent):
 		return fmt.Errorf("%s %w, and is not empty", dir, ErrExists)
 	}
 	return nil
+}
+
+// isContent is false for what a new volume has, and for our own temporary files: NFS and Windows show those by name.
+func isContent(e fs.DirEntry) bool {
+	name := e.Name()
+	return name != "lost+found" && name != ".snapshot" && !strings.HasPrefix(name, ".nfs") && !strings.HasPrefix(name, ".kubectl-etcd-")
 }

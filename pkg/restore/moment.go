@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -83,11 +82,11 @@ func SnapshotAtInPlace(ctx context.Context, base *snapshot.File, revision int64,
 	return replayTo(ctx, base, revision, changes, file)
 }
 
-// replayTo changes the base's database in file to the state at a revision.
+// replayTo changes the base's database in file to the snapshot of a revision.
 func replayTo(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	m := &Moment{Revision: revision, Base: base.Contents.Revision}
-	if err := m.write(ctx, file, floor(base), LeaveRoom(changes, filepath.Dir(file.Name()))); err != nil {
-		return nil, fmt.Errorf("write revision %d: %w", revision, err)
+	m, err := replay(ctx, base, revision, changes, file)
+	if err != nil {
+		return nil, err
 	}
 	return m, snapshot.Seal(ctx, file)
 }
@@ -99,12 +98,7 @@ func LeaveRoom(changes Changes, dir string) Changes {
 	size := int64(0)                          // since the last check
 	return func() (segment.Record, error) {
 		record, err := changes()
-		size += 64 // each record and each event takes some space
-		if change, ok := record.(segment.Change); ok {
-			for _, event := range change.Events {
-				size += int64(len(event.Record)) + 64
-			}
-		}
+		size += sizeOf(record)
 		if err == nil && size > every {
 			size, err = 0, checkFree(ErrNoScratchSpace, "the next part of the changes", size+reserve, dir)
 		}

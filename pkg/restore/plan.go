@@ -50,6 +50,8 @@ type Options struct {
 	// Token is the value of --initial-cluster-token; empty means a new, unique one. Members that
 	// are built by separate plans find each other only if they have the same token.
 	Token string
+	// Consume lets Run make the temporary file that the snapshot is in a member's database, if it is on that disk.
+	Consume bool
 }
 
 // Plan is what Run will do.
@@ -65,6 +67,8 @@ type Plan struct {
 	ScratchDir    string        `json:"scratchDir,omitempty"`
 	Warnings      []string      `json:"warnings,omitempty"`
 	DiskBytes     int64         `json:"diskBytes"` // peak space needed across all disks
+
+	consume bool
 }
 
 // NewPlan plans a restore. It changes nothing, and only checks whether the targets exist. Errors wrap ErrExists or
@@ -72,7 +76,7 @@ type Plan struct {
 func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	p := &Plan{
 		Snapshot: *file, ClearAlarms: options.ClearAlarms, ScratchDir: options.ScratchDir,
-		Token: options.Token, Warnings: append([]string(nil), file.Warnings...),
+		Token: options.Token, Warnings: append([]string(nil), file.Warnings...), consume: options.Consume && options.ScratchDir == "",
 	}
 	if p.Token == "" {
 		p.Token = NewToken()

@@ -24,6 +24,8 @@ type Proof struct {
 	Reason string `json:"reason,omitempty"` // why it is not proven
 }
 
+const noHashes = "the archive has none up to this revision"
+
 // ErrHash means that a snapshot's hash differs from that of its source.
 var ErrHash = errors.New("the restored data differs from the original")
 
@@ -38,7 +40,7 @@ func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int
 	if err != nil {
 		return nil, err
 	}
-	proof := &Proof{Voters: voters, Reason: "the archive has none up to this revision"}
+	proof := &Proof{Voters: voters, Reason: noHashes}
 	for _, group := range groupHashes(hashes) {
 		hash := group[0]
 		for _, other := range group[1:] {

@@ -30,8 +30,8 @@ type Built struct {
 // Run carries out the plan. If it fails or ctx ends, it removes everything that it created.
 //
 // Each member is built in its own directory next to the target. The database is copied from the
-// snapshot, whose sha256 is checked at the same time. The result is read back, and its HashKV
-// compared with the snapshot's. Then all directories are renamed into place. onStep is called with
+// snapshot, whose sha256 is checked at the same time. The result is read back, and its HashKV compared with the
+// snapshot's. Further members get the same bytes. Then all directories are renamed into place. onStep is called with
 // the name of each step; it may be nil.
 func Run(ctx context.Context, plan *Plan, onStep func(string)) (report *Report, err error) {
 	started := time.Now()
@@ -131,8 +131,8 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := NewFile(first, func(f *os.File) error { return b.plan.Snapshot.CopyDatabase(ctx, f) }); err != nil {
-		return fmt.Errorf("copy the snapshot: %w", err)
+	if err := b.takeSnapshot(ctx, first); err != nil {
+		return err
 	}
 	if err := edit(first, b.plan, identity); err != nil {
 		return fmt.Errorf("prepare the database: %w", err)
@@ -142,9 +142,27 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 			continue
 		}
 		b.onStep("copy the database to " + w.target.Name)
-		if err := NewFile(w.database(), func(f *os.File) error { return copyFile(ctx, first, f) }); err != nil {
+		if err := newDatabase(w.database(), func(f *os.File) error { return cloneFile(ctx, first, f) }); err != nil {
 			return fmt.Errorf("copy the database to %s: %w", w.target.Name, err)
 		}
+	}
+	return nil
+}
+
+// takeSnapshot puts the snapshot's database at path.
+func (b *builder) takeSnapshot(ctx context.Context, path string) error {
+	if b.plan.consume {
+		if err := b.plan.Snapshot.MoveDatabase(path); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+		copying := *b.plan
+		copying.consume = false
+		if err := checkSpace(&copying); err != nil {
+			return err
+		}
+	}
+	if err := newDatabase(path, func(f *os.File) error { return b.plan.Snapshot.CopyDatabase(ctx, f) }); err != nil {
+		return fmt.Errorf("copy the snapshot: %w", err)
 	}
 	return nil
 }
@@ -155,6 +173,11 @@ func (b *builder) publish(ctx context.Context) error {
 	for _, w := range b.works {
 		if err := makePrivate(w.dir); err != nil {
 			return err
+		}
+		if w.inside {
+			if err := inheritOwner(w.dir); err != nil {
+				return err
+			}
 		}
 		if err := durable.SyncTree(w.dir); err != nil {
 			return err
@@ -169,6 +192,9 @@ func (b *builder) publish(ctx context.Context) error {
 		}
 	}
 	for _, w := range b.works {
+		if w.inside { // its parent has not changed, and may be read-only
+			continue
+		}
 		if err := durable.SyncDir(filepath.Dir(w.target.Dir)); err != nil {
 			return err
 		}

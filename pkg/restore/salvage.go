@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-semver/semver"
@@ -29,6 +32,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -39,6 +43,8 @@ var (
 	ErrRunning = errors.New("an etcd runs on this data directory")
 	// ErrNoLog means that the write-ahead log can't be read, or doesn't continue from the database.
 	ErrNoLog = errors.New("the write-ahead log of this data directory can't be used")
+	// ErrDatabase comes with snapshot.ErrDamaged if it is the database of a data directory that is damaged.
+	ErrDatabase = errors.New("nothing could be saved from its database")
 )
 
 // Salvaged describes what Salvage found in a data directory.
@@ -51,6 +57,14 @@ type Salvaged struct {
 	Beyond int `json:"beyondCommit"`
 	// Left counts the entries that were not applied because they are after the wanted revision.
 	Left int `json:"left,omitempty"`
+	// Loss says which writes could not be saved, and Doubt which values may be damaged. Both are usually empty.
+	Loss  string `json:"loss,omitempty"`
+	Doubt string `json:"doubt,omitempty"`
+}
+
+// Warnings returns those of Loss and Doubt that are not empty.
+func (s *Salvaged) Warnings() []string {
+	return slices.DeleteFunc([]string{s.Loss, s.Doubt}, func(text string) bool { return text == "" })
 }
 
 // Salvage writes a snapshot of a data directory into a new file: its database, with its write-ahead
@@ -61,18 +75,25 @@ type Salvaged struct {
 // --force-new-cluster stops there and loses writes). It needs as much memory as the log since the
 // last raft snapshot. If it fails, it leaves no file.
 func Salvage(ctx context.Context, dataDir string, revision int64, path string) (*Salvaged, error) {
-	database := filepath.Join(dataDir, "member", "snap", "db")
-	if err := checkStopped(database); err != nil {
+	return SalvageWithLog(ctx, dataDir, "", revision, path)
+}
+
+// SalvageWithLog is [Salvage] for a member whose log is in logDir, as with etcd's --wal-dir. Empty means the usual place.
+func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64, path string) (*Salvaged, error) {
+	database := filepath.Join(snapshot.MemberDir(dataDir), "snap", "db")
+	if err := checkStopped(ctx, database); err != nil {
 		return nil, fmt.Errorf("salvage %s: %w", dataDir, err)
 	}
 	var s *Salvaged
 	err := NewFile(path, func(file *os.File) (err error) {
-		if err := copyFile(ctx, database, file); err != nil {
+		doubts, err := copyChecked(ctx, database, file)
+		if err != nil {
 			return err
 		}
-		if s, err = applyLog(ctx, filepath.Join(dataDir, "member", "wal"), revision, path); err != nil {
+		if s, err = applyLog(ctx, dataDir, cmp.Or(logDir, filepath.Join(snapshot.MemberDir(dataDir), "wal")), revision, path); err != nil {
 			return err
 		}
+		s.Doubt = strings.Join(doubts, "; ")
 		if revision != 0 && s.Revision > revision {
 			if err := s.rewind(ctx, file, revision); err != nil {
 				return err
@@ -84,6 +105,36 @@ func Salvage(ctx context.Context, dataDir string, revision int64, path string) (
 		return nil, fmt.Errorf("salvage %s: %w", dataDir, err)
 	}
 	return s, nil
+}
+
+// copyChecked copies a database, and checks the copy, so that bbolt may open it.
+func copyChecked(ctx context.Context, database string, to *os.File) (warnings []string, err error) {
+	if err := copyFile(ctx, database, to); err != nil {
+		return nil, err
+	}
+	info, err := to.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if warnings, err = snapshot.Check(ctx, to, info.Size()); err != nil {
+		return nil, damagedDatabase(err)
+	}
+	return warnings, nil
+}
+
+// damagedDatabase adds ErrDatabase to an error that is about a database's content.
+func damagedDatabase(err error) error {
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return fmt.Errorf("%w: %w", ErrDatabase, err)
+	}
+	return err
+}
+
+// survive turns a panic into an error of this kind. etcd's code panics if it can't decode something. Defer it.
+func survive(err *error, kind error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("%w: etcd's own code fails on it: %v", kind, cause)
+	}
 }
 
 // rewind removes what the database itself has after a revision.
@@ -106,9 +157,9 @@ func (s *Salvaged) rewind(ctx context.Context, file *os.File, revision int64) er
 }
 
 // checkStopped returns ErrRunning if an etcd has locked the database.
-func checkStopped(database string) error {
-	if _, err := os.Stat(database); err != nil {
-		return err
+func checkStopped(ctx context.Context, database string) error {
+	if _, err := snapshot.ReadDataDir(ctx, database); err != nil { // checks the pages that bbolt reads below
+		return damagedDatabase(err)
 	}
 	db, err := bolt.Open(database, 0o400, &bolt.Options{ReadOnly: true, Timeout: 200 * time.Millisecond})
 	switch {
@@ -120,12 +171,13 @@ func checkStopped(database string) error {
 	return db.Close()
 }
 
-// readLog returns the log from the last raft snapshot that the database includes.
-func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftpb.Entry, err error) {
+// readLog returns the log from the last raft snapshot that the database includes, and its last index.
+func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftpb.Entry, end uint64, err error) {
+	defer survive(&err, ErrNoLog)
 	log := zap.NewNop()
 	snapshots, err := wal.ValidSnapshotEntries(log, dir)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrNoLog, err)
+		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
 	var from *walpb.Snapshot
 	for _, s := range snapshots {
@@ -134,21 +186,28 @@ func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftp
 		}
 	}
 	if from == nil {
-		return nil, nil, fmt.Errorf("%w: the database has applied raft index %d, and the log begins after it", ErrNoLog, index)
+		return nil, nil, 0, fmt.Errorf("%w: the database has applied raft index %d, and the log begins after it", ErrNoLog, index)
 	}
 	w, err := wal.OpenForRead(log, dir, from)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrNoLog, err)
+		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
 	_, hard, entries, err = w.ReadAll() // this also closes the files of a log opened for reading
-	return hard, entries, err
+	if err != nil {
+		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
+	}
+	return hard, entries, from.GetIndex() + uint64(len(entries)), nil
 }
 
 // LogEnd returns the raft term and index of the last entry in a data directory's write-ahead log. Of two members, the
 // one with the higher term, or else the higher index, has every committed entry that the other has.
 func LogEnd(dataDir string) (term, index uint64, err error) {
-	dir := filepath.Join(dataDir, "member", "wal")
-	_, entries, err := readLog(dir, math.MaxUint64)
+	return LogEndIn(filepath.Join(dataDir, "member", "wal"))
+}
+
+// LogEndIn is [LogEnd] for the folder of the log.
+func LogEndIn(dir string) (term, index uint64, err error) {
+	_, entries, _, err := readLog(dir, math.MaxUint64)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -173,7 +232,7 @@ type applier struct {
 }
 
 func newApplier(path string) (*applier, error) {
-	log := zap.NewNop()
+	log := zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic)) // instead of ending the process
 	a := &applier{index: cindex.NewConsistentIndex(nil)}
 	config := backend.DefaultBackendConfig(log)
 	config.Path, config.UnsafeNoFsync, config.BatchInterval = path, true, time.Hour
@@ -226,20 +285,29 @@ func (noRaft) Term() uint64           { return 1 }
 func (noRaft) ForceSnapshot()         {}
 
 // applyLog applies the log entries that the database doesn't have yet.
-func applyLog(ctx context.Context, dir string, until int64, path string) (_ *Salvaged, err error) {
+func applyLog(ctx context.Context, dataDir, logDir string, until int64, path string) (_ *Salvaged, err error) {
+	defer survive(&err, damagedDatabase(snapshot.ErrDamaged))
 	a, err := newApplier(path)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, a.close()) }()
+	s, err := a.applyLog(ctx, dataDir, logDir, until)
+	return s, errors.Join(err, a.close()) // not deferred: after a panic, it could wait for a lock for ever
+}
+
+func (a *applier) applyLog(ctx context.Context, dataDir, logDir string, until int64) (*Salvaged, error) {
 	s := &Salvaged{Database: a.kv.Rev()}
 	if s.Revision = s.Database; until != 0 && until < s.Database {
 		return s, nil // the log has only later revisions
 	}
 	applied := a.index.ConsistentIndex()
-	hard, entries, err := readLog(dir, applied)
+	hard, entries, end, err := readLog(logDir, applied)
 	if err != nil {
 		return nil, err
+	}
+	loss, err := logLoss(dataDir, logDir, applied, end)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
 	for _, entry := range entries {
 		if err := ctx.Err(); err != nil {
@@ -261,6 +329,9 @@ func applyLog(ctx context.Context, dir string, until int64, path string) (_ *Sal
 	s.Revision = a.kv.Rev()
 	if until != 0 && s.Revision != until {
 		return nil, fmt.Errorf("%w: the log goes to revision %d", ErrNotCaptured, s.Revision)
+	}
+	if loss != "" && until == 0 {
+		s.Loss = fmt.Sprintf("everything up to revision %d was saved, but not the writes after it: the write-ahead log %s; another member may have them", s.Revision, loss)
 	}
 	return s, nil
 }

@@ -31,12 +31,31 @@ func checkSpace(plan *Plan) error {
 			return err
 		}
 	}
-	for _, target := range plan.Build {
-		if err := add(target.Dir, plan.memberBytes()); err != nil {
+	for i, target := range plan.Build {
+		bytes := plan.memberBytes()
+		if i == 0 && plan.consume {
+			bytes -= plan.Snapshot.Size
+		}
+		if err := add(target.Dir, bytes); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// CheckRoom returns ErrNoSpace unless dir has room for size bytes of what, and for the log of an etcd on the same disk.
+func CheckRoom(what string, size int64, dir string) error {
+	return checkFree(ErrNoSpace, what, size+walBytes, dir)
+}
+
+// WorkDir returns the folder for the temporary files of a restore into target. It is on the target's disk, even if the
+// target is a mounted volume.
+func WorkDir(target string) string {
+	dir, _ := existing(target) // the plan reports a target that can't be used
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return filepath.Dir(dir)
+	}
+	return dir
 }
 
 // existing returns dir, or the nearest directory above it that exists.

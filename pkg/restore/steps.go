@@ -17,6 +17,7 @@ type StepOptions struct {
 	ManifestDir string // of static pods: /etc/kubernetes/manifests
 	Manifest    string // file name of etcd's manifest without .yaml: etcd
 	DataDir     string // of etcd: /var/lib/etcd
+	LogDir      string // of etcd's --wal-dir; empty if the log is in DataDir
 	// DataDirFlag is the value of --data-dir on etcd's command line. It distinguishes this etcd
 	// from others on the same node, which are left alone. If it is empty, the steps wait until
 	// every etcd on the node has stopped.
@@ -77,7 +78,11 @@ func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
 		old:   o.DataDir + "/member.old-" + plan.Token,
 		held:  path.Dir(o.ManifestDir) + "/manifests.held",
 	}
-	steps := []runbook.Step{w.copy(), w.stop(), w.stopped(), w.swap(), w.startEtcd(), w.serving(), w.firstAPI(), w.look()}
+	steps := []runbook.Step{w.copy(), w.stop(), w.stopped(), w.swap()}
+	if o.LogDir != "" {
+		steps = append(steps, w.swapLog())
+	}
+	steps = append(steps, w.startEtcd(), w.serving(), w.firstAPI(), w.look())
 	if len(w.nodes) > 1 {
 		steps = append(steps, w.otherAPIs())
 	}
@@ -182,6 +187,24 @@ func (w stepBuilder) swap() runbook.Step {
 			fmt.Sprintf("test ! -e %s && test -e %s && test -f %s && echo switched", fresh, old, command.Quote(w.DataDir+"/member/snap/db")),
 		},
 		Why:   "The new data gets the owner, mode and SELinux label of the old. The old data stays next to it: to go back, stop everything again, and swap the two directories on every node.",
+		Check: "The last command prints \"switched\".",
+	})
+}
+
+// swapLog copies the new log from the data directory to LogDir, which may be another disk. The old log is kept with the
+// old data. Like swap, it is safe to repeat, and does nothing before swap is done.
+func (w stepBuilder) swapLog() runbook.Step {
+	log, inData := command.Quote(w.LogDir), command.Quote(w.DataDir+"/member/wal")
+	kept, copied := command.Quote(w.old+"/old-wal"), command.Quote(w.old+"/new-wal")
+	swapped := fmt.Sprintf("test ! -e %s && test -e %s", command.Quote(w.fresh), command.Quote(w.old))
+	return w.everywhere(runbook.Step{
+		ID: "swap-log", Title: "Replace the write-ahead log in --wal-dir",
+		Commands: []string{
+			fmt.Sprintf("test -e %[1]s || { %[2]s && mkdir -p %[3]s && rm -rf %[1]s.part && cp -a %[3]s/. %[1]s.part && sync && mv -T %[1]s.part %[1]s; }", kept, swapped, log),
+			fmt.Sprintf("test -e %[1]s || { test -e %[2]s && rm -f %[3]s/*.wal %[3]s/*.tmp && cp -a %[4]s/. %[3]s && sync && mv -T %[4]s %[1]s; }", copied, kept, log, inData),
+			fmt.Sprintf("test -e %s && echo switched", copied),
+		},
+		Why:   "etcd reads its log only there, and doesn't start if it belongs to other data. To go back, copy it back from old-wal in the old data.",
 		Check: "The last command prints \"switched\".",
 	})
 }

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
@@ -323,4 +324,23 @@ func waitsFor(t *testing.T, command string, flag ...string) bool {
 		_ = etcd.Wait()
 	}()
 	return exec.Command("sh", "-c", strings.Replace(command, "timeout 180", "timeout 2", 1)).Run() != nil
+}
+
+// The steps are repeated, as after an interruption.
+func TestNextStepsReplaceALogApart(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
+	plan, node := kubeadmPlan(t), t.TempDir()
+	steps := NextSteps(plan, StepOptions{DataDir: node + "/data", LogDir: node + "/log"})
+	fresh, old := node+"/data/member.new-"+plan.Token, node+"/data/member.old-"+plan.Token
+	shell(t, fmt.Sprintf("mkdir -p %[1]s/log %[1]s/data/member/snap %[2]s/snap %[2]s/wal && touch %[1]s/log/old.wal %[2]s/wal/new.wal %[2]s/snap/db", node, fresh))
+	for _, step := range slices.Concat(steps, steps) {
+		if strings.HasPrefix(step.ID, "swap") {
+			for _, line := range step.Commands {
+				shell(t, line)
+			}
+		}
+	}
+	if now, kept := list(t, node+"/log"), list(t, old+"/old-wal"); fmt.Sprint(now, kept) != "[new.wal] [old.wal]" {
+		t.Errorf("the log has %v, and the old data %v", now, kept)
+	}
 }
