@@ -32,6 +32,9 @@ type Options struct {
 
 	// AllMembers also opens the members that those at Endpoints list, at their client URLs.
 	AllMembers bool
+	// AskOthers is AllMembers, but only if the client URLs can be reached from here. Behind a tunnel, a member that
+	// doesn't answer there may still be running.
+	AskOthers bool
 
 	// Which clusters to open, of those in Kubernetes or on the node.
 	Name      string // NAME or NAMESPACE/NAME; by default all clusters
@@ -89,6 +92,7 @@ type Cluster struct {
 	Notes            []string               // what could not be read, and why
 
 	refused     refusals
+	others      *others // nil unless it was opened by Endpoints
 	closeRelays []func() error
 	notice      func(string)
 }
@@ -156,6 +160,7 @@ func (o *opener) openEach(found []discover.Cluster, member func(discover.Pod) *M
 				c.Members = append(c.Members, m)
 			}
 		}
+		c.notice = o.Notice
 		clusters = append(clusters, c)
 	}
 	return clusters, nil
@@ -171,14 +176,25 @@ func (o *opener) endpoints(ctx context.Context) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Cluster: discover.Cluster{Name: o.Endpoints[0].Host}, Transport: Direct}
+	c := &Cluster{Cluster: discover.Cluster{Name: endpointAt(o.Endpoints[0]).Name}, Transport: Direct, notice: o.Notice}
 	for _, u := range o.Endpoints {
-		c.addEndpoint(u, options)
+		c.Members = append(c.Members, memberAt(u, options))
+	}
+	if len(c.Members) == 1 && c.balanced(ctx, o.Endpoints[0], options, o.Timeout) {
+		if err := c.bypass(ctx, options, o.Timeout); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
 	}
 	if o.AllMembers {
 		if err := c.addListed(ctx, options, o.Timeout); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
+	} else if o.AskOthers && c.listedURLsWork(ctx, options, o.Timeout) {
+		_ = c.addListed(ctx, options, o.Timeout) // without the list, the others count as not asked
+	}
+	c.others = &others{cluster: c, options: options, timeout: o.Timeout}
+	for _, m := range c.Members {
+		m.Others = c.others.sources
 	}
 	return c, nil
 }
@@ -198,11 +214,9 @@ func (o *opener) clientOptions(certificate *Certificate) (etcd.Options, error) {
 // Close closes the members' clients, then the relays. A relay that can't be deleted only causes a
 // notice: the work that it was started for is done.
 func (c *Cluster) Close() error {
-	var errs []error
-	for _, m := range c.Members {
-		if m.Client != nil {
-			errs = append(errs, m.Client.Close())
-		}
+	errs := []error{closeMembers(c.Members)}
+	if c.others != nil {
+		errs = append(errs, c.others.close())
 	}
 	left := make([]error, len(c.closeRelays))
 	var closing sync.WaitGroup
@@ -213,6 +227,16 @@ func (c *Cluster) Close() error {
 	for _, err := range left {
 		if err != nil {
 			c.notice("note: a temporary pod could not be deleted; it stops within a minute: " + err.Error())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func closeMembers(members []*Member) error {
+	var errs []error
+	for _, m := range members {
+		if m.Client != nil {
+			errs = append(errs, m.Client.Close())
 		}
 	}
 	return errors.Join(errs...)

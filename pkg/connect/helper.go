@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -99,32 +101,33 @@ func fromNode(node string, paths discover.NodeFiles, files *relay.Files) *Certif
 // keyOn returns the name of a node's key for messages.
 func keyOn(node string, paths discover.NodeFiles) string { return node + ":" + paths.Key }
 
-// planHelper finds a ready node with an image. One node is enough: all members trust the same
-// authority.
+// planHelper finds a ready node with an image, or else one that has to pull it. One node is enough: all members trust
+// the same authority.
 func (o *opener) planHelper(ctx context.Context, client Client, cluster discover.Cluster) (helperPlan, error) {
 	places, err := relayPlaces(cluster)
 	if err != nil {
 		return helperPlan{}, err
 	}
+	first := slices.IndexFunc(cluster.Pods, func(pod discover.Pod) bool { return pod.NodeReady })
+	if first < 0 {
+		return helperPlan{}, fmt.Errorf("%w: no control plane node is ready", ErrHelperImage)
+	}
 	for i, pod := range cluster.Pods {
-		if !pod.NodeReady {
+		if !pod.NodeReady || o.HelperImage != "" {
 			continue
-		}
-		if o.HelperImage != "" {
-			return helperPlan{places[i], o.HelperImage, true}, nil
 		}
 		node, err := client.CoreV1().Nodes().Get(ctx, pod.Node, metav1.GetOptions{})
 		if err != nil && unreachable(err) {
 			return helperPlan{}, apiError(ctx, "the API server", fmt.Errorf("look for an image on %s: %w", pod.Node, err))
 		}
-		if err != nil {
-			return helperPlan{}, fmt.Errorf("%w: look for an image on %s: %w", ErrHelperImage, pod.Node, err)
+		if err != nil { // the user may not read nodes
+			continue
 		}
 		if image := imageWithCat(node.Status.Images); image != "" {
 			return helperPlan{places[i], image, false}, nil
 		}
 	}
-	return helperPlan{}, fmt.Errorf("%w: no usable helper image was found on the nodes", ErrHelperImage)
+	return helperPlan{places[first], cmp.Or(o.HelperImage, shellImage), true}, nil
 }
 
 // withCat lists repositories of images that contain cat: Linux distributions, and images built on one
@@ -138,13 +141,15 @@ var withCat = []string{
 	"quay.io/cilium/cilium", "docker.io/rancher/mirrored-cilium-cilium", "docker.io/library/nginx",
 }
 
+// tagOrDigest matches the end of an image's name. An image that was pulled by its digest has no tag.
+var tagOrDigest = regexp.MustCompile(`^(:[^:@/]+|@sha256:[0-9a-f]{64})$`)
+
 // imageWithCat returns the name of an image that contains cat, or "".
 func imageWithCat(images []corev1.ContainerImage) string {
 	for _, known := range withCat {
 		for _, image := range images {
 			for _, name := range image.Names {
-				tag, found := strings.CutPrefix(name, known+":")
-				if found && !strings.ContainsAny(tag, ":@/") {
+				if rest, found := strings.CutPrefix(name, known); found && tagOrDigest.MatchString(rest) {
 					return name
 				}
 			}

@@ -135,13 +135,15 @@ func TestHelperUsesThePodsShell(t *testing.T) {
 	}
 }
 
-func TestHelperNeedsAnImage(t *testing.T) {
+func TestHelperPullsAnImage(t *testing.T) {
 	var read []relay.HelperOptions
 	o := helperOpener(t, relayCluster(), []string{"registry.k8s.io/etcd:3.7.3-0"}, execDialer{noShell}, &read)
-	o.Transport = Helper
-	if _, err := o.openOne(t); !errors.Is(err, ErrHelperImage) || !strings.Contains(err.Error(), "no usable helper image") {
-		t.Errorf("got %v", err)
+	var offered Access
+	o.Offer = func(_ context.Context, access Access) (bool, error) { offered = access; return true, nil }
+	if _, err := o.openOne(t); err != nil || offered.Image != shellImage || len(read) != 1 || read[0].Image != shellImage || !read[0].Pull {
+		t.Errorf("offered %+v, read %+v: %v", offered, read, err)
 	}
+	read = nil
 	unknown := relayCluster()
 	unknown.Pods[0].NodeFiles = nil
 	o = helperOpener(t, unknown, []string{"docker.io/library/busybox:1"}, execDialer{noShell}, &read)
@@ -183,7 +185,9 @@ func TestHelperIsOffered(t *testing.T) {
 }
 
 func TestImageWithCat(t *testing.T) {
+	byDigest := "quay.io/cilium/cilium@sha256:" + strings.Repeat("0a", 32)
 	for want, names := range map[string][]string{
+		byDigest:                                       {"registry.k8s.io/etcd:3.7.3-0", byDigest},
 		"registry.k8s.io/busybox:1.35":                 {"registry.k8s.io/etcd:3.7.3-0", "registry.k8s.io/busybox:1.35"},
 		"docker.io/library/alpine:3":                   {"docker.io/library/alpine@sha256:0000", "docker.io/library/alpine:3"},
 		"docker.io/rancher/mirrored-library-busybox:1": {"docker.io/rancher/mirrored-library-busybox:1"},

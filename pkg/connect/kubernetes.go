@@ -54,6 +54,10 @@ type client struct {
 
 // newClient returns a client whose groups share their connections.
 func newClient(config *rest.Config) (*client, error) {
+	if config.QPS == 0 { // client-go's default of 5 a second is less than waiting for a pod on each node needs
+		config = rest.CopyConfig(config)
+		config.QPS, config.Burst = 50, 100
+	}
 	shared, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, err

@@ -85,11 +85,11 @@ func (c *Cluster) Observe(ctx context.Context, timeout time.Duration) (etcd.Over
 	return overview, c.Refused(ctx)
 }
 
-// Reader returns the client of a voting member that answers in time. It prefers followers, and returns
-// nil if no member answers.
+// Reader returns the client of a voting member that answers in time, and that most others agree with. It prefers
+// followers, and returns nil if no member answers.
 func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Client {
-	var leader *etcd.Client
-	for _, m := range c.Members {
+	leader := -1
+	for i, m := range c.Members {
 		if m.Client == nil {
 			continue
 		}
@@ -99,12 +99,28 @@ func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Clien
 		switch {
 		case err != nil || status.Learner:
 		case status.Leader == status.MemberID:
-			leader = m.Client
-		default:
+			leader = i
+		case c.CheckMember(ctx, i, timeout) == nil:
 			return m.Client
 		}
 	}
-	return leader
+	if leader < 0 || c.CheckMember(ctx, leader, timeout) != nil {
+		return nil
+	}
+	return c.Members[leader].Client
+}
+
+// CheckMember returns an error if Members[i] should not be read: it doesn't answer, or most others have different data.
+// If no majority agrees, there is only a notice.
+func (c *Cluster) CheckMember(ctx context.Context, i int, timeout time.Duration) error {
+	agreement, err := etcd.Check(ctx, c.Sources(), i, timeout)
+	if agreement == etcd.Outvoted {
+		return etcd.ErrOutvoted
+	}
+	if agreement == etcd.Disputed && c.notice != nil {
+		c.notice("warning: the members have different data, and no majority agrees; this reads " + c.Members[i].Name)
+	}
+	return err
 }
 
 // PeerCertificates returns the certificates that a member presents to its peers. This is not possible

@@ -49,6 +49,7 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 	}
 	c := &Cluster{Cluster: cluster, Transport: Relay, notice: o.Notice}
 	relays := make([]startedRelay, len(places))
+	shells := make([]func() error, len(places))
 	shown := make([]shownCertificates, len(places))
 	var starting sync.WaitGroup
 	for i, place := range places {
@@ -70,7 +71,7 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 			}
 			if program != nil {
 				options.Image, options.Program = m.Pod.Image, program.Path()
-				if m.Err = k.copyProgram(ctx, *m.Pod, o.HelperImage, program); m.Err != nil {
+				if shells[i], m.Err = k.copyProgram(ctx, *m.Pod, o.HelperImage, program); m.Err != nil {
 					return
 				}
 			}
@@ -80,6 +81,9 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 	starting.Wait()
 	var failures []error
 	for i, m := range c.Members {
+		if shells[i] != nil {
+			c.closeRelays = append(c.closeRelays, shells[i])
+		}
 		if relays[i] == nil {
 			failures = append(failures, m.Err)
 			continue
@@ -90,9 +94,12 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 		m.open(etcd.Endpoint{
 			Name: m.Name, URL: "http://" + stream.Member, Certificates: shown[i].list, // TLS ends at the relay
 			Dial: func(ctx context.Context) (net.Conn, error) { return relays[i].DialContext(ctx, stream) },
+			DialPages: func(ctx context.Context) (net.Conn, error) {
+				return relays[i].DialContext(ctx, relay.Stream{Member: stream.Member, ALPN: relay.HTTP1})
+			},
 		}, options)
 	}
-	if err := ctx.Err(); err != nil || len(c.closeRelays) == 0 {
+	if err := ctx.Err(); err != nil || len(failures) == len(c.Members) {
 		return nil, errors.Join(err, errors.Join(failures...), c.Close())
 	}
 	return c, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,14 +33,23 @@ func relayCluster() discover.Cluster {
 
 // fakeRelay records how it is used.
 type fakeRelay struct {
+	mu      sync.Mutex // for streams
 	streams []relay.Stream
 	closed  int
 	stays   error // what Close returns
 }
 
 func (f *fakeRelay) DialContext(_ context.Context, stream relay.Stream) (net.Conn, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	f.streams = append(f.streams, stream)
 	return nil, relay.ErrMember
+}
+
+func (f *fakeRelay) seen() []relay.Stream {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.streams)
 }
 
 func (f *fakeRelay) Connects(context.Context, string, int) ([]time.Duration, error) { return nil, nil }
@@ -95,8 +105,12 @@ func TestThroughRelays(t *testing.T) {
 		if !errors.Is(err, relay.ErrMember) {
 			t.Errorf("status: %v", err)
 		}
-		if diff := cmp.Diff(relay.Stream{Member: "10.0.0.10:2379", ALPN: relay.HTTP2}, started["node0"].streams[0]); diff != "" {
+		if diff := cmp.Diff(relay.Stream{Member: "10.0.0.10:2379", ALPN: relay.HTTP2}, started["node0"].seen()[0]); diff != "" {
 			t.Error(diff)
+		}
+		if _, err := c.Members[0].Client.Page(t.Context(), "/metrics"); !errors.Is(err, relay.ErrMember) ||
+			!slices.Contains(started["node0"].seen(), relay.Stream{Member: "10.0.0.10:2379", ALPN: relay.HTTP1}) {
+			t.Errorf("a page went through %v: %v", started["node0"].seen(), err)
 		}
 		if c.Members[0].Connects == nil || c.Members[1].Connects != nil {
 			t.Error("who measures the way to its peers is not who has a relay")

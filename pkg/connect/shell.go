@@ -39,16 +39,19 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 	return s, nil
 }
 
-// copyProgram makes sure that the node of an etcd pod has a program, through a Shell.
-func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program) error {
+// copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The shell's pod takes seconds to
+// end, so the caller goes on, and calls gone to wait for that.
+func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program) (gone func() error, err error) {
 	shell, err := k.Shell(ctx, pod, image)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := errors.Join(program.Copy(ctx, shell.Run, func() {}), shell.Close(ctx)); err != nil {
-		return fmt.Errorf("copy this program to %s: %w", pod.Node, err)
+	if err := program.Copy(ctx, shell.Run, func() {}); err != nil {
+		return nil, fmt.Errorf("copy this program to %s: %w", pod.Node, errors.Join(err, shell.Close(ctx)))
 	}
-	return nil
+	closed := make(chan error, 1)
+	go func() { closed <- shell.Close(ctx) }()
+	return func() error { return <-closed }, nil
 }
 
 // shellImage is pulled for a node that has no suitable image.

@@ -67,17 +67,11 @@ func newAPIServer(pod *corev1.Pod, flags []option) APIServer {
 // EncryptionConfig returns the path on the node of the file that the API server in a static pod gets as
 // --encryption-provider-config; empty: it encrypts nothing.
 func EncryptionConfig(pod *corev1.Pod) (file string) {
-	for i := range pod.Spec.Containers {
-		container := &pod.Spec.Containers[i]
-		run, _ := findInvocation(newProcess(pod, container).argv(), "kube-apiserver")
-		for _, f := range parseFlags(run.args) {
-			if f.name == "encryption-provider-config" {
-				file = hostPath(pod, container, f.value)
-			}
-		}
-	}
-	return file
+	return StaticFile(pod, "encryption-provider-config")
 }
+
+// EtcdPrefix returns the --etcd-prefix of the API server in a static pod; empty: it has the default.
+func EtcdPrefix(pod *corev1.Pod) (prefix string) { return StaticSetting(pod, "etcd-prefix").Value }
 
 // parseOverrides parses --etcd-servers-overrides: "group/resource#URL;URL,…".
 func parseOverrides(value string) map[string][]string {

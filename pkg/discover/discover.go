@@ -107,6 +107,8 @@ type Pod struct {
 	// DataDir is etcd's data directory on the node. It is empty if it is unknown or not on the
 	// node's disk.
 	DataDir string
+	// LogDir is the same for its --wal-dir, if [Pod.LogApart].
+	LogDir string `json:",omitempty"`
 	// Manifest is the name of a static pod in its manifest. The kubelet appends the node's
 	// name to it.
 	Manifest string

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 )
 
 // disk is a node's file system, which may be mounted below root. Its methods take paths on the node, and
@@ -64,7 +66,7 @@ func (d disk) read(name string) ([]byte, error) {
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("read %s: %w", name, errNoFile)
 	}
-	data, err := os.ReadFile(name)
+	data, err := input.ReadText(name)
 	if err != nil {
 		return nil, fmt.Errorf("read %w", bareOp(err))
 	}

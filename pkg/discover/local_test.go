@@ -278,3 +278,16 @@ func TestLinksStayOnTheDisk(t *testing.T) {
 		t.Errorf("on the node itself: %s", got)
 	}
 }
+
+// systemd allows quotes around the values of an EnvironmentFile.
+func TestQuotedEnvironmentFile(t *testing.T) {
+	root := t.TempDir()
+	text := "\ufeffETCD_LISTEN_CLIENT_URLS=\"https://127.0.0.1:4001\"\r\nETCD_TRUSTED_CA_FILE = '/ca.pem'\r\n"
+	if err := errors.Join(os.Mkdir(filepath.Join(root, "etc"), 0o700), os.WriteFile(filepath.Join(root, "etc", "etcd.env"), []byte(text), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := ReadNode(root)
+	if notFound, ok := errors.AsType[*NotFoundError](err); !ok || !strings.Contains(notFound.Instead.String(), "--endpoints https://127.0.0.1:4001") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -64,7 +65,7 @@ func (d disk) systemService() *NotFoundError {
 	settings := Settings{}
 	for line := range strings.SplitSeq(string(data), "\n") {
 		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-			settings.addEnv(map[string]string{name: value}, FromEnv)
+			settings.addEnv(map[string]string{strings.TrimSpace(name): string(input.Unquote([]byte(value)))}, FromEnv)
 		}
 	}
 	files := d.files(clientFiles{settings["trusted-ca-file"].Value, settings["cert-file"].Value, settings["key-file"].Value})

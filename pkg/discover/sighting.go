@@ -36,6 +36,7 @@ func describe(row *distro, p process) sighting {
 		TLS: serves.tls, ServerName: serves.serverName,
 		Exec: argv, ExecContainer: execContainer, NodeFiles: row.nodeFiles(p, settings),
 		DataDir:    hostPathOf(p, settings["data-dir"].Value),
+		LogDir:     logDirOf(p, settings),
 		Manifest:   manifestName(object),
 		PeerURLs:   settings.concreteURLs("initial-advertise-peer-urls"),
 		ClientURLs: settings.concreteURLs("advertise-client-urls"),

@@ -1,0 +1,60 @@
+package discover
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// StaticSetting returns a setting of etcd or a component of the control plane in a static pod of this node. Its value
+// is empty if it is not set.
+func StaticSetting(pod *corev1.Pod, name string) Setting {
+	settings, _ := staticSettings(pod)
+	return settings[name]
+}
+
+// StaticFile is [StaticSetting] for a path, which it returns as the node sees it.
+func StaticFile(pod *corev1.Pod, name string) string {
+	settings, container := staticSettings(pod)
+	if settings[name].Value == "" {
+		return ""
+	}
+	return hostPath(pod, container, settings[name].Value)
+}
+
+// HealthURL returns where the etcd in a static pod of this node reports its health, or "" if that is unknown. It
+// prefers a URL that needs no certificate.
+func HealthURL(pod *corev1.Pod) string {
+	settings, _ := staticSettings(pod)
+	found := slices.Concat(settings.addresses("listen-metrics-urls"), settings.addresses("listen-client-http-urls"), []address{settings.clientAddress()})
+	found = slices.DeleteFunc(found, func(a address) bool { return !a.isConcrete() || a.port == 0 })
+	if len(found) == 0 {
+		return ""
+	}
+	plain := slices.IndexFunc(found, func(a address) bool { return a.scheme == "http" })
+	return found[max(plain, 0)].dialable().String() + "/health"
+}
+
+func staticSettings(pod *corev1.Pod) (Settings, *corev1.Container) {
+	for i := range pod.Spec.Containers {
+		container := &pod.Spec.Containers[i]
+		p := newProcess(pod, container)
+		if _, ok := p.etcd(); ok {
+			p.config = func(name string) Settings {
+				settings, _ := disk{"/"}.readConfigFile(hostPath(pod, container, name)) // ReadNode reports the error
+				return settings
+			}
+			return readSettings(p), container
+		}
+		for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+			if run, ok := findInvocation(p.argv(), program); ok {
+				settings := Settings{}
+				for _, f := range parseFlags(run.args) {
+					settings[f.name] = Setting{f.value, FromFlag}
+				}
+				return settings, container
+			}
+		}
+	}
+	return nil, nil
+}
