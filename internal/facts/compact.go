@@ -33,7 +33,7 @@ func (c Compact) Collect(ctx context.Context, overview etcd.Overview) (maintain.
 	if facts.Compacted, err = c.Client.CompactRevision(ctx); err != nil {
 		return facts, err
 	}
-	prefix := keyPrefix(c.Cluster)
+	prefix := keyPrefix(ctx, c.Cluster, c.Client)
 	if facts.Kubernetes, err = containsKubernetes(ctx, c.Client, prefix); err != nil {
 		return facts, err
 	}

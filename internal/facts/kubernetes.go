@@ -139,7 +139,7 @@ func (k *Kubernetes) readKeys(ctx context.Context, found *health.Kubernetes) {
 		found.Counts = health.Unknown[map[string]int64](why)
 		return
 	}
-	prefix := keyPrefix(k.Cluster)
+	prefix := keyPrefix(ctx, k.Cluster, client)
 	found.Encryption = health.SampleEncryption(ctx, client, prefix)
 	found.Large, found.Counts = health.Largest(ctx, client, prefix)
 }

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -17,7 +18,7 @@ func Layout(c discover.Cluster) *restore.StepOptions {
 			dir.Value = ""
 		}
 		at := restore.StepOptions{
-			Manifest: pod.Manifest, DataDir: pod.DataDir, DataDirFlag: dir.Value,
+			Manifest: pod.Manifest, DataDir: pod.DataDir, DataDirFlag: dir.Value, LogDir: pod.LogDir,
 			HealthAddr: net.JoinHostPort("127.0.0.1", strconv.Itoa(pod.MetricsPort)),
 		}
 		if at.Manifest == "" || at.DataDir == "" || pod.MetricsPort == 0 || layout != nil && *layout != at {
@@ -26,4 +27,9 @@ func Layout(c discover.Cluster) *restore.StepOptions {
 		layout = &at
 	}
 	return layout
+}
+
+// LogsApart reports whether a member's write-ahead log is outside its data directory.
+func LogsApart(c discover.Cluster) bool {
+	return slices.ContainsFunc(c.Pods, discover.Pod.LogApart)
 }

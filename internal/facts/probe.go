@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
@@ -20,38 +20,32 @@ const (
 	// fewConnects is enough for a p50, and is all that a distant pair gets; manyConnects
 	// is enough for a p99 too.
 	fewConnects, manyConnects = 40, 100
-	// connectsLimit is the time limit per pair: at 100 ms, 40 connections take 4 s, and a
+	// connectsLimit is the time limit per pair: at 100 ms, 40 connections take 2 s, and a
 	// lost attempt adds 1 s.
 	connectsLimit = 30 * time.Second
 	// soon is the time within which fewConnects must finish for manyConnects to be run.
 	soon = time.Second
 )
 
-// connects measures the connection time from each member in which we can run a command to every other member.
-// Pairs from one member are measured one after the other, because load on its node would change the result.
-func connects(ctx context.Context, c *connect.Cluster, f *health.Facts) []tune.RTT {
-	rows := make([][]tune.RTT, len(c.Members))
+// connects measures the connection time from each member on whose node we have a process to every other member. All pairs
+// are measured at once: a connection mostly waits.
+func connects(ctx context.Context, c *connect.Cluster, members []etcd.MemberView) []tune.RTT {
+	listed := slices.DeleteFunc(slices.Clone(members), func(v etcd.MemberView) bool { return v.Member == nil })
+	pairs := make([]tune.RTT, len(listed)*len(listed))
 	var measuring sync.WaitGroup
-	for i, member := range c.Members {
-		from := slices.IndexFunc(f.Members, func(m health.Member) bool { return m.View.Source == member.Name })
-		if member.Connects == nil || from < 0 || f.Members[from].View.Member == nil {
-			continue
+	for i, from := range listed {
+		at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == from.Source && m.Connects != nil })
+		for j, to := range listed {
+			if at >= 0 && i != j {
+				measuring.Go(func() {
+					took, missing := connectsTo(ctx, c.Members[at], connect.Addresses(to.Member.PeerURLs))
+					pairs[i*len(listed)+j] = tune.FromConnects(from.Name, to.Name, took, missing)
+				})
+			}
 		}
-		measuring.Go(func() { rows[i] = connectsFrom(ctx, member, f.Members[from], f.Members) })
 	}
 	measuring.Wait()
-	return slices.Concat(rows...)
-}
-
-func connectsFrom(ctx context.Context, member *connect.Member, from health.Member, all []health.Member) (row []tune.RTT) {
-	for _, to := range all {
-		if to.View.Member == nil || to.View.Member.ID == from.View.Member.ID {
-			continue
-		}
-		took, missing := connectsTo(ctx, member, connect.Addresses(to.View.Member.PeerURLs))
-		row = append(row, tune.FromConnects(from.View.Name, to.View.Name, took, missing))
-	}
-	return row
+	return slices.DeleteFunc(pairs, func(r tune.RTT) bool { return r.Method == "" })
 }
 
 // connectsTo measures the time to the first of a member's addresses that answers.
@@ -61,7 +55,7 @@ func connectsTo(ctx context.Context, member *connect.Member, addresses []string)
 	missing = "its peer address is not known"
 	for _, address := range addresses {
 		began := time.Now()
-		took, err := member.Connects(ctx, address, fewConnects)
+		took, err := inTwoHalves(ctx, member, address, fewConnects)
 		if err != nil {
 			missing = etcd.Shorten(err)
 			continue
@@ -75,6 +69,20 @@ func connectsTo(ctx context.Context, member *connect.Member, addresses []string)
 		return took, ""
 	}
 	return nil, missing
+}
+
+// inTwoHalves measures two series side by side, because a distant pair mostly waits.
+func inTwoHalves(ctx context.Context, member *connect.Member, address string, count int) ([]time.Duration, error) {
+	var (
+		took      [2][]time.Duration
+		failed    [2]error
+		measuring sync.WaitGroup
+	)
+	for i := range took {
+		measuring.Go(func() { took[i], failed[i] = member.Connects(ctx, address, count/2) })
+	}
+	measuring.Wait()
+	return slices.Concat(took[:]...), cmp.Or(failed[:]...)
 }
 
 // startLog is how much of the log is read; its beginning contains the settings.

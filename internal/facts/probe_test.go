@@ -12,14 +12,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
 // TestConnects: every ordered pair from each member with a relay, under the members' own
 // names; one without a relay, and one that can't be reached, don't hide the others.
 func TestConnects(t *testing.T) {
-	facts := &health.Facts{}
+	var members []etcd.MemberView
 	// As many milliseconds as the last digit of the peer's address, and 1 at first.
 	dial := func(_ context.Context, peer string, count int) ([]time.Duration, error) {
 		host, _, err := net.SplitHostPort(peer)
@@ -34,13 +33,13 @@ func TestConnects(t *testing.T) {
 		name := fmt.Sprintf("node%d", i)
 		c.Members[i].Name = "etcd-" + name
 		// The overview has an order of its own.
-		facts.Members = append([]health.Member{{View: etcd.MemberView{
+		members = append([]etcd.MemberView{{
 			Name: name, Source: "etcd-" + name, Member: &etcd.Member{ID: etcd.ID(i + 1), PeerURLs: []string{"https://" + host + ":2380"}},
-		}}}, facts.Members...)
+		}}, members...)
 	}
-	facts.Members = append(facts.Members, health.Member{View: etcd.MemberView{Name: "stray"}}) // no member
+	members = append(members, etcd.MemberView{Name: "stray"}) // no member
 	got := map[string]string{}
-	for _, rtt := range connects(t.Context(), c, facts) {
+	for _, rtt := range connects(t.Context(), c, members) {
 		text := rtt.P50.Missing
 		if rtt.P50.Value != nil {
 			text = fmt.Sprint(*rtt.P50.Value, " ", *rtt.P99.Value, " ", rtt.Samples)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -15,10 +15,32 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
-// Tune measures the connections between the members, reads their logs, and returns the facts for tune. measured is what
-// health has collected.
-func Tune(ctx context.Context, c *connect.Cluster, measured *health.Facts, timeout time.Duration, log *slog.Logger) tune.Facts {
-	return tuneFacts(measured, c, connects(ctx, c, measured), startLogs(ctx, c, timeout, log))
+// The time for the reads through a member. The long one is enough for 40 through a follower that is 300 ms away. The short
+// one is for a cluster whose round trips are measured by connections.
+const longReads, shortReads = time.Minute, 3 * time.Second
+
+// Tune measures the disks for the time of sample, and meanwhile the connections between the members. It also returns
+// what health has collected on the way.
+func Tune(ctx context.Context, c *connect.Cluster, sample, timeout time.Duration, log *slog.Logger) (tune.Facts, *health.Facts) {
+	var (
+		measuring sync.WaitGroup
+		connected []tune.RTT
+		logged    map[string]tune.Settings
+	)
+	if slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Connects != nil }) {
+		measuring.Go(func() { connected = connects(ctx, c, etcd.Observe(ctx, c.Sources(), timeout).Members) })
+	}
+	measuring.Go(func() { logged = startLogs(ctx, c, timeout, log) })
+	reads := shortReads
+	if slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Connects == nil }) {
+		reads = longReads
+	}
+	collected := health.Collect(ctx, health.Sources{
+		Members: Members(c), Timeout: timeout, ReadTime: reads, Sample: sample, Now: time.Now,
+		Archive: func(context.Context) health.Fact[health.Archive] { return health.Unknown[health.Archive]("not asked") },
+	})
+	measuring.Wait()
+	return tuneFacts(collected, c, connected, logged), collected
 }
 
 // tuneFacts combines the measurements. logged has the settings that each pod logged.
@@ -41,10 +63,23 @@ func tuneFacts(f *health.Facts, c *connect.Cluster, connects []tune.RTT, logged 
 			reads = append(reads, tuneReads(m))
 		}
 	}
-	read := tune.FromReads(reads)
-	means, secure := peerMeans(f.Members)
-	facts.RTTs = slices.Concat(connects, read, tune.FromMetrics(means, secure, slices.Concat(connects, read)))
+	facts.RTTs = slices.Concat(connects, tune.FromReads(reads))
+	facts.RTTs = append(facts.RTTs, unmeasured(reads, facts.RTTs)...)
 	return facts
+}
+
+// unmeasured returns an entry for each pair of voters that no method has tried.
+func unmeasured(voters []tune.Reads, tried []tune.RTT) (rest []tune.RTT) {
+	for i, a := range voters {
+		for _, b := range voters[i+1:] {
+			if !slices.ContainsFunc(tried, func(r tune.RTT) bool {
+				return r.From == a.Member && r.To == b.Member || r.From == b.Member && r.To == a.Member
+			}) {
+				rest = append(rest, tune.FromConnects(a.Member, b.Member, nil, "it can be measured only on one of their nodes"))
+			}
+		}
+	}
+	return rest
 }
 
 // compactionOf returns how often the API servers compact: the shortest interval of any of them, because each
@@ -102,35 +137,25 @@ func tuneSettings(settings discover.Settings) tune.Settings {
 	return list
 }
 
-// enoughSyncs is the number of observations needed to report a p99, and someSyncs the
-// number needed for a median.
-const (
-	enoughSyncs = 100
-	someSyncs   = 10
-)
+// fewestSyncs is the number of writes that a sample needs.
+const fewestSyncs = 3
 
-// diskTime returns the p99 of the sample or, if too little was written in it, of the whole period since the
-// process started. It returns the median of the few writes if that is worse, because a slow disk has few
-// writes. Below the histogram's first bucket it returns that bucket's limit.
+// diskTime returns the p99 of the sample. Like a p99 of a hundred writes, that of fewer leaves out the slowest. What the
+// process measured before the sample doesn't count: it may be from an incident long ago. Below the histogram's first
+// bucket, diskTime returns that bucket's limit.
 func diskTime(m health.Member, name string) tune.Fact[time.Duration] {
 	if !m.Now.Known() {
 		return tune.Unknown[time.Duration](m.Now.Reason)
 	}
-	sample, ok := m.Now.Value.Quantile(0.99, m.Before.Value, name)
-	if ok && sample.Count >= enoughSyncs {
-		return tune.Known(atLeastEdge(sample))
+	if !m.Before.Known() {
+		return tune.Unknown[time.Duration]("no sample was taken")
 	}
-	all, ok := m.Now.Value.Quantile(0.99, nil, name)
-	if !ok || all.Count < enoughSyncs {
-		return tune.Unknown[time.Duration]("it has not written enough yet to measure")
+	sample, _ := m.Now.Value.Quantile(0.99, m.Before.Value, name)
+	if sample.Count < fewestSyncs {
+		return tune.Unknown[time.Duration]("too few writes during --sample")
 	}
-	worst := atLeastEdge(all)
-	if sample.Count >= someSyncs {
-		if median, ok := m.Now.Value.Quantile(0.5, m.Before.Value, name); ok {
-			worst = max(worst, atLeastEdge(median))
-		}
-	}
-	return tune.Known(worst)
+	sample, _ = m.Now.Value.Quantile(min(0.99, (float64(sample.Count)-1.5)/float64(sample.Count)), m.Before.Value, name)
+	return tune.Known(atLeastEdge(sample))
 }
 
 func atLeastEdge(q etcd.Quantile) time.Duration {
@@ -142,26 +167,4 @@ func tuneReads(m health.Member) tune.Reads {
 		Member: m.View.Name, Leader: m.View.Leads(), Missing: m.Reads.Reason,
 		Linearizable: m.Reads.Value.Linearizable, Serializable: m.Reads.Value.Serializable,
 	}
-}
-
-// peerMeans returns etcd's own measurements since each process began: two every 30 seconds. Metrics of removed
-// members stay until a restart, and are left out.
-func peerMeans(members []health.Member) (means []tune.PeerMean, secure bool) {
-	const probes = "etcd_network_peer_round_trip_time_seconds"
-	for _, m := range members {
-		if m.View.Member == nil || !m.Now.Known() {
-			continue
-		}
-		secure = secure || len(m.View.Member.PeerURLs) > 0 && strings.HasPrefix(m.View.Member.PeerURLs[0], "https")
-		for _, to := range members {
-			if to.View.Member == nil {
-				continue
-			}
-			sum, count := m.Now.Value.Sum(probes, "To", to.View.Member.ID.String())
-			if count > 0 {
-				means = append(means, tune.PeerMean{From: m.View.Name, To: to.View.Name, Mean: time.Duration(sum / float64(count) * float64(time.Second)), Samples: int(count)})
-			}
-		}
-	}
-	return means, secure
 }

@@ -24,8 +24,7 @@ func syncs(t *testing.T, quick, slow int) health.Fact[*etcd.Metrics] {
 	return health.Known(metrics)
 }
 
-// TestDiskTime: the sample is used if it has enough observations, and also if it has few
-// because each was slow.
+// TestDiskTime: only the sample counts, also if it has few observations because each was slow.
 func TestDiskTime(t *testing.T) {
 	for _, test := range []struct {
 		name                     string
@@ -36,10 +35,11 @@ func TestDiskTime(t *testing.T) {
 		{"enough, and quick", 100000, 150, 0, time.Millisecond, time.Millisecond},
 		{"few, since each is slow", 100000, 0, 30, 256 * time.Millisecond, 512 * time.Millisecond},
 		{"few, and one of them slow", 100000, 29, 1, time.Millisecond, time.Millisecond},
-		{"too few for a median", 100000, 0, 9, time.Millisecond, time.Millisecond},
-		{"too few at all", 0, 50, 0, 0, 0},
+		{"very few, since each is slow", 100000, 0, 9, 256 * time.Millisecond, 512 * time.Millisecond},
+		{"too few", 100000, 2, 0, 0, 0},
 	} {
-		m := health.Member{Before: syncs(t, test.quickBefore, 0), Now: syncs(t, test.quickBefore+test.quick, test.slow)}
+		const incident = 5000 // slow writes long ago
+		m := health.Member{Before: syncs(t, test.quickBefore, incident), Now: syncs(t, test.quickBefore+test.quick, incident+test.slow)}
 		got := diskTime(m, "etcd_disk_wal_fsync_duration_seconds")
 		switch {
 		case test.most == 0 && got.Value != nil, test.most > 0 && (got.Value == nil || *got.Value < test.least || *got.Value > test.most):

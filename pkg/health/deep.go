@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -73,6 +74,7 @@ func askHash(ctx context.Context, client *etcd.Client, revision int64) Fact[etcd
 	if err != nil {
 		return Unknown[etcd.Hash](shortReason(ctx, err))
 	}
+	hash.HashRevision = cmp.Or(hash.HashRevision, revision) // etcd before 3.6 may not name it
 	return Known(hash)
 }
 
@@ -151,7 +153,7 @@ func Largest(ctx context.Context, client *etcd.Client, prefix string) (Fact[[]Ob
 	var top []Object
 	counts := map[string]int64{}
 	err := client.Scan(ctx, prefix+"/", scanPage, 0, func(stored etcd.KeyValue) bool {
-		counts[resourceOf(stored.Key)]++
+		counts[resourceOf("/registry"+strings.TrimPrefix(stored.Key, prefix))]++
 		top = append(top, Object{stored.Key, int64(len(stored.Value))})
 		if len(top) >= 2*scanPage {
 			top = keepLargest(top)

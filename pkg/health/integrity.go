@@ -17,7 +17,7 @@ func integrityChecks() []Check {
 	return []Check{
 		{
 			ID: "H40", Title: "same data", Category: Integrity, judge: judgeHashes,
-			Measures: "HashKV of the voters at one revision, of those with the same compact revision; only with --deep, since it reads every key",
+			Measures: "revisions against applied indexes; with --deep, which reads every key, also HashKV of the voters at one revision, of those with the same compact revision",
 			Source:   "server/v3 etcdserver corrupt.go; hashes of different minors differ (etcd #18274)",
 			Remedy:   command.Textf("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", "NAME", "--force")),
 		},
@@ -116,7 +116,28 @@ func (fs findings) addTo(o *outcome) {
 // hashPoint identifies the data that a hash covers. Only hashes with the same hashPoint can be compared.
 type hashPoint struct{ revision, compacted int64 }
 
+// judgeRevisions reports whether the members' revisions already show that they differ.
+func judgeRevisions(f *Facts, o *outcome) (differ bool) {
+	for _, m := range f.voters() {
+		switch m.View.Agreement {
+		case etcd.Outvoted:
+			o.critical("the members have different data: %s has revision %d at raft index %d, unlike the majority", m.Name(), m.View.Status.Revision, m.View.Status.RaftApplied)
+			o.fix("%s", m.View.Repair())
+			differ = true
+		case etcd.Disputed:
+			o.critical("the members have different data, and no majority agrees")
+			o.fix("%s", m.View.Repair())
+			return true
+		case etcd.Agrees:
+		}
+	}
+	return differ
+}
+
 func judgeHashes(f *Facts, _ Limits, o *outcome) {
+	if judgeRevisions(f, o) {
+		return
+	}
 	if !f.Deep {
 		o.unknown("", "needs --deep: a hash reads every key")
 		return

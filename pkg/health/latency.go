@@ -145,6 +145,10 @@ func (f *Facts) judgeSlowness(s slowness, o *outcome) {
 			o.unknown(m.Name(), reason)
 			continue
 		}
+		if p99.Value.old && p99.Value.seconds() >= min(s.warning, s.critical) {
+			o.unknown(m.Name(), fmt.Sprintf("p99 %s of %s %s, which may be from long ago; measure now with --sample 30s", p99.Value, s.what, sinceStart))
+			continue
+		}
 		o.shows("%s: p99 %s of %d %s %s", m.Name(), p99.Value, p99.Value.Count, s.what, p99.Value.when)
 		if slowest == "" || p99.Value.seconds() > worst.seconds() {
 			worst, slowest = p99.Value, m.Name()

@@ -190,7 +190,11 @@ func diskCases() []checkCase {
 			change: sampled(1, took(fsync, "", observed{90000, 0.0005}), took(fsync, "", observed{90000, 0.0005}, observed{9, 0.3}))},
 		{id: "H30", name: "too few at all", level: OK, says: "etcd-node1: only 50 observations since it started",
 			change: sampled(1, took(fsync, ""), took(fsync, "", observed{50, 2}))},
-		{id: "H30", name: "one look", level: Warning, says: "of 6000 WAL fsyncs since it started", change: func(f *Facts) {
+		{id: "H30", name: "an incident long ago, and few in the sample", level: OK, says: "of 30 WAL fsyncs in the last 10s",
+			change: sampled(1, took(fsync, "", observed{5000, 2}), took(fsync, "", observed{5000, 2}, observed{30, 0.002}))},
+		{id: "H30", name: "slow all the time, and very few in the sample", level: Critical, says: "(etcd-node1)",
+			change: sampled(1, took(fsync, "", observed{5000, 2}), took(fsync, "", observed{5004, 2}))},
+		{id: "H30", name: "one look", level: OK, says: "WAL fsyncs since it started, which may be from long ago", change: func(f *Facts) {
 			set(f, 1, lines(took(fsync, "", observed{5000, 0.002}, observed{1000, 0.012}))...)
 			oneLook(f)
 		}},

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 )
 
 // Unit is the unit of a limit.
@@ -82,10 +84,12 @@ func (u Unit) parse(text string) (float64, error) {
 	switch u {
 	case Duration:
 		var d time.Duration
-		d, err = time.ParseDuration(text)
+		d, err = input.ParseDuration(text)
 		value = d.Seconds()
 	case Bytes:
-		value, err = parseBytes(text)
+		var size int64
+		size, err = input.ParseBytes(text)
+		value = float64(size)
 	case Share:
 		number, isPercent := strings.CutSuffix(text, "%")
 		value, err = strconv.ParseFloat(number, 64)
@@ -99,17 +103,6 @@ func (u Unit) parse(text string) (float64, error) {
 		return 0, fmt.Errorf("%q is no %s", text, u)
 	}
 	return value, nil
-}
-
-// parseBytes parses sizes like "100MiB", and plain numbers.
-func parseBytes(text string) (float64, error) {
-	for i, suffix := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if number, ok := strings.CutSuffix(text, suffix); ok {
-			value, err := strconv.ParseFloat(number, 64)
-			return value * float64(int64(1)<<(10*(i+1))), err
-		}
-	}
-	return strconv.ParseFloat(text, 64)
 }
 
 // Format formats value in the form that With accepts.

@@ -129,6 +129,7 @@ type timing struct {
 	etcd.Quantile
 	when   string
 	orMore bool // the value is a median, because there were too few observations; the p99 is at least as high
+	old    bool // nothing was observed during a sample, so the value may be from an incident long ago
 }
 
 // some is the number of observations needed for a median (ours).
@@ -136,13 +137,13 @@ const some = 10
 
 // p99 returns the p99 of the sample or, if that has too few observations, since the process started. A
 // slow disk causes few observations, so p99 returns the sample's median if that is worse than the p99
-// since the start.
+// since the start. If the sample is better, it is used too: the rest may be from an incident long ago.
 func (l pages) p99(name string, labels ...string) Fact[timing] {
 	few := uint64(0)
 	if l.before != nil {
 		if q, ok := l.now.Quantile(0.99, l.before, name, labels...); ok {
 			if q.Count >= enough {
-				return Known(timing{q, "in the last " + l.sample.String(), false})
+				return Known(timing{Quantile: q, when: "in the last " + l.sample.String()})
 			}
 			few = q.Count
 		}
@@ -157,10 +158,17 @@ func (l pages) p99(name string, labels ...string) Fact[timing] {
 	if few >= some {
 		median, _ := l.now.Quantile(0.5, l.before, name, labels...)
 		if median.Value > q.Value {
-			return Known(timing{median, "in the last " + l.sample.String() + ", by their median", true})
+			return Known(timing{Quantile: median, when: "in the last " + l.sample.String() + ", by their median", orMore: true})
 		}
 	}
-	return Known(timing{q, sinceStart, false})
+	if few > 0 {
+		// Like a p99 of a hundred observations, this leaves out the slowest, unless it is the only one.
+		recent, _ := l.now.Quantile(max(0.5, (float64(few)-1.5)/float64(few)), l.before, name, labels...)
+		if 2*recent.Value < q.Value { // a bucket is that wide
+			return Known(timing{Quantile: recent, when: "in the last " + l.sample.String()})
+		}
+	}
+	return Known(timing{Quantile: q, when: sinceStart, old: few == 0})
 }
 
 func noMetric(name string) string { return "this version has no " + name }

@@ -154,8 +154,12 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 		return
 	}
 	o.shows("%d of %d voters healthy, quorum is %d", v.Healthy, v.Voters, v.Quorum)
+	notAsked := 0
 	for _, m := range f.voters() {
-		if !m.View.Healthy {
+		if m.View.NotAsked && *v.HasQuorum {
+			o.unknown(m.Name(), "it was not asked; add --all-members")
+			notAsked++
+		} else if !m.View.Healthy {
 			o.shows("%s: %s", m.Name(), m.View.Error)
 			o.fix("start %s; if it is lost, replace it: %s", m.Name(), command.New(command.Cluster, "member", "replace", m.View.Argument()))
 		}
@@ -164,6 +168,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	case !*v.HasQuorum:
 		o.critical("quorum is lost: writes are refused")
 		o.fix("%s", etcd.RegainQuorum(f.Overview.Members))
+	case notAsked > 0 && v.Healthy+notAsked == v.Voters: // the margin is not known, and no member is known to be down
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))
 		o.fix("some of them run, but can't be reached from here; log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))

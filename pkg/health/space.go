@@ -31,7 +31,7 @@ func spaceChecks() []Check {
 			Limits:   []string{"db-quota-info", "db-quota", "db-quota-critical"},
 			Measures: "database size against the quota; at the quota etcd refuses writes",
 			Source:   openShift,
-			Remedy:   command.Textf("free unused space: %s; if that is not enough, find large objects, and delete them: %s", command.New(command.Cluster, "defrag"), checks("H54,H55")),
+			Remedy:   command.Textf("free unused space: %s; if that is not enough, see what fills it: %s", command.New(command.Cluster, "defrag"), command.New(command.Cluster, "top")),
 		},
 		{
 			ID: "H22", Title: "database growth", Category: Space, judge: judgeGrowth,

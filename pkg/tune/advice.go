@@ -144,7 +144,6 @@ type adviser struct {
 	fsync        Fact[time.Duration]
 	fsyncUnknown []string
 	refused      bool   // no timing is possible for such round trips
-	doubt        string // why the calculated timing is not suggested
 	unseen       string // the member whose current timing is unknown, and why
 }
 
@@ -218,11 +217,8 @@ func (a *adviser) verdict() (summary string, reasons []string) {
 		}
 		return fmt.Sprintf("no setting suits round trips of %s: etcd can't go that far", say(*a.RTT.Value)), nil
 	}
-	if a.doubt != "" {
-		return "measure the lines before the timeouts are changed: " + a.measure(), []string{a.doubt}
-	}
 	if a.Timing == nil {
-		return "not measured: which timeouts suit", []string{a.RTT.why()}
+		return "no advice on the timeouts: no round trip was measured", []string{a.RTT.why()}
 	}
 	what := fmt.Sprintf("heartbeat-interval=%s and election-timeout=%s", flagMillis(a.Timing.Heartbeat), flagMillis(a.Timing.Election))
 	switch {
@@ -231,30 +227,9 @@ func (a *adviser) verdict() (summary string, reasons []string) {
 	case a.changes("heartbeat-interval") || a.changes("election-timeout"):
 		return "set " + what, nil
 	case len(a.incomplete()) > 0:
-		return "so far, keep " + what, []string{"not all was measured, and more may be needed"}
+		return "so far, keep " + what, []string{"not everything was measured, so higher values may be needed"}
 	}
 	return keep + what, nil
-}
-
-// measure returns how to measure the longest round trip, if only etcd's own probes have measured
-// it. Earlier attempts may have varied too much, and reads can't measure between two followers.
-func (a *adviser) measure() string {
-	tried := map[Method]bool{}
-	for _, r := range a.facts.RTTs {
-		if r.P50.Value != nil {
-			tried[r.Method] = tried[r.Method] || pairOf(r.From, r.To).String() == a.network.farthest
-		}
-	}
-	_, reads := tried[MethodReadIndex]
-	switch {
-	case tried[MethodConnect]:
-		return "again, when less goes on"
-	case tried[MethodReadIndex]:
-		return "again, when less goes on, or by --relay"
-	case reads:
-		return "--relay"
-	}
-	return "--relay, or a certificate"
 }
 
 // others returns the other flags that need attention.

@@ -93,11 +93,6 @@ func (a *adviser) suitable(now []MemberTiming, unknown error) (heartbeat, electi
 		level = LevelUnknown
 	case uniform(now) && now[0].suits(rtt, fsync):
 		want, level = now[0].Timing, LevelKeep
-	case a.network.probed && uniform(now) && now[0].suits(a.network.sure, fsync):
-		a.doubt = fmt.Sprintf("by etcd's own probes %s is %s, which would want heartbeat-interval=%s and election-timeout=%s; they are averaged since etcd started, also over times when a member was down",
-			a.network.farthest, say(rtt), flagMillis(want.Heartbeat), flagMillis(want.Election))
-		r := ruling{LevelUnknown, "", a.doubt}
-		return r, r
 	}
 	a.Timing = &want
 	effects := want.effects()
@@ -116,19 +111,17 @@ func (a *adviser) explain(level Level, want Timing, unknown error) (heartbeat, e
 	trip := "a single voter waits for no other"
 	switch {
 	case a.fsync.Value != nil && *a.fsync.Value/2 > max(rtt, defaultHeartbeat):
-		trip = fmt.Sprintf("half the fsync of %s, longer than any round trip: a shorter one would count as late", fsync)
+		trip = fmt.Sprintf("an fsync takes %s; with less than half of that, heartbeats would be late", fsync)
 	case a.network.farthest != "":
-		trip = fmt.Sprintf("the longest round trip is %s (%s): 0.5 to 1.5 of it, or 100", say(rtt), a.network.farthest)
+		trip = fmt.Sprintf("the longest round trip, %s (%s), rounded up; at least 100", say(rtt), a.network.farthest)
 	}
 	heartbeat = ruling{level, flagMillis(want.Heartbeat), trip}
-	election = ruling{level, flagMillis(want.Election), fmt.Sprintf("at least ten times round trip and fsync together, %s and %s, in whole heartbeats", say(rtt), fsync)}
+	election = ruling{level, flagMillis(want.Election), fmt.Sprintf("ten times the sum of round trip (%s) and fsync (%s), rounded up", say(rtt), fsync)}
 	if missing := a.incomplete(); len(missing) > 0 {
-		text := "; more may be needed, for not all was measured: " + missing[0]
-		heartbeat.reason += text
-		election.reason += text
+		election.reason += "; it may have to be higher; not measured: " + missing[0]
 	}
 	if unknown != nil {
-		a.unseen = "what they are now is not known of " + unknown.Error()
+		a.unseen = "the current values are not known for " + unknown.Error()
 		heartbeat = ruling{level, "", flagMillis(want.Heartbeat) + " suits: " + heartbeat.reason + "; " + a.unseen}
 		election = ruling{level, "", flagMillis(want.Election) + " suits: " + election.reason + "; " + a.unseen}
 	}
@@ -191,7 +184,7 @@ func (a *adviser) tooLong(now []MemberTiming) ruling {
 	if longest <= a.options.LongElection {
 		return ruling{}
 	}
-	r := ruling{LevelWarning, "", fmt.Sprintf("an election-timeout of %s may leave Kubernetes without a leader for longer than its leases are renewed in, 10s (from %s on is our own number)", flagMillis(longest), flagMillis(a.options.LongElection))}
+	r := ruling{LevelWarning, "", fmt.Sprintf("an election-timeout of %s may leave etcd without a leader for longer than the 10s in which Kubernetes renews its leases; stay at or below %s", flagMillis(longest), flagMillis(a.options.LongElection))}
 	if a.RTT.Value != nil && a.fsync.Value != nil {
 		if want := recommend(*a.RTT.Value, *a.fsync.Value); a.Timing != nil && want.Election < a.Timing.Election {
 			r.reason += fmt.Sprintf("; %s would do", flagMillis(want.Election))
@@ -206,7 +199,7 @@ func (a *adviser) plan(now []MemberTiming, unknown error) {
 		return
 	}
 	if unknown != nil {
-		a.Notes = append(a.Notes, "no order of restarts: not known is what runs, of "+unknown.Error())
+		a.Notes = append(a.Notes, "no order of restarts: the current values are not known for "+unknown.Error())
 		return
 	}
 	steps, err := Roll(now, *a.Timing)
@@ -215,6 +208,6 @@ func (a *adviser) plan(now []MemberTiming, unknown error) {
 	}
 	a.Steps = steps
 	if len(steps) > 0 && steps[len(steps)-1].Pass > 1 {
-		a.Notes = append(a.Notes, "what is suggested are the values of the last pass: until then the members get those of the passes before it")
+		a.Notes = append(a.Notes, "the members need two rounds of restarts; the suggested values are those of the last pass")
 	}
 }

@@ -80,14 +80,14 @@ func TestTimingLevels(t *testing.T) {
 		{"heartbeat too long", plain(10*ms, 8*ms).timing("101", "1111"), LevelSuggest, LevelSuggest, "set heartbeat-interval=100"},
 		{"timeout too short", plain(130*ms, 8*ms).timing("130", "1300"), LevelKeep, LevelSuggest, "set heartbeat-interval=130"},
 		{"timeout floored", plain(ms, 6*ms).timing("100", "1050"), LevelKeep, LevelKeep, "takes 1000 for 1050"},
-		{"timeout floored too short", plain(130*ms, 8*ms).timing("150", "1490"), LevelSuggest, LevelSuggest, "takes 1350 for 1490"},
+		{"timeout floored too short", plain(130*ms, 12*ms).timing("150", "1490"), LevelSuggest, LevelSuggest, "takes 1350 for 1490"},
 		{"members differ", plain(ms, 6*ms).timing("100", "1200", 1), LevelKeep, LevelCritical, "the members differ"},
 		{"won't start", plain(ms, 6*ms).timing("300", "1000"), LevelCritical, LevelCritical, "less than 5 times"},
 		{"won't start, too long", plain(ms, 6*ms).timing("100", "50001"), LevelCritical, LevelCritical, "more than 50000"},
 		{"won't start, no number", plain(ms, 6*ms).timing("100", "1s"), LevelCritical, LevelCritical, `"1s" is no number`},
 		{"unsupported", plain(6*second, 6*ms), LevelCritical, LevelCritical, "RTT unsupported"},
 		{"just supported", plain(4500*ms, 6*ms), LevelSuggest, LevelWarning, "set heartbeat-interval=4500 and election-timeout=49500"},
-		{"long for Kubernetes", plain(600*ms, 6*ms), LevelSuggest, LevelWarning, "our own number"},
+		{"long for Kubernetes", plain(600*ms, 6*ms), LevelSuggest, LevelWarning, "stay at or below 5000"},
 		{"long for others", other, LevelSuggest, LevelSuggest, "set heartbeat-interval=600"},
 		{"kept, as long as Kubernetes likes", plain(ms, 6*ms).timing("100", "5000"), LevelKeep, LevelKeep, "keep"},
 		{"a very slow disk", plain(ms, 300*ms), LevelSuggest, LevelWarning, "then: set heartbeat-interval=150 and election-timeout=3150"},
@@ -95,9 +95,9 @@ func TestTimingLevels(t *testing.T) {
 		{"slow disk", plain(ms, 100*ms), LevelKeep, LevelWarning, "fix the disk first: fsync p99 100ms"},
 		{"nearly slow disk", plain(ms, 99*ms), LevelKeep, LevelKeep, "keep"},
 		{"one voter", plain(0, 6*ms), LevelKeep, LevelKeep, "keep"},
-		{"a disk not measured", apart, LevelUnknown, LevelUnknown, "not all was measured: fsync of m3: no metrics"},
+		{"a disk not measured", apart, LevelUnknown, LevelUnknown, "not measured: fsync of m3: no metrics"},
 		{"no round trips", unheard, LevelUnknown, LevelUnknown, "it was not measured"},
-		{"settings not read", unread, LevelUnknown, LevelUnknown, "not known of m2: forbidden"},
+		{"settings not read", unread, LevelUnknown, LevelUnknown, "not known for m2: forbidden"},
 		{"nothing", Facts{}, LevelUnknown, LevelUnknown, "not measured"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -193,7 +193,7 @@ func TestReasonsNameTheDisk(t *testing.T) {
 		t.Errorf("%q, %q, %+v", a.Summary, text, a.Timing)
 	}
 	a = Advise(kubeadmFacts(3, ms, 400*ms), Options{})
-	if item := a.Items[0]; item.Suggested != "200" || !strings.Contains(item.Reason, "half the fsync of 400ms") {
+	if item := a.Items[0]; item.Suggested != "200" || !strings.Contains(item.Reason, "an fsync takes 400ms") {
 		t.Errorf("%+v", item)
 	}
 }

@@ -100,11 +100,11 @@ type Method string
 const (
 	MethodConnect   Method = "connect"   // TCP connects, which take one round trip without TLS or disk
 	MethodReadIndex Method = "readindex" // linearizable minus serializable reads; only between the leader and others
-	MethodMetric    Method = "metric"    // etcd's own average since it started, corrected; tends to be too high (etcd-io/etcd#17837)
+	MethodMetric    Method = "metric"    // etcd's own average since it started; it is never used, because it includes outages
 	MethodSimulated Method = "simulated" // given by the user
 )
 
-var methods = []Method{MethodConnect, MethodReadIndex, MethodMetric, MethodSimulated}
+var methods = []Method{MethodConnect, MethodReadIndex, MethodSimulated}
 
 // voters returns the members that take part in elections.
 func (f Facts) voters() []Member {

@@ -28,10 +28,8 @@ func (p pair) String() string { return p.a + " to " + p.b }
 type network struct {
 	pairs    map[pair]Fact[time.Duration]
 	longest  Fact[time.Duration]
-	farthest string        // the pair with the longest round trip
-	probed   bool          // longest is known only from etcd's own probes
-	sure     time.Duration // the longest from any other method
-	unknown  []string      // pairs that could not be measured, and why
+	farthest string   // the pair with the longest round trip
+	unknown  []string // pairs that could not be measured, and why
 	notes    []string
 }
 
@@ -67,20 +65,14 @@ func (n *network) add(p pair, all []RTT) {
 			missing = why
 			continue
 		}
-		was, seen := found[r.Method]
-		if found[r.Method] = max(was, *r.P50.Value); seen && r.Method == MethodMetric {
-			found[r.Method] = min(was, *r.P50.Value) // both are overestimates, depending on the connections in each direction
-		}
+		found[r.Method] = max(found[r.Method], *r.P50.Value)
 	}
-	rtt, method := n.choose(p, found)
+	rtt := n.choose(p, found)
 	if rtt.Value == nil {
 		rtt.Missing = missing
 		n.unknown = append(n.unknown, fmt.Sprintf("%s: %s", p, missing))
 	} else if n.longest.Value == nil || *rtt.Value > *n.longest.Value {
-		n.longest, n.farthest, n.probed = rtt, p.String(), method == MethodMetric
-	}
-	if rtt.Value != nil && method != MethodMetric {
-		n.sure = max(n.sure, *rtt.Value)
+		n.longest, n.farthest = rtt, p.String()
 	}
 	n.pairs[p] = rtt
 }
@@ -91,28 +83,30 @@ func (r RTT) unfit() string {
 	switch {
 	case r.P50.Value == nil:
 		return r.P50.why()
+	case r.Method == MethodMetric:
+		return "etcd's own average includes every outage since it started"
 	case probed && r.Samples < enoughSamples:
 		return fmt.Sprintf("%d samples by %s, %d are needed", r.Samples, r.Method, enoughSamples)
 	case r.Unreliable:
-		return fmt.Sprintf("what %s measured varies as much as it comes to", r.Method)
+		return fmt.Sprintf("the measurements by %s vary too much", r.Method)
 	}
 	return ""
 }
 
 // choose returns the result of the best method. It adds a note if reads take at least 1.5 times as
 // long as connects, because then they wait for more than the network.
-func (n *network) choose(p pair, found map[Method]time.Duration) (Fact[time.Duration], Method) {
+func (n *network) choose(p pair, found map[Method]time.Duration) Fact[time.Duration] {
 	connect, connected := found[MethodConnect]
 	read, asked := found[MethodReadIndex]
 	if connected && asked && read > connect+leastNoise && 2*read > 3*connect {
-		n.notes = append(n.notes, fmt.Sprintf("round trip %s: %s by connects, %s by reads, which wait for more than the line: a busy etcd, a slow disk", p, say(connect), say(read)))
+		n.notes = append(n.notes, fmt.Sprintf("round trip %s: %s by connects, %s by reads, which wait for more than the network: etcd is busy, or a disk is slow", p, say(connect), say(read)))
 	}
 	for _, method := range methods {
 		if rtt, ok := found[method]; ok {
-			return Known(rtt), method
+			return Known(rtt)
 		}
 	}
-	return Fact[time.Duration]{}, ""
+	return Fact[time.Duration]{}
 }
 
 // Best returns, for each pair of members, the measurements of the best method that worked, in both

@@ -29,7 +29,7 @@ func TestRoundTripsByMethod(t *testing.T) {
 		{"reads near connects", []RTT{measured(MethodConnect, 10*ms, 30), measured(MethodReadIndex, 15*ms, 30)}, 10 * ms, ""},
 		{"reads against connects", []RTT{measured(MethodConnect, 10*ms, 30), measured(MethodReadIndex, 16*ms, 30)}, 10 * ms, "16ms by reads, which wait for more"},
 		{"few samples", []RTT{measured(MethodConnect, 10*ms, 29)}, 0, "29 samples by connect, 30 are needed"},
-		{"few samples, then the metric", []RTT{measured(MethodReadIndex, 10*ms, 29), measured(MethodMetric, 18*ms, 4)}, 18 * ms, ""},
+		{"few samples, then the metric", []RTT{measured(MethodReadIndex, 10*ms, 29), measured(MethodMetric, 18*ms, 4)}, 0, "includes every outage"},
 		{"failed", []RTT{failed}, 0, "connection refused"},
 		{"a member that is gone", []RTT{gone}, 0, "it was not measured"},
 	} {
@@ -51,64 +51,28 @@ func TestRoundTripsByMethod(t *testing.T) {
 	}
 }
 
-// etcd's own probes are averaged since it started, including times when a member was down. So they
-// alone change no timeout, and the shorter of a pair's two directions counts.
-func TestProbesAloneChangeNothing(t *testing.T) {
-	for _, test := range []struct {
-		name     string
-		connects time.Duration // between m1 and m2; 0 if not measured
-		back     time.Duration // from the metric, from m3 to m1
-		summary  string
-		timing   bool
-	}{
-		{"only the metric, one direction short", 0, 10 * ms, "keep heartbeat-interval=100", true},
-		{"only the metric", 0, 150 * ms, "measure the lines before the timeouts are changed", false},
-		{"the metric is longer than what is sure, and that is fine", 20 * ms, 150 * ms, "measure the lines before the timeouts are changed", false},
-		{"what is sure wants a change", 150 * ms, 160 * ms, "set heartbeat-interval=", true},
-	} {
-		f := kubeadmFacts(3, 0, 6*ms)
-		f.RTTs = nil
-		for _, r := range []struct {
-			from, to string
-			rtt      time.Duration
-		}{{"m1", "m2", 5 * ms}, {"m1", "m3", 162 * ms}, {"m3", "m1", test.back}, {"m2", "m3", 5 * ms}} {
-			f.RTTs = append(f.RTTs, RTT{From: r.from, To: r.to, Method: MethodMetric, P50: Known(r.rtt), Samples: 10})
-		}
-		if test.connects > 0 {
-			f.RTTs = append(f.RTTs, RTT{From: "m1", To: "m2", Method: MethodConnect, P50: Known(test.connects), Samples: 40})
-		}
-		a := Advise(f, Options{})
-		if !strings.HasPrefix(a.Summary, test.summary) || (a.Timing != nil) != test.timing {
-			t.Errorf("%s: %s %q, timing %v", test.name, a.Summary, a.Reasons, a.Timing)
-		}
+// etcd's own probes are averaged since it started, including times when a member was down.
+func TestAveragesGiveNoAdvice(t *testing.T) {
+	f := kubeadmFacts(3, 150*ms, 6*ms)
+	f.RTTs[2].Method, f.RTTs[2].P50 = MethodMetric, Known(295*ms)
+	if a := Advise(f, Options{}); *a.RTT.Value != 150*ms || a.Timing.Heartbeat != 150*ms || !strings.Contains(strings.Join(a.Notes, "\n"), "not measured: m2 to m3") {
+		t.Errorf("rtt %s, %v, notes %q", *a.RTT.Value, a.Timing, a.Notes)
+	}
+	for i := range f.RTTs {
+		f.RTTs[i].Method = MethodMetric
+	}
+	if a := Advise(f, Options{}); a.RTT.Value != nil || a.Timing != nil {
+		t.Errorf("only averages: %s", a.Summary)
 	}
 }
 
-// The advice names a method that was not tried yet and that can measure the pair.
-func TestHowToMeasure(t *testing.T) {
-	read := func(from, to string, unreliable bool) RTT {
-		return RTT{From: from, To: to, Method: MethodReadIndex, P50: Known(5 * ms), Samples: 40, Unreliable: unreliable}
-	}
-	connect := RTT{From: "m1", To: "m3", Method: MethodConnect, P50: Known(5 * ms), Samples: 40, Unreliable: true}
-	none := RTT{From: "m1", To: "m3", Method: MethodReadIndex, P50: Unknown[time.Duration]("no certificate")}
-	for _, test := range []struct {
-		rtts []RTT
-		want string
-	}{
-		{nil, "--relay, or a certificate"},
-		{[]RTT{none}, "--relay, or a certificate"},
-		{[]RTT{read("m2", "m1", false), read("m2", "m3", true)}, "--relay"},
-		{[]RTT{read("m3", "m1", true)}, "again, when less goes on, or by --relay"},
-		{[]RTT{read("m3", "m1", true), connect}, "again, when less goes on"},
-	} {
-		f := kubeadmFacts(3, 0, 6*ms)
-		f.RTTs = test.rtts
-		for _, ends := range []pair{{"m1", "m2"}, {"m1", "m3"}, {"m2", "m3"}} {
-			f.RTTs = append(f.RTTs, RTT{From: ends.a, To: ends.b, Method: MethodMetric, P50: Known(5 * ms), Samples: 10})
-		}
-		f.RTTs[len(test.rtts)+1].P50 = Known(150 * ms)
-		if want, got := "measure the lines before the timeouts are changed: "+test.want, Advise(f, Options{}).Summary; got != want {
-			t.Errorf("got %q, want %q", got, want)
+// What was recommended stays, although no two measurements are the same.
+func TestRecommendationStillSuits(t *testing.T) {
+	for _, rtt := range []time.Duration{ms, 95 * ms, 150 * ms, 600 * ms} {
+		for _, fsync := range []time.Duration{ms, 8 * ms, 60 * ms} {
+			if set := recommend(rtt, fsync); !set.suits(rtt, 2*fsync) || !set.suits(rtt*9/10, fsync/2) {
+				t.Errorf("%v for %s and %s", set, rtt, fsync)
+			}
 		}
 	}
 }

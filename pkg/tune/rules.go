@@ -191,14 +191,13 @@ func judgeRequest(_ *adviser, value string) ruling {
 }
 
 func judgeTickAdvance(a *adviser, value string) ruling {
-	const reason = "a member that comes back then waits for its leader for the last two heartbeats only, not for the whole timeout"
 	switch {
 	case value == "false":
-		return ruling{LevelKeep, "", "a member that comes back waits for its leader as long as any"}
+		return ruling{LevelKeep, "", "a member that restarts waits for its leader for the whole timeout"}
 	case a.Timing == nil:
 		return ruling{LevelUnknown, "", "it depends on the election-timeout, which is not settled"}
 	case a.Timing.Election > defaultElection:
-		return ruling{LevelSuggest, "false", reason + ": too short far from it"}
+		return ruling{LevelSuggest, "false", "with it, a distant member that restarts may start an election too early"}
 	}
 	return ruling{LevelKeep, "", "the default suits short round trips"}
 }
@@ -235,21 +234,20 @@ func judgeGates(_ *adviser, value string) ruling {
 			gates[name] = on
 		}
 	}
-	missing := false
+	var missing []string
 	for _, name := range []string{"CompactHashCheck", "InitialCorruptCheck"} {
 		if on, err := strconv.ParseBool(gates[name]); err != nil || !on {
-			gates[name], missing = "true", true
+			gates[name], missing = "true", append(missing, name+"=true")
 		}
 	}
-	const reason = "a member compares its data with the others' before it serves, and the leader the members' hashes every minute"
-	if !missing {
-		return ruling{LevelKeep, "", reason}
+	if missing == nil {
+		return ruling{LevelKeep, "", "the members compare their data at each start and every minute"}
 	}
 	var texts []string
 	for _, name := range slices.Sorted(maps.Keys(gates)) {
 		texts = append(texts, name+"="+gates[name])
 	}
-	return ruling{LevelSuggest, strings.Join(texts, ","), reason + ", and raises CORRUPT"}
+	return ruling{LevelSuggest, strings.Join(texts, ","), "add " + strings.Join(missing, ",") + ", so that the members compare their data"}
 }
 
 func wholeNumber(text string) (string, error) {

@@ -58,13 +58,14 @@ func recommend(rtt, fsync time.Duration) Timing {
 	return Timing{heartbeat, election}
 }
 
-// suits reports whether a timing is good enough to stay.
+// suits reports whether a timing is good enough to stay. The fsync counts half: etcd's histogram knows it only within a
+// factor of two, and a recommended timing must still suit at the next measurement.
 func (t Timing) suits(rtt, fsync time.Duration) bool {
 	if t.Validate() != nil {
 		return false
 	}
 	near := 2*t.Heartbeat >= rtt && t.Heartbeat <= max(defaultHeartbeat, rtt+rtt/2)
-	return near && t.effective() >= ratio*(rtt+fsync)
+	return near && t.effective() >= ratio*(rtt+fsync/2)
 }
 
 // Effects are the other consequences of an election timeout.

@@ -1,0 +1,183 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+)
+
+// Job is the restart of a node's member with another manifest. The node saves it before each change.
+type Job struct {
+	ID            string
+	Goal          Flags     // of the whole run
+	RunBegan      time.Time // by the caller's clock
+	Before, After string
+	GiveUpAfter   time.Duration
+
+	Received   time.Time
+	Begun      bool      // the new manifest may have been written
+	Answered   bool      // the node's API server was ready before
+	Failure    string    // why the member doesn't keep the new manifest
+	RolledBack bool      // it has the old one again
+	Ended      time.Time `json:",omitzero"`
+}
+
+func (j *Job) running() bool { return j != nil && j.Ended.IsZero() }
+
+// machine is what a job needs of its node.
+type machine struct {
+	file      string // etcd's manifest
+	every     time.Duration
+	probe     func(context.Context) recover.Probe
+	process   func(manifest string) (pid int)
+	lastWords func(since time.Time) string
+	save      func(*Job) error
+}
+
+// steadyLooks is how often in a row the same process must be found working.
+const steadyLooks = 6
+
+// do runs the job, or goes on with it. It returns an error only if the job has not ended.
+func (j *Job) do(ctx context.Context, m machine) error {
+	if began := time.Now(); j.Failure == "" {
+		err := j.write(m)
+		if err == nil {
+			err = j.await(ctx, m, j.After)
+		}
+		if ctx.Err() != nil { // the machine may be shutting down
+			return ctx.Err()
+		}
+		if err != nil {
+			j.Failure = err.Error()
+			if words := m.lastWords(began); words != "" {
+				j.Failure += "\nits log says: " + words
+			}
+			_ = m.save(j) // the old manifest matters more; Begun keeps a later process from writing the new one
+		}
+	}
+	if j.Failure != "" {
+		if err := m.replace(j.After, j.Before); err != nil {
+			j.Failure += "\nthe old manifest was not put back: " + err.Error()
+		} else if j.RolledBack = true; j.await(ctx, m, j.Before) != nil {
+			j.Failure += "\nit doesn't work with the old settings either"
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	j.Ended = time.Now()
+	return m.save(j)
+}
+
+// write puts the new manifest in place, but only once, and only while the caller's look at the other members is recent.
+func (j *Job) write(m machine) error {
+	if j.Begun {
+		if text, err := os.ReadFile(m.file); err != nil || string(text) != j.After {
+			return cmp.Or(err, errors.New("its restart was interrupted"))
+		}
+		return nil
+	}
+	if time.Since(j.Received).Abs() > 3*freshFor {
+		return errors.New("its restart was interrupted before it began")
+	}
+	j.Begun = true
+	if err := m.save(j); err != nil {
+		return err
+	}
+	return m.replace(j.Before, j.After)
+}
+
+// replace writes a manifest, unless something else has changed the file.
+func (m machine) replace(from, to string) error {
+	switch text, err := os.ReadFile(m.file); {
+	case err != nil:
+		return err
+	case string(text) == to:
+		return nil
+	case string(text) != from:
+		return errors.New("something else has changed " + m.file)
+	}
+	return writeFile(m.file, to)
+}
+
+// await waits until the member runs with a manifest and has caught up, and its API server is ready if it was before.
+func (j *Job) await(ctx context.Context, m machine, manifest string) error {
+	var (
+		steady, last int
+		why          string
+	)
+	for began := time.Now(); steady > 0 || time.Since(began) < j.GiveUpAfter; {
+		pid := m.process(manifest)
+		switch works := m.probe(ctx); {
+		case pid == 0:
+			steady, why = 0, "etcd did not start with the new settings"
+		case !works.Quorum:
+			steady, why = 0, "etcd did not become healthy with the new settings"
+		case j.Answered && !works.Answers:
+			steady, why = 0, "the API server did not become ready with the new settings"
+		case pid != last:
+			steady, why = 0, "etcd kept restarting with the new settings"
+		default:
+			steady++
+		}
+		if last = pid; steady == steadyLooks {
+			return nil
+		}
+		if !etcd.Sleep(ctx, m.every) {
+			return ctx.Err()
+		}
+	}
+	return fmt.Errorf("%s within %s", why, j.GiveUpAfter)
+}
+
+// process returns the ID of the process that has the arguments in a manifest, or 0.
+func process(manifest string) int {
+	pod, err := parsePod(manifest)
+	if err != nil {
+		return 0
+	}
+	want := argv(pod)[1:]
+	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
+	for _, file := range files {
+		line, _ := os.ReadFile(file) // the process may have ended
+		has := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
+		// The kubelet expands $(NAME).
+		if isEtcd(has[0]) && slices.EqualFunc(want, has[1:], func(w, h string) bool { return w == h || strings.Contains(w, "$(") }) {
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			return pid
+		}
+	}
+	return 0
+}
+
+// lastWords returns the last warning or error in the newest log of etcd's container, if that was written since a time.
+func lastWords(podLogs string, since time.Time) string {
+	files, _ := filepath.Glob(filepath.Join(podLogs, "kube-system_etcd-*", "etcd", "*.log")) // the pattern is valid
+	var newest string
+	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.ModTime().After(since) && info.Size() < 1<<20 { // a larger one is of a long run
+			newest, since = file, info.ModTime()
+		}
+	}
+	text, _ := os.ReadFile(newest) // the failure is reported without it
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	for _, line := range slices.Backward(lines) {
+		fields := strings.SplitN(line, " ", 4) // time, stream, tag
+		var entry struct{ Level, Msg, Error string }
+		if json.Unmarshal([]byte(fields[len(fields)-1]), &entry) == nil && entry.Level != "info" {
+			return fmt.Sprintf("%.200s", cmp.Or(entry.Error, entry.Msg))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,217 @@
+package rollout
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
+)
+
+var (
+	// ErrUnhealthy means that a member doesn't work, so no other one is restarted.
+	ErrUnhealthy = errors.New("all members must be healthy before one is restarted")
+	// ErrNoSpare means that etcd loses its quorum while a member restarts.
+	ErrNoSpare = errors.New("etcd would lose its quorum while a member restarts")
+	// ErrSingle is ErrNoSpare for the only member.
+	ErrSingle = fmt.Errorf("%w: it has only one, so Kubernetes' API would be down for about a minute", ErrNoSpare)
+	// ErrValue means that etcd would not work with a flag or a value.
+	ErrValue = errors.New("these settings can't be applied")
+	// ErrManifest means that a manifest is not one that this package can change.
+	ErrManifest = errors.New("can't change etcd's manifest")
+	// ErrRolledBack means that a member didn't work with the new manifest, and got the old one back.
+	ErrRolledBack = errors.New("it has its old manifest again")
+)
+
+// Step is the restart of one member.
+type Step struct {
+	Pass   int    `json:"pass"` // from 1
+	Member string `json:"member"`
+	File   string `json:"file"`
+	Leader bool   `json:"leader,omitempty"`
+	Edit
+}
+
+// Admit returns an error unless the nodes are those of all members, and etcd can lose one of them. force allows a single
+// member.
+func Admit(nodes []*Node, members []etcd.MemberView, force bool) error {
+	for _, n := range nodes {
+		if len(n.Obstacles) > 0 {
+			return &recover.ObstacleError{Obstacles: n.Obstacles}
+		}
+	}
+	voters := 0
+	for _, m := range members {
+		if m.Member == nil {
+			continue
+		}
+		if !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == m.Name }) {
+			return fmt.Errorf("%w: the node of %s was not reached", ErrUnhealthy, m.Name)
+		}
+		if m.Member.Learner {
+			return fmt.Errorf("%w: %s is a learner", ErrUnhealthy, m.Name)
+		}
+		if slices.Contains(m.Alarms, "CORRUPT") {
+			return fmt.Errorf("%w: %s has the alarm CORRUPT", ErrUnhealthy, m.Name)
+		}
+		voters++
+	}
+	switch {
+	case voters != len(nodes):
+		return fmt.Errorf("%w: etcd lists %d members, but %d nodes run one", ErrUnhealthy, voters, len(nodes))
+	case voters == 1 && !force:
+		return ErrSingle
+	case voters == 2:
+		return fmt.Errorf("%w: it has two, and needs both", ErrNoSpare)
+	}
+	return allHealthy(nodes)
+}
+
+func allHealthy(nodes []*Node) error {
+	for _, n := range nodes {
+		if !n.Quorum {
+			return fmt.Errorf("%w: etcd doesn't work on %s", ErrUnhealthy, n.Member)
+		}
+		if !n.Running {
+			return fmt.Errorf("%w: the kubelet of %s has not started etcd as its manifest says", ErrUnhealthy, n.Member)
+		}
+	}
+	return nil
+}
+
+// leastLimits are etcd's defaults for limits that Kubernetes relies on. With less, a member still looks healthy, but
+// refuses writes: also those for the pods that could undo the change.
+var leastLimits = map[string]int64{"max-request-bytes": 3 << 19, "max-txn-ops": 128}
+
+// CheckLimits returns ErrValue if etcd would refuse writes with the goal.
+func CheckLimits(goal Flags, members []etcd.MemberView) error {
+	for name, least := range leastLimits {
+		if value, err := strconv.ParseInt(goal[name], 0, 64); err == nil && value < least {
+			return fmt.Errorf("%w: Kubernetes needs a %s of at least %d", ErrValue, name, least)
+		}
+	}
+	quota, err := strconv.ParseInt(goal[quotaFlag], 0, 64)
+	if quota = cmp.Or(quota, etcd.DefaultQuota); err != nil || quota < 0 { // it is not set, or there is no limit
+		return nil
+	}
+	for _, m := range members {
+		if m.Status != nil && m.Status.DBSize+m.Status.DBSize/10 >= quota {
+			return fmt.Errorf("%w: the database of %s has %d bytes, so a quota of %d bytes leaves it no room", ErrValue, m.Name, m.Status.DBSize, quota)
+		}
+	}
+	return nil
+}
+
+// ShortensTimeout reports whether a member would wait less long for its leader with the goal.
+func ShortensTimeout(nodes []*Node, goal Flags) bool {
+	return slices.ContainsFunc(nodes, func(n *Node) bool {
+		now, want, err := timings(n.Manifest, goal)
+		return err == nil && want.Election < now.Election
+	})
+}
+
+// NewPlan returns the restarts that give all members the goal, with the leader last in each pass. A member gets all other
+// flags with its first restart.
+func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
+	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Or(leaderLast(a.Leads, b.Leads), strings.Compare(a.Member, b.Member)) })
+	passes, err := timingPasses(nodes, goal)
+	if err != nil {
+		return nil, err
+	}
+	manifests := map[string]string{}
+	for pass, timings := range passes {
+		for _, n := range nodes {
+			flags := maps.Clone(goal)
+			if pass < len(passes)-1 {
+				delete(flags, heartbeatFlag)
+				delete(flags, electionFlag)
+				maps.Copy(flags, timings[n.Member])
+			}
+			e, err := edit(cmp.Or(manifests[n.Member], n.Manifest), flags)
+			if err != nil {
+				return nil, fmt.Errorf("%w on %s: %w", ErrManifest, n.Member, err)
+			}
+			if manifests[n.Member] = e.after; len(e.Added) > 0 {
+				steps = append(steps, Step{Pass: pass + 1, Member: n.Member, File: n.File, Leader: n.Leads, Edit: e})
+			}
+		}
+	}
+	return steps, nil
+}
+
+func leaderLast(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// timingPasses returns, for each pass, the timeouts that change on each member. There is at least one pass.
+func timingPasses(nodes []*Node, goal Flags) (passes []map[string]Flags, err error) {
+	passes = []map[string]Flags{{}}
+	if goal[heartbeatFlag] == "" && goal[electionFlag] == "" {
+		return passes, nil
+	}
+	var (
+		members []tune.MemberTiming
+		target  tune.Timing
+	)
+	for i, n := range nodes {
+		now, want, err := timings(n.Manifest, goal)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s: %w", ErrValue, n.Member, err)
+		}
+		if i > 0 && want != target {
+			return nil, fmt.Errorf("%w: the members have different timeouts, so set both %s and %s", ErrValue, heartbeatFlag, electionFlag)
+		}
+		members, target = append(members, tune.MemberTiming{Name: n.Member, Leader: n.Leads, Timing: now}), want
+	}
+	if err := target.Validate(); err != nil {
+		return nil, fmt.Errorf("%w: in milliseconds, %w; set both if necessary", ErrValue, err)
+	}
+	steps, err := tune.Roll(members, target)
+	for _, step := range steps {
+		if step.Pass > len(passes) {
+			passes = append(passes, map[string]Flags{})
+		}
+		was, flags := members[slices.IndexFunc(members, func(m tune.MemberTiming) bool { return m.Name == step.Member })], Flags{}
+		if step.Set.Heartbeat != was.Heartbeat {
+			flags[heartbeatFlag] = strconv.FormatInt(step.Set.Heartbeat.Milliseconds(), 10)
+		}
+		if step.Set.Election != was.Election {
+			flags[electionFlag] = strconv.FormatInt(step.Set.Election.Milliseconds(), 10)
+		}
+		passes[step.Pass-1][step.Member] = flags
+	}
+	return passes, err
+}
+
+// timings returns the timeouts in a manifest, and what the goal makes of them.
+func timings(manifest string, goal Flags) (now, want tune.Timing, err error) {
+	pod, err := parsePod(manifest)
+	if err != nil {
+		return now, want, err
+	}
+	millis := func(name, text string) time.Duration {
+		n, failed := strconv.ParseUint(text, 0, 31)
+		if failed != nil {
+			err = fmt.Errorf("%s=%s is not a number of milliseconds", name, text)
+		}
+		return time.Duration(n) * time.Millisecond
+	}
+	heartbeat, election := cmp.Or(discover.StaticSetting(pod, heartbeatFlag).Value, "100"), cmp.Or(discover.StaticSetting(pod, electionFlag).Value, "1000")
+	now = tune.Timing{Heartbeat: millis(heartbeatFlag, heartbeat), Election: millis(electionFlag, election)}
+	want = tune.Timing{Heartbeat: millis(heartbeatFlag, cmp.Or(goal[heartbeatFlag], heartbeat)), Election: millis(electionFlag, cmp.Or(goal[electionFlag], election))}
+	return now, want, err
+}
