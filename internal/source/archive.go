@@ -70,11 +70,12 @@ func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err := r.createScratch(dir); err != nil {
 		return err
 	}
-	if r.Made, err = r.Plan.Write(ctx, r.scratch); err != nil {
+	if r.File, r.Made, err = r.Plan.write(ctx, r.scratch); err != nil {
 		return err
 	}
 	r.Revision = r.Made.Moment.Revision
-	return r.openScratch(ctx, r.Plan.Archive.Location(), r.Revision)
+	r.label(r.Plan.Archive.Location(), r.Revision, nil)
+	return nil
 }
 
 // plan fills in r with what would be read, and with what a restore would undo.

@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
@@ -19,7 +21,12 @@ type dataDir struct {
 
 // open reads only the database, without the write-ahead log, so it needs no copy.
 func (d dataDir) open(ctx context.Context, m Moment) (*State, error) {
-	return file(d).open(ctx, m)
+	records, err := past.OpenSnapshot(ctx, d.path)
+	if err != nil {
+		return nil, err
+	}
+	d.notice("warning: only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path)
+	return d.stateOf(ctx, records, records.Close, m)
 }
 
 // snapshot applies the log to a copy of the database. That file has a name while etcd's own code writes it.
@@ -28,17 +35,27 @@ func (d dataDir) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err != nil {
 		return err
 	}
+	others, _ := os.ReadDir(dir) // the copy reports a folder that can't be used
+	for _, other := range others {
+		if left, _ := filepath.Match(".kubectl-etcd-*.part", other.Name()); left {
+			d.notice("note: %s is an unencrypted copy of a database; delete it, unless another restore is running", filepath.Join(dir, other.Name()))
+		}
+	}
 	copied := filepath.Join(dir, ".kubectl-etcd-"+rand.Text()+".part")
 	if r.Revision, err = d.restorePoint(ctx, m, copied); err != nil {
 		return err
 	}
-	if r.Salvaged, err = restore.Salvage(ctx, d.path, r.Revision, copied); err != nil {
+	if r.Salvaged, err = restore.SalvageWithLog(ctx, d.path, d.LogDir, r.Revision, copied); err != nil {
 		return err
 	}
 	if r.scratch, err = tmpfile.Unlink(copied); err != nil {
 		return err
 	}
-	return r.openScratch(ctx, d.path, r.Salvaged.Revision)
+	if r.File, err = snapshot.OpenFile(ctx, r.scratch, ""); err != nil {
+		return err
+	}
+	r.label(d.path, r.Salvaged.Revision, r.Salvaged.Warnings())
+	return nil
 }
 
 // restorePoint returns the revision that a restore goes back to, or 0 for the end of the log. A time may be in the log,
@@ -47,9 +64,13 @@ func (d dataDir) restorePoint(ctx context.Context, m Moment, copied string) (int
 	if err := m.CheckPast(); err != nil || !m.hasTime() {
 		return m.revision, err
 	}
-	if _, err := restore.Salvage(ctx, d.path, 0, copied); err != nil {
+	if _, err := restore.SalvageWithLog(ctx, d.path, d.LogDir, 0, copied); err != nil {
 		return 0, err
 	}
-	revision, err := file{d.Spec, copied}.restorePoint(ctx, m, d.path)
-	return revision, errors.Join(err, os.Remove(copied))
+	records, err := past.OpenSnapshot(ctx, copied)
+	if err != nil {
+		return 0, errors.Join(err, os.Remove(copied))
+	}
+	revision, err := d.revisionIn(ctx, records, m, d.path)
+	return revision, errors.Join(err, records.Close(), os.Remove(copied))
 }

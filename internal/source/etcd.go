@@ -20,7 +20,7 @@ type running struct{ Spec }
 
 func (r running) open(ctx context.Context, m Moment) (_ *State, err error) {
 	state := &State{Source: r.Etcd.Source, Revision: m.revision}
-	if state.Prefix, err = r.prefix(ctx, state); err == nil && m.hasTime() {
+	if state.Prefix, err = r.PrefixIn(ctx, state); err == nil && m.hasTime() {
 		err = r.findTime(ctx, m, state)
 	}
 	if err != nil {
@@ -55,7 +55,7 @@ func (s Spec) compareClocks(ctx context.Context, m Moment) error {
 	if s.Etcd == nil || !m.hasTime() {
 		return nil
 	}
-	prefix, err := s.prefix(ctx, s.Etcd.Source)
+	prefix, err := s.PrefixIn(ctx, s.Etcd.Source)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s Spec) compareClocks(ctx context.Context, m Moment) error {
 // have dated a backup, and 14:03 may be today for one and yesterday for the other.
 func clocksAgree(clock *past.Clock, m Moment) error {
 	other, differs := clock.Differs(m.now)
-	if !differs || m.meaning == dated {
+	if !differs || m.meaning == dated || m.meaning == local {
 		return nil
 	}
 	return &UnclearTimeError{Text: m.text, Time: m.at, Cluster: other, Here: m.now}

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // file is a snapshot file as a source.
@@ -20,15 +22,27 @@ type file struct {
 	path string
 }
 
-func (f file) open(ctx context.Context, m Moment) (_ *State, err error) {
-	records, err := past.OpenSnapshot(ctx, f.path)
+func (f file) open(ctx context.Context, m Moment) (*State, error) {
+	u, err := f.unpack(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	state := &State{Source: past.Decrypt(records, f.Keys), Revision: m.revision, Time: m.at, close: records.Close}
+	records, err := past.OpenDatabase(ctx, u, u.Size())
+	if err != nil {
+		return nil, errors.Join(f.failed(err), u.close())
+	}
+	if u.Bare {
+		f.notice("warning: %s", f.bareWarning())
+	}
+	return f.stateOf(ctx, records, u.close, m)
+}
+
+// stateOf returns the state of a database at a moment. It calls closeFile if it fails.
+func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func() error, m Moment) (_ *State, err error) {
+	state := &State{Source: past.Decrypt(records, s.Keys), Revision: m.revision, Time: m.at, close: closeFile}
 	switch {
 	case m.hasTime():
-		state.Revision, _, err = f.revisionAt(ctx, state, m.at)
+		state.Revision, _, err = s.revisionAt(ctx, state, m.at)
 	case m.deleted != "":
 		state.Revision, err = lastIntact(ctx, state, m.deleted)
 	case m.latest:
@@ -42,7 +56,10 @@ func (f file) open(ctx context.Context, m Moment) (_ *State, err error) {
 
 // revisionAt returns the last revision of a database at a time, and the time of its end, both by the Leases in it.
 func (s Spec) revisionAt(ctx context.Context, database past.Source, at time.Time) (revision int64, end time.Time, err error) {
-	prefix, err := s.prefix(ctx, database)
+	prefix, err := s.PrefixIn(ctx, database)
+	if several, ok := errors.AsType[*past.SeveralPrefixesError](err); ok && s.ClusterUID == nil {
+		prefix, err = several.Newest(ctx, database), nil // all of them are restored
+	}
 	if err != nil {
 		return 0, end, err
 	}
@@ -76,21 +93,9 @@ func lastIntact(ctx context.Context, database past.Source, key string) (int64, e
 	return deletion.Whole, nil
 }
 
-// restorePoint returns the revision of the file that a restore goes back to, or 0 for all of it. name is the file's name
-// in notices.
-func (f file) restorePoint(ctx context.Context, m Moment, name string) (_ int64, err error) {
-	if !m.hasTime() {
-		return m.revision, nil
-	}
-	if err := m.CheckPast(); err != nil {
-		return 0, err
-	}
-	records, err := past.OpenSnapshot(ctx, f.path)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, records.Close()) }()
-	revision, end, err := f.revisionAt(ctx, records, m.at)
+// revisionIn returns the revision that a restore of a database goes back to for a time. name is for notices.
+func (s Spec) revisionIn(ctx context.Context, records *past.Records, m Moment, name string) (int64, error) {
+	revision, end, err := s.revisionAt(ctx, records, m.at)
 	if errors.Is(err, past.ErrNoPrefix) || errors.Is(err, past.ErrNoClock) {
 		err = ErrNoTimes
 	}
@@ -98,21 +103,43 @@ func (f file) restorePoint(ctx context.Context, m Moment, name string) (_ int64,
 	case err != nil:
 		return 0, fmt.Errorf("find %s in %s: %w", m.text, name, err)
 	case m.at.After(end):
-		f.notice("warning: %s ends at %s, before %s, so the restore goes back to its end, revision %d", name, stamp(end), stamp(m.at), revision)
+		s.notice("warning: %s ends at %s, before %s, so the restore goes back to its end, revision %d", name, stamp(end), stamp(m.at), revision)
 	default:
-		f.notice("%s had revision %d at %s", name, revision, stamp(m.at))
+		s.notice("%s had revision %d at %s", name, revision, stamp(m.at))
 	}
 	return revision, nil
 }
 
-// whole fills in r with the file as it is, and with the revision of a moment in it.
-func (f file) whole(ctx context.Context, m Moment, r *Restorable) (err error) {
-	if r.File, err = snapshot.Open(ctx, f.path); err != nil {
+// whole fills in r with the file as it is, and with the revision of a moment in it. dir is as for unpack.
+func (f file) whole(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {
+	if err := m.CheckPast(); err != nil {
 		return err
 	}
-	r.ID = r.File.SHA256
-	if r.Revision, err = f.restorePoint(ctx, m, f.path); err != nil {
+	if r.own, err = f.unpack(ctx, dir); err != nil {
 		return err
+	}
+	if r.File, err = r.own.Open(ctx, f.path); err != nil {
+		return f.failed(err)
+	}
+	if r.own.Bare {
+		if !f.SkipHashCheck {
+			return f.failed(snapshot.ErrNoChecksum)
+		}
+		r.File.Warnings = append(r.File.Warnings, f.bareWarning())
+	}
+	return f.findRevision(ctx, m, r.own, r)
+}
+
+// findRevision sets the revision of a moment in r.File, whose bytes are in data.
+func (f file) findRevision(ctx context.Context, m Moment, data io.ReaderAt, r *Restorable) error {
+	if r.ID, r.Revision = r.File.SHA256, m.revision; m.hasTime() {
+		records, err := past.OpenDatabase(ctx, data, r.File.Size)
+		if err != nil {
+			return f.failed(err)
+		}
+		if r.Revision, err = f.revisionIn(ctx, records, m, f.path); err != nil {
+			return err
+		}
 	}
 	if last := r.File.Contents.Revision; r.Revision > last {
 		return fmt.Errorf("%w: %s ends at revision %d", restore.ErrNotCaptured, f.path, last)
@@ -120,18 +147,51 @@ func (f file) whole(ctx context.Context, m Moment, r *Restorable) (err error) {
 	return nil
 }
 
-func (f file) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) error {
-	if err := f.whole(ctx, m, r); err != nil || r.Revision == 0 {
+// snapshot copies a plain snapshot to the target's disk while it verifies it, if the restore can then use that copy.
+func (f file) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {
+	info, err := os.Stat(f.path)
+	if err != nil || f.path == "-" || !snapshot.LooksPlain(f.path) || m.CheckPast() != nil || restore.CheckRoom(f.path, info.Size(), dir) != nil {
+		return f.inPlace(ctx, m, dir, r) // it or the plan explains what is wrong
+	}
+	if r.scratch, err = tmpfile.CreateLinkable(dir); err != nil {
+		return f.inPlace(ctx, m, dir, r)
+	}
+	durable.WriteBack(r.scratch)
+	if r.File, err = snapshot.OpenCopy(ctx, f.path, r.scratch); err != nil {
+		return f.failed(err)
+	}
+	if err := f.findRevision(ctx, m, r.scratch, r); err != nil || r.Revision == 0 {
+		return err
+	}
+	return f.rewind(ctx, r.File, r)
+}
+
+// inPlace verifies the file where it is, and copies it only to rewind it.
+func (f file) inPlace(ctx context.Context, m Moment, dir string, r *Restorable) error {
+	if err := f.whole(ctx, m, dir, r); err != nil || r.Revision == 0 {
 		return err
 	}
 	if err := r.createScratch(dir); err != nil {
 		return err
 	}
-	noChanges := func() (segment.Record, error) { return nil, io.EOF }
-	moment, err := restore.SnapshotAt(ctx, r.File, r.Revision, noChanges, r.scratch)
+	if err := r.File.Copy(ctx, r.scratch); err != nil {
+		return fmt.Errorf("copy the base: %w", err)
+	}
+	copied, err := snapshot.OpenFile(ctx, r.scratch, r.File.SHA256)
 	if err != nil {
 		return err
 	}
-	r.Made = &Made{Moment: moment, Proof: &restore.Proof{Reason: "a snapshot file contains none"}}
-	return r.openScratch(ctx, f.path, r.Revision)
+	return f.rewind(ctx, copied, r)
+}
+
+// rewind takes a temporary copy of r.File back to r.Revision, and makes it r.File.
+func (f file) rewind(ctx context.Context, copied *snapshot.File, r *Restorable) error {
+	result, err := restore.Advance(ctx, copied, r.Revision, nil, 0)
+	if err != nil {
+		return err
+	}
+	warnings := r.File.Warnings
+	r.File, r.Made = result.File, &Made{Moment: result.Moment, Proof: &restore.Proof{Reason: "a snapshot file contains none"}}
+	r.label(f.path, r.Revision, warnings)
+	return nil
 }

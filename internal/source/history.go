@@ -78,7 +78,7 @@ func (a archive) history(ctx context.Context, key string, from Moment, keep func
 			a.notice("warning: revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1)
 		}
 	}
-	a.notice("reading %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))
+	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))
 	found.List, err = collect(past.ArchivedHistory(ctx, t.Archive, t.contents, segments, key, a.Keys, scratch), keep)
 	return found, err
 }

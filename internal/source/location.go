@@ -1,18 +1,16 @@
 package source
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -102,24 +100,15 @@ func (a Archive) openBucket(ctx context.Context, create bool) (*store.Bucket, er
 	return store.OpenBucketWith(ctx, a.Location, create, a.access)
 }
 
-// maxCAFile is several times the size of all public roots together.
-const maxCAFile = 4 << 20
-
 // ReadCA returns the certificates in the CA file of a store, or nil if path is empty.
 func ReadCA(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	file, err := os.Open(path)
+	ca, err := input.ReadLines(path)
 	if err != nil {
 		return nil, fmt.Errorf("read --ca-file: %w", err)
 	}
-	defer file.Close() //nolint:errcheck // only read
-	ca, err := io.ReadAll(io.LimitReader(file, maxCAFile))
-	if err != nil {
-		return nil, fmt.Errorf("read --ca-file: %w", err)
-	}
-	ca = bytes.TrimPrefix(ca, []byte("\ufeff"))
 	if !x509.NewCertPool().AppendCertsFromPEM(ca) {
 		return nil, fmt.Errorf("read --ca-file: %w", store.ErrCA)
 	}

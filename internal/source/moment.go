@@ -2,6 +2,7 @@ package source
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -32,6 +33,7 @@ func BeforeDeletion(key string) Moment { return Moment{deleted: key} }
 
 // ParseMoment reads a revision, or a time in one of the [Forms]. Its error is a [*MomentError].
 func ParseMoment(text string, now time.Time) (Moment, error) {
+	text = strings.TrimSpace(text)
 	if revision, err := strconv.ParseInt(text, 10, 64); err == nil && revision > 0 {
 		return AtRevision(revision), nil
 	}
@@ -62,6 +64,18 @@ func (m Moment) Revision() int64 { return m.revision }
 
 // Time returns the time that m names, by this machine's clock, or the zero time.
 func (m Moment) Time() time.Time { return m.at }
+
+// Reading says how a time without a date or an offset was understood. It is empty for other moments.
+func (m Moment) Reading() string {
+	if m.meaning != undated && m.meaning != local {
+		return ""
+	}
+	reading := m.text + " means " + m.at.Format(time.RFC3339)
+	if _, offset := m.at.Zone(); offset != 0 {
+		reading += ", which is " + stamp(m.at)
+	}
+	return reading
+}
 
 func (m Moment) hasTime() bool { return !m.at.IsZero() }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
@@ -63,16 +64,26 @@ func (s Spec) open(ctx context.Context, r reader, m Moment) (*State, error) {
 	if err != nil || state.Prefix != "" {
 		return state, err
 	}
-	if state.Prefix, err = s.prefix(ctx, state); err != nil {
+	if state.Prefix, err = s.PrefixIn(ctx, state); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
 	return state, nil
 }
 
-// prefix returns the prefix of the API servers' keys: the cluster's, or else the one that they have in a source.
-func (s Spec) prefix(ctx context.Context, in past.Source) (string, error) {
+// PrefixIn returns the prefix of the API servers' keys: the known one, or else the one that they have in a source. Of
+// several clusters, it takes the user's.
+func (s Spec) PrefixIn(ctx context.Context, in past.Source) (string, error) {
 	if s.Prefix != "" {
 		return s.Prefix, nil
 	}
-	return past.FindPrefix(ctx, in)
+	prefix, err := past.FindPrefix(ctx, in)
+	several, ok := errors.AsType[*past.SeveralPrefixesError](err)
+	if !ok || s.ClusterUID == nil {
+		return prefix, err
+	}
+	uid, err := s.ClusterUID(ctx)
+	if err != nil {
+		s.notice("note: your kubeconfig can't say which cluster you mean: %s", etcd.Shorten(err))
+	}
+	return several.Choose(uid)
 }

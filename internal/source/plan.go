@@ -81,8 +81,13 @@ type Made struct {
 	Origin *store.Origin   `json:"origin,omitempty"` // of an archive
 }
 
-// Write writes the snapshot of the plan into an empty file, and verifies it.
+// Write writes the snapshot of the plan into an empty file, and verifies it. The caller syncs the file.
 func (p *Plan) Write(ctx context.Context, to *os.File) (*Made, error) {
+	_, made, err := p.write(ctx, to)
+	return made, err
+}
+
+func (p *Plan) write(ctx context.Context, to *os.File) (*snapshot.File, *Made, error) {
 	var base *snapshot.File
 	err := p.WithBase(ctx, func() (err error) {
 		p.spec.notice("reading the base of revision %d, %s", p.Chain.Base.Info.Last, etcd.Size(p.Chain.Base.Info.StoredSize))
@@ -93,22 +98,20 @@ func (p *Plan) Write(ctx context.Context, to *os.File) (*Made, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
+	var changes restore.Changes
 	if n := len(p.Chain.Segments); n > 0 {
 		p.spec.notice("applying %d segments up to revision %d", n, p.Revision)
+		changes = reading.Next
 	}
-	moment, err := restore.SnapshotAtInPlace(ctx, base, int64(p.Revision), reading.Next)
+	result, err := restore.Advance(ctx, base, int64(p.Revision), changes, len(p.Chain.Base.Info.Identity.Members))
 	if err := errors.Join(err, reading.Close()); err != nil {
-		return nil, err
-	}
-	proof, err := restore.Prove(ctx, to, moment.Attestations, len(p.Chain.Base.Info.Identity.Members))
-	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	origin := p.Archive.Origin()
-	return &Made{moment, proof, &origin}, nil
+	return result.File, &Made{result.Moment, result.Proof, &origin}, nil
 }
 
 // WithBase calls read, which uses the plan's base. If that base is damaged and another one leads to the same revision,

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
@@ -25,7 +27,8 @@ type Restorable struct {
 	Plan     *Plan               // of an archive
 	Loss     *restore.LossReport // of an archive; nil if the changes after the moment can't be read
 
-	scratch *os.File // has no name; nil if File is the user's own
+	scratch *os.File  // has no name; nil if File is the user's own
+	own     *unpacked // the user's file; nil for other sources
 }
 
 // Snapshot returns the state of a backup at a moment. If a file has to be built for that, it is in dir, unencrypted and
@@ -39,19 +42,22 @@ func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, er
 	if a, ok := s.backup().(archive); ok {
 		return build(func(r *Restorable) error { return a.plan(ctx, m, r) })
 	}
+	if f, ok := s.backup().(file); ok {
+		return build(func(r *Restorable) error { return f.inPlace(ctx, m, dir, r) })
+	}
 	return Snapshot(ctx, s, m, dir)
 }
 
 // ForNode is [Snapshot] of the snapshot file that s names, for a node that goes back to Restorable.Revision itself. The
-// file stays as it is, so no copy is made here.
+// snapshot stays as it is, so no unencrypted copy is made here.
 func ForNode(ctx context.Context, s Spec, m Moment) (*Restorable, error) {
-	return build(func(r *Restorable) error { return file{s, s.Path}.whole(ctx, m, r) })
+	return build(func(r *Restorable) error { return file{s, s.Path}.whole(ctx, m, "", r) })
 }
 
-// ReadyFile returns the path of the snapshot file that s names, if all of it is the state at a moment. Otherwise it
-// returns "", and [Snapshot] has to build one.
+// ReadyFile returns the path of the snapshot file that s names, if it is not packed, and all of it is the state at a moment.
+// Otherwise it returns "", and [Snapshot] has to build one.
 func ReadyFile(s Spec, m Moment) string {
-	if f, ok := s.backup().(file); ok && m.when().Latest {
+	if f, ok := s.backup().(file); ok && m.when().Latest && snapshot.LooksPlain(f.path) {
 		return f.path
 	}
 	return ""
@@ -69,22 +75,30 @@ func (r *Restorable) createScratch(dir string) (err error) {
 	if r.scratch, err = tmpfile.Create(dir); err != nil {
 		return fmt.Errorf("make a scratch file: %w", err)
 	}
+	durable.WriteBack(r.scratch) // it becomes a member's database
 	return nil
 }
 
-// openScratch verifies the temporary file, which was built from a revision of the backup called name.
-func (r *Restorable) openScratch(ctx context.Context, name string, revision int64) (err error) {
+// label describes File, which was built from a revision of the backup called name. It keeps the warnings about that
+// backup.
+func (r *Restorable) label(name string, revision int64, warnings []string) {
 	r.Label = fmt.Sprintf("%s, revision %d", name, revision)
-	r.File, err = snapshot.OpenFile(ctx, r.scratch, "")
-	return err
+	for _, warning := range warnings {
+		if !slices.Contains(r.File.Warnings, warning) {
+			r.File.Warnings = append(r.File.Warnings, warning)
+		}
+	}
 }
+
+// Temporary reports whether File is a temporary file, which a restore may use up.
+func (r *Restorable) Temporary() bool { return r.scratch != nil }
 
 // Open returns the bytes of File.
 func (r *Restorable) Open() (io.ReadCloser, error) {
 	if r.scratch != nil {
 		return io.NopCloser(io.NewSectionReader(r.scratch, 0, r.File.Size)), nil
 	}
-	return os.Open(r.File.Path)
+	return io.NopCloser(io.NewSectionReader(r.own, 0, r.File.Size)), nil
 }
 
 // Highest returns the highest revision of all timelines in the archive, or 0 without an archive.
@@ -99,6 +113,9 @@ func (r *Restorable) Highest() int64 {
 func (r *Restorable) Close() (err error) {
 	if r.scratch != nil {
 		err = tmpfile.Close(r.scratch)
+	}
+	if r.own != nil {
+		err = errors.Join(err, r.own.close())
 	}
 	if r.Plan != nil {
 		err = errors.Join(err, r.Plan.Close())

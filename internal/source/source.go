@@ -13,6 +13,7 @@ package source
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,11 +27,18 @@ import (
 type Spec struct {
 	Path    string // of a snapshot file or a data directory
 	DataDir string
-	Archive Archive
+	LogDir  string    // of the data directory's write-ahead log, if it is elsewhere
+	Stdin   io.Reader // is read for the Path "-"
+	// SkipHashCheck allows restoring a database without a sha256. It can be read without that.
+	SkipHashCheck bool
+	Archive       Archive
 	// Etcd is the running etcd, or nil if the caller has no connection. If a backup is read, its clock is compared with
 	// this machine's.
 	Etcd   *Etcd
 	Prefix string // of all keys, with the last slash; if it is empty, it is looked for
+	// ClusterUID returns the UID of the user's namespace kube-system. It is called only if a source has several clusters,
+	// and may be nil.
+	ClusterUID func(context.Context) (string, error)
 
 	// WritesBack means that what is read may get into a cluster. A signed archive then needs a trusted writer.
 	WritesBack bool

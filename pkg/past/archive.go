@@ -2,13 +2,11 @@ package past
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -18,17 +16,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // OpenArchive returns a source with an archive's base and the changes after it, up to the revision of the plan. It
 // keeps both in encrypted temporary files in scratchDir. If the base does not fit there,
 // the error is [restore.ErrNoSpace].
 func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, scratchDir string) (_ *Records, err error) {
-	if err := restore.CheckBaseSpace(plan.Chain.Base, cmp.Or(scratchDir, os.TempDir())); err != nil {
-		return nil, err
-	}
-	base, err := tmpfile.NewScratch(scratchDir)
+	base, err := fetchBase(ctx, a, plan, scratchDir)
 	if err != nil {
 		return nil, err
 	}
@@ -38,14 +32,6 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 			err = errors.Join(err, base.Close(), r.Close())
 		}
 	}()
-	stream, err := a.OpenBase(ctx, plan.Timeline.ID, plan.Chain.Base)
-	if err != nil {
-		return nil, err
-	}
-	_, err = io.Copy(base, stream) // the stream verifies itself at its end
-	if err := errors.Join(err, stream.Close()); err != nil {
-		return nil, fmt.Errorf("read base: %w", err)
-	}
 	if r, err = newRecords(ctx, base, base.Size()); err != nil {
 		return nil, fmt.Errorf("read base: %w", err)
 	}
@@ -104,14 +90,14 @@ func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key s
 // Timestamps limit how far back it looks for the start of the deletion. If the clocks were wrong, the deletion may have
 // begun before the revision returned as Whole. If all is set, it reads every change back to when the object was intact.
 //
-// The only way to find the segments that change a key is to read them. So once it has read more than the size of the
-// newest base, it looks up in that base when the key was created. Otherwise a key that never changed would require
-// reading the whole archive.
+// Without an index, the only way to find the segments that change a key is to read them. So once it has read more than
+// the size of the newest base, it looks up in that base when the key was created. Otherwise a key that never changed
+// would require reading the whole archive.
 func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Contents, key string, exists, all bool, keys registry.Keys, scratchDir string) (*Deletion, error) {
 	var found *Deletion
 	var until time.Time // the deletion began no earlier than this
 	marked := strings.Contains(key, "/namespaces/") || strings.Contains(key, "/customresourcedefinitions/")
-	segments, i, read := c.Cover(), 0, int64(0)
+	segments, i, read := a.MayChange(ctx, c.Timeline, c.Cover(), key), 0, int64(0)
 	slices.Reverse(segments)
 	bases := slices.DeleteFunc(slices.Clone(c.Bases), func(b store.Base) bool { return b.Refused != nil })
 	for changes, err := range changesOf(ctx, a, c.Timeline.ID, segments, key, keys) {
@@ -174,12 +160,7 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 // createdIn returns the revision that created a key in a base, or 0 if the key is missing or its deletion had begun.
 func createdIn(ctx context.Context, a *store.Archive, timeline store.Timeline, b store.Base, key string, keys registry.Keys, scratchDir string) (created int64, err error) {
 	plan := &restore.ArchivePlan{Timeline: timeline, Revision: b.Info.Last, Chain: store.Chain{Base: b}}
-	records, err := OpenArchive(ctx, a, plan, scratchDir)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, records.Close()) }()
-	kv, err := Get(ctx, Decrypt(records, keys), key, int64(b.Info.Last))
+	kv, err := keyInBase(ctx, a, plan, key, keys, scratchDir)
 	if err != nil || kv == nil || terminating(kv.Value) {
 		return 0, err
 	}
@@ -246,12 +227,12 @@ func changesOf(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 }
 
 // ArchivedHistory yields the changes of an object in segments of an archive. The segments must be in order. It reads
-// all of them, and also a base if the first change has to be compared with the version before it. It decrypts the
+// those that may change it, and also a base if the first change has to be compared with the version before it. It decrypts the
 // values for which it has keys.
 func ArchivedHistory(ctx context.Context, a *store.Archive, c *store.Contents, segments []store.Segment, key string, keys registry.Keys, scratchDir string) iter.Seq2[Edit, error] {
 	changes := func(yield func(Change, error) bool) {
 		last := int64(0) // segments may overlap
-		i := 0
+		segments, i := a.MayChange(ctx, c.Timeline, segments, key), 0
 		for found, err := range changesOf(ctx, a, c.Timeline.ID, segments, key, keys) {
 			if err != nil {
 				yield(Change{}, err)
@@ -273,12 +254,7 @@ func ArchivedHistory(ctx context.Context, a *store.Archive, c *store.Contents, s
 		if err != nil {
 			return nil, err
 		}
-		records, err := OpenArchive(ctx, a, plan, scratchDir)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, records.Close()) }()
-		return Get(ctx, Decrypt(records, keys), key, revision)
+		return archivedKey(ctx, a, plan, key, keys, scratchDir)
 	})
 }
 

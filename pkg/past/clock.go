@@ -126,7 +126,10 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 		}
 	}
 	renewed, revision, err := c.latest(ctx, low)
-	if err != nil || revision == 0 || renewed.After(at) {
+	if err == nil && revision > 0 && renewed.After(at) {
+		return 0, fmt.Errorf("%w: the time %s is further back than %s, revision %d", ErrForgotten, at.UTC().Format(time.RFC3339), renewed.UTC().Format(time.RFC3339), floor)
+	}
+	if err != nil || revision == 0 {
 		return 0, fmt.Errorf("%w: the time %s is further back", ErrForgotten, at.UTC().Format(time.RFC3339))
 	}
 	return max(revision, floor), nil

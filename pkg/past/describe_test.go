@@ -52,3 +52,13 @@ func TestUndeletedIsNotCreated(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyEncryptedValuesAreCalledSo(t *testing.T) {
+	for value, encrypted := range map[string]bool{"k8s:enc:aescbc:v1:key1:x": true, "\xd9\xd9\xf7\xa1": false, "text": false} {
+		var change Change
+		change.Value = []byte(value)
+		if edit, _ := describe(change, nil); edit.Encrypted != encrypted || edit.Unreadable == encrypted {
+			t.Errorf("%q: %+v", value, edit)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -104,16 +105,25 @@ func compacted(err error) bool { return strings.Contains(err.Error(), "has been 
 
 // Bounds implements [Source].
 func (e Exec) Bounds(ctx context.Context) (floor, head int64, err error) {
-	answer, err := e.txn(ctx, nil, []string{`get "x" --keys-only --limit=1`})
+	var oldest txnJSON
+	var oldestErr error
+	var both sync.WaitGroup // starting etcdctl takes longer than the request
+	began := time.Now()
+	both.Go(func() { oldest, oldestErr = e.txn(ctx, nil, []string{`get "x" --keys-only --rev=1`}) })
+	newest, err := e.txn(ctx, nil, []string{`get "x" --keys-only --limit=1`})
+	both.Wait()
 	if err != nil {
 		return 0, 0, fmt.Errorf("read etcd's revision: %w", err)
 	}
-	floor = 1
-	err = e.watch(ctx, "x", 1, func(response watchJSON) bool {
-		floor = max(floor, response.CompactRevision)
-		return false
+	if oldestErr == nil && len(oldest.Responses) == 1 { // it was never compacted
+		return 1, newest.Header.Revision, nil
+	}
+	refused := oldestErr != nil && compacted(oldestErr)
+	err = watchPatiently(ctx, e, watchRequest{key: "x", from: 1, askAfter: time.Since(began)}, func(answer watchAnswer) bool {
+		floor = answer.compacted
+		return refused && floor == 0 // before 3.5.8 progress may come first
 	})
-	return floor, answer.Header.Revision, err
+	return max(floor, 1), newest.Header.Revision, err
 }
 
 // Range implements [Source].
@@ -192,30 +202,42 @@ type watchJSON struct {
 	}
 }
 
-// watch passes the answers to a watch to each, until each returns false. If key ends with a slash, it watches all keys
-// that begin with it. etcdctl has no command to end a watch, so it gets an unknown flag and ends with an error.
-func (e Exec) watch(ctx context.Context, key string, from int64, each func(watchJSON) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+func (w watchJSON) answer() watchAnswer {
+	answer := watchAnswer{revision: w.Header.Revision, compacted: w.CompactRevision}
+	for _, event := range w.Events {
+		answer.changes = append(answer.changes, Change{KeyValue: event.KV.keyValue(), Deleted: event.Type == "1"})
+	}
+	return answer
+}
+
+// watch implements [watcher]. etcdctl has no command to end a watch, so it gets an unknown flag and ends with an error.
+func (e Exec) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
+	running, disconnect := context.WithCancel(context.WithoutCancel(ctx))
+	defer disconnect()
 	input, commands := io.Pipe()
 	output, printed := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		err := e.Run(ctx, input, printed, "watch", "-i", "-w", "json")
+		err := e.Run(running, input, printed, "watch", "-i", "-w", "json")
 		_ = input.Close()
 		_ = printed.CloseWithError(errors.Join(io.EOF, err))
 		ended <- err
 	}()
-	go func() { // ends when the pipe is closed
-		line := fmt.Sprintf("watch %s --rev=%d --prefix=%t\n", quote(key), from, strings.HasSuffix(key, "/"))
-		for _, err := io.WriteString(commands, line); err == nil; _, err = io.WriteString(commands, "progress\n") {
-			time.Sleep(100 * time.Millisecond)
+	go sendWatch(running, commands, request)
+	quit := sync.OnceFunc(func() {
+		time.AfterFunc(5*time.Second, disconnect) // if the connection hangs
+		_, _ = io.WriteString(commands, "watch --end\n")
+		_ = commands.Close()
+	})
+	defer context.AfterFunc(ctx, func() {
+		if errors.Is(context.Cause(ctx), ErrSilent) { // etcdctl may outlive a connection that is only closed
+			quit()
+		} else {
+			disconnect()
 		}
-	}()
+	})()
 	err := readWatch(output, each)
-	defer time.AfterFunc(5*time.Second, cancel).Stop() // if the connection hangs
-	_, _ = io.WriteString(commands, "watch --end\n")
-	_ = commands.Close()
+	quit()
 	_ = output.Close()
 	if runErr := <-ended; err != nil {
 		return errors.Join(err, runErr)
@@ -223,8 +245,23 @@ func (e Exec) watch(ctx context.Context, key string, from int64, each func(watch
 	return nil
 }
 
+// sendWatch writes etcdctl's commands for a watch, until ctx ends or commands is closed.
+func sendWatch(ctx context.Context, commands io.Writer, request watchRequest) {
+	line := fmt.Sprintf("watch %s --rev=%d --prefix=%t\n", quote(request.key), request.from, isPrefix(request.key))
+	for wait := request.askAfter; ; line, wait = "progress\n", askEvery {
+		if _, err := io.WriteString(commands, line); err != nil {
+			return
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // readWatch passes the JSON objects in r to each, until each returns false.
-func readWatch(r io.Reader, each func(watchJSON) bool) error {
+func readWatch(r io.Reader, each func(watchAnswer) bool) error {
 	objects := onlyObjects(r)
 	defer func() { _ = objects.Close() }()
 	decoder := json.NewDecoder(objects)
@@ -233,7 +270,10 @@ func readWatch(r io.Reader, each func(watchJSON) bool) error {
 		if err := decoder.Decode(&response); err != nil {
 			return fmt.Errorf("watch through etcdctl: %w", err)
 		}
-		if !each(response) || response.Canceled {
+		if response.Canceled && response.CompactRevision == 0 {
+			return errors.New("watch through etcdctl: etcd ended the watch")
+		}
+		if !each(response.answer()) {
 			return nil
 		}
 	}
@@ -269,37 +309,7 @@ func onlyObjects(r io.Reader) io.ReadCloser {
 
 // Changes implements [Source].
 func (e Exec) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[Change, error] {
-	return func(yield func(Change, error) bool) {
-		if from > to {
-			return
-		}
-		ended, err := newEnd(ctx, e, key, from, to)
-		if err != nil {
-			yield(Change{}, err)
-			return
-		}
-		stopped := false
-		err = e.watch(ctx, key, from, func(response watchJSON) bool {
-			if response.CompactRevision > 0 {
-				stopped = !yield(Change{}, fmt.Errorf("%w: it was compacted at %d", ErrForgotten, response.CompactRevision))
-				return false
-			}
-			for _, event := range response.Events {
-				change := Change{KeyValue: event.KV.keyValue(), Deleted: event.Type == "1"}
-				if change.ModRevision > to {
-					return false
-				}
-				if stopped = !yield(change, nil); stopped {
-					return false
-				}
-				ended.see(change)
-			}
-			return len(response.Events) > 0 || response.Header.Revision < to || !ended.reached()
-		})
-		if err != nil && !stopped {
-			yield(Change{}, err)
-		}
-	}
+	return watchChanges(ctx, e, key, from, to)
 }
 
 // Create writes keys in one transaction if none of them exists, like [etcd.Client.Create].

@@ -3,6 +3,7 @@ package past
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"reflect"
 	"slices"
@@ -28,6 +29,7 @@ type Edit struct {
 	Fields     []Field `json:"fields,omitempty"`
 	StatusOnly bool    `json:"statusOnly,omitempty"` // nothing but the status changed
 	Encrypted  bool    `json:"encrypted,omitempty"`  // so Fields and By are unknown
+	Unreadable bool    `json:"unreadable,omitempty"` // its format or type is unknown, and so are Fields and By
 }
 
 // Field is a field that changed.
@@ -95,7 +97,8 @@ func describe(change Change, before *unstructured.Unstructured) (Edit, *unstruct
 	}
 	after, err := registry.Decode(change.Value)
 	if err != nil {
-		edit.Encrypted = true
+		edit.Encrypted = errors.Is(err, registry.ErrEncrypted)
+		edit.Unreadable = !edit.Encrypted
 		return edit, nil
 	}
 	by, at := editor(after, before)

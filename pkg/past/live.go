@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -35,6 +34,8 @@ func (l Live) Bounds(ctx context.Context) (floor, head int64, err error) {
 	if err != nil {
 		return 0, 0, fmt.Errorf("read etcd's revision: %w", err)
 	}
+	ctx, cancel := context.WithTimeout(ctx, longestSilence) // it is read with a watch
+	defer cancel()
 	floor, err = l.CompactRevision(ctx)
 	return max(floor, 1), answer.Header.Revision, err
 }
@@ -112,84 +113,38 @@ func forgotten(revision int64, err error) error {
 
 // Changes implements [Source].
 func (l Live) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[Change, error] {
-	return func(yield func(Change, error) bool) {
-		if from > to {
-			return
-		}
-		ended, err := newEnd(ctx, l, key, from, to)
-		if err != nil {
-			yield(Change{}, err)
-			return
-		}
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		options := []clientv3.OpOption{clientv3.WithRev(from)}
-		if ended.many {
-			options = append(options, clientv3.WithPrefix())
-		}
-		answers := l.Raw().Watch(ctx, key, options...)
-		again := time.NewTicker(50 * time.Millisecond)
-		defer again.Stop()
-		for {
-			if err := l.Raw().RequestProgress(ctx); err != nil {
-				yield(Change{}, fmt.Errorf("watch %s: %w", key, err))
-				return
+	return watchChanges(ctx, l, key, from, to)
+}
+
+// watch implements [watcher].
+func (l Live) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
+	stream := clientv3.NewWatcher(l.Raw()) // on a shared stream, progress depends on the other watches
+	defer func() { _ = stream.Close() }()
+	options := []clientv3.OpOption{clientv3.WithRev(request.from)}
+	if isPrefix(request.key) {
+		options = append(options, clientv3.WithPrefix())
+	}
+	answers := stream.Watch(ctx, request.key, options...)
+	ask := time.NewTimer(request.askAfter)
+	defer ask.Stop()
+	for {
+		select {
+		case <-ask.C:
+			if err := stream.RequestProgress(ctx); err != nil {
+				return fmt.Errorf("watch %s: %w", request.key, err)
 			}
-			select {
-			case <-again.C:
-			case answer, open := <-answers:
-				if err := answer.Err(); err != nil || !open {
-					yield(Change{}, forgotten(from, cmp.Or(err, ctx.Err(), errors.New("the watch ended"))))
-					return
-				}
-				for _, event := range answer.Events {
-					change := Change{KeyValue: keyValue(event.Kv), Deleted: event.Type == clientv3.EventTypeDelete}
-					if change.ModRevision > to || !yield(change, nil) {
-						return
-					}
-					ended.see(change)
-				}
-				if answer.IsProgressNotify() && answer.Header.Revision >= to && ended.reached() {
-					return
-				}
+			ask.Reset(askEvery)
+		case response, open := <-answers:
+			if err := response.Err(); response.CompactRevision == 0 && (err != nil || !open) {
+				return forgotten(request.from, cmp.Or(err, ctx.Err(), errors.New("the watch ended")))
+			}
+			answer := watchAnswer{revision: response.Header.GetRevision(), compacted: response.CompactRevision}
+			for _, event := range response.Events {
+				answer.changes = append(answer.changes, Change{KeyValue: keyValue(event.Kv), Deleted: event.Type == clientv3.EventTypeDelete})
+			}
+			if !each(answer) {
+				return nil
 			}
 		}
 	}
-}
-
-// end recognizes the last event of a watch. Before 3.5.8 etcd may announce progress before it has sent all events (etcd
-// issue 15220): it sends old ones every 100 ms. So a key that is absent both before and after may still have existed in
-// between.
-type end struct {
-	many        bool      // several keys are watched
-	first, last *KeyValue // the single watched key before and after; nil if it didn't exist
-	seen        Change
-	at          time.Time // time of the last event, or of the start of the watch
-}
-
-func newEnd(ctx context.Context, s Source, key string, from, to int64) (*end, error) {
-	e := &end{many: strings.HasSuffix(key, "/"), at: time.Now()}
-	if e.many {
-		return e, nil
-	}
-	var err, lastErr error
-	e.first, err = Get(ctx, s, key, from)
-	e.last, lastErr = Get(ctx, s, key, to)
-	return e, errors.Join(err, lastErr)
-}
-
-func (e *end) see(change Change) { e.seen, e.at = change, time.Now() }
-
-// reached reports whether all changes have arrived. It is only valid after etcd has reported progress.
-func (e *end) reached() bool {
-	quiet := time.Since(e.at) > time.Second
-	switch {
-	case e.many:
-		return quiet
-	case e.last == nil:
-		return e.seen.Deleted || e.seen.Key == "" && e.first == nil && quiet
-	case e.first != nil && e.first.ModRevision == e.last.ModRevision:
-		return true
-	}
-	return e.seen.ModRevision == e.last.ModRevision
 }

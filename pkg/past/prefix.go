@@ -3,51 +3,167 @@ package past
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// ErrNoPrefix means that this etcd has no Kubernetes objects, or that the API server's --etcd-prefix has several parts.
+// ErrNoPrefix means that no Kubernetes objects were found in this etcd.
 var ErrNoPrefix = errors.New("no Kubernetes objects found in this etcd")
 
 // usualPrefix is the default of the API server's --etcd-prefix. OpenShift has "/kubernetes.io/".
 const usualPrefix = "/registry/"
 
-// FindPrefix returns the prefix of the API servers' keys, including the trailing slash. It is the prefix that contains
-// the kube-system namespace.
-func FindPrefix(ctx context.Context, s Source) (string, error) {
-	const kubeSystem = "namespaces/kube-system"
-	if there, err := Get(ctx, s, usualPrefix+kubeSystem, 0); err != nil || there != nil {
-		return usualPrefix, err
+const systemKey = "namespaces/kube-system"
+
+// maxPrefixReads limits the search in an etcd with many other keys. Short prefixes are tried first.
+const maxPrefixReads = 500
+
+// maxPlainKeys is how many keys of one folder are read in search of its folders. etcd counts all the others for each page.
+const maxPlainKeys = 1000
+
+// Tenant is a Kubernetes cluster in an etcd.
+type Tenant struct {
+	Prefix string // with the trailing slash
+	UID    string // of its namespace kube-system; empty if that can't be read
+}
+
+// SeveralPrefixesError means that several Kubernetes clusters share an etcd.
+type SeveralPrefixesError struct{ Tenants []Tenant }
+
+func (e *SeveralPrefixesError) Error() string {
+	var prefixes []string
+	for _, t := range e.Tenants {
+		prefixes = append(prefixes, t.Prefix)
 	}
-	found, span := "", Span{From: "/", End: "0", KeysOnly: true, Limit: 1} // "0" comes after "/"
-	for range 100 {
-		key := ""
-		for kv, err := range s.Range(ctx, span, 0) {
+	return fmt.Sprintf("it is not clear which cluster you mean: this etcd has %d, with the key prefixes %s", len(prefixes), strings.Join(prefixes, ", "))
+}
+
+// Choose returns the prefix of the one cluster whose namespace kube-system has this UID, or else e.
+func (e *SeveralPrefixesError) Choose(uid string) (prefix string, err error) {
+	matches := 0
+	for _, t := range e.Tenants {
+		if t.UID == uid {
+			prefix, matches = t.Prefix, matches+1
+		}
+	}
+	if uid == "" || matches != 1 {
+		return "", e
+	}
+	return prefix, nil
+}
+
+// Newest returns the prefix of the cluster whose clock is latest. Another one may have been stopped long ago.
+func (e *SeveralPrefixesError) Newest(ctx context.Context, s Source) string {
+	prefix, latest := e.Tenants[0].Prefix, time.Time{}
+	for _, t := range e.Tenants {
+		if clock, err := FindClock(ctx, s, t.Prefix); err == nil && clock.Now.After(latest) {
+			prefix, latest = t.Prefix, clock.Now
+		}
+	}
+	return prefix
+}
+
+// FindPrefix returns the prefix of the API servers' keys, including the trailing slash. It is the prefix that contains
+// the kube-system namespace. If several do, the error is a [*SeveralPrefixesError]. Within another cluster's prefix, only
+// the next level is searched.
+func FindPrefix(ctx context.Context, s Source) (string, error) {
+	var tenants []Tenant
+	search := prefixSearch{source: s, queue: []string{"/", usualPrefix}}
+	for i := 0; i < len(search.queue) && (i < 2 || search.reads < maxPrefixReads); i++ {
+		prefix := search.queue[i]
+		search.reads++
+		system, err := Get(ctx, s, prefix+systemKey, 0)
+		if err == nil && (system == nil || prefix == "/") {
+			err = search.addFolders(ctx, prefix)
+		}
+		if err != nil {
+			return "", err
+		}
+		if system != nil {
+			inner, err := tenantsIn(ctx, s, prefix)
 			if err != nil {
 				return "", err
 			}
-			key = kv.Key
+			tenants = append(append(tenants, tenantOf(*system)), inner...)
 		}
-		if key == "" {
-			break
-		}
-		name, _, more := strings.Cut(key[1:], "/")
-		if !more {
-			span.From = key + "\x00"
-			continue
-		}
-		prefix := "/" + name + "/"
-		there, err := Get(ctx, s, prefix+kubeSystem, 0)
-		if err != nil || there != nil {
-			return prefix, err
-		}
-		if prefix == usualPrefix { // an etcd for events has no namespaces
-			found = prefix
-		}
-		span.From = "/" + name + "0"
 	}
-	if found == "" {
-		return "", ErrNoPrefix
+	switch {
+	case len(tenants) > 1:
+		return "", &SeveralPrefixesError{tenants}
+	case len(tenants) == 1:
+		return tenants[0].Prefix, nil
+	case search.usual: // an etcd for events has no namespaces
+		return usualPrefix, nil
 	}
-	return found, nil
+	return "", ErrNoPrefix
+}
+
+// tenantOf returns the cluster of a namespace kube-system.
+func tenantOf(system KeyValue) Tenant {
+	tenant := Tenant{Prefix: strings.TrimSuffix(system.Key, systemKey)}
+	if object, err := registry.Metadata(system.Value); err == nil {
+		tenant.UID = string(object.UID)
+	}
+	return tenant
+}
+
+// tenantsIn returns the clusters whose prefixes are folders in another one's, such as /registry/b/.
+func tenantsIn(ctx context.Context, s Source, prefix string) (tenants []Tenant, err error) {
+	if prefix == "/" { // FindPrefix searches its folders
+		return nil, nil
+	}
+	search := prefixSearch{source: s}
+	if err := search.addFolders(ctx, prefix); err != nil {
+		return nil, err
+	}
+	var keys []string
+	for _, folder := range search.queue {
+		keys = append(keys, folder+systemKey)
+	}
+	found, err := s.Newest(ctx, keys)
+	for _, key := range keys {
+		system, ok := found[key]
+		if object, failed := registry.Metadata(system.Value); ok && (failed != nil || object.Kind == "Namespace") { // not a custom resource
+			tenants = append(tenants, tenantOf(system))
+		}
+	}
+	return tenants, err
+}
+
+// prefixSearch lists the folders of a source, one level after the other.
+type prefixSearch struct {
+	source Source
+	queue  []string
+	reads  int
+	usual  bool // there are keys with usualPrefix
+}
+
+// addFolders adds the folders in dir to the queue. It jumps over their keys.
+func (p *prefixSearch) addFolders(ctx context.Context, dir string) error {
+	after := func(folder string) string { return strings.TrimSuffix(folder, "/") + "0" } // "0" comes after "/"
+	span := Span{From: dir, End: after(dir), KeysOnly: true, Limit: 100}
+	for more, plain := true, 0; more && plain < maxPlainKeys && p.reads < maxPrefixReads; p.reads++ {
+		keys := int64(0)
+		for kv, err := range p.source.Range(ctx, span, 0) {
+			if err != nil {
+				return err
+			}
+			keys++
+			name, _, isFolder := strings.Cut(strings.TrimPrefix(kv.Key, dir), "/")
+			switch folder := dir + name + "/"; {
+			case !isFolder:
+				span.From, plain = kv.Key+"\x00", plain+1
+			case span.From == after(folder):
+			case folder == usualPrefix:
+				span.From, p.usual = after(folder), true
+			default:
+				span.From, p.queue = after(folder), append(p.queue, folder)
+			}
+		}
+		more = keys == span.Limit
+	}
+	return nil
 }

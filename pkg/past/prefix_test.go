@@ -2,6 +2,7 @@ package past_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -25,5 +26,9 @@ func TestFindPrefix(t *testing.T) {
 	put(t, raw, "/kubernetes.io/namespaces/kube-system", "x")
 	find("/kubernetes.io/")
 	put(t, raw, "/registry/namespaces/kube-system", "x")
-	find("/registry/")
+	put(t, raw, "/registry/b/namespaces/kube-system", "x")
+	put(t, raw, "/registry/example.com/namespaces/kube-system", `{"apiVersion":"example.com/v1","kind":"Other","metadata":{}}`)
+	if _, err := past.FindPrefix(t.Context(), past.Live{Client: client}); err == nil || !strings.HasSuffix(err.Error(), "/registry/, /registry/b/, /kubernetes.io/") {
+		t.Errorf("with several: %v", err)
+	}
 }

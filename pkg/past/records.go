@@ -46,7 +46,7 @@ type version struct {
 // since the last compaction.
 func OpenSnapshot(ctx context.Context, path string) (*Records, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		path = filepath.Join(path, "member", "snap", "db")
+		path = filepath.Join(snapshot.MemberDir(path), "snap", "db")
 	}
 	file, err := os.Open(path)
 	if err != nil {
@@ -62,6 +62,11 @@ func OpenSnapshot(ctx context.Context, path string) (*Records, error) {
 	}
 	r.closers = append(r.closers, file.Close)
 	return r, nil
+}
+
+// OpenDatabase is [OpenSnapshot] for the size bytes of r, which must stay open while the source is used.
+func OpenDatabase(ctx context.Context, r io.ReaderAt, size int64) (*Records, error) {
+	return newRecords(ctx, r, size)
 }
 
 func newRecords(ctx context.Context, file io.ReaderAt, size int64) (*Records, error) {

@@ -183,3 +183,15 @@ func customResource(crd *unstructured.Unstructured) (*resource, error) {
 	}
 	return r, nil
 }
+
+// Builtin returns the built-in resource that kubectl knows by this name, for callers that have no API server to ask. The
+// name may be a plural, a singular or a short name.
+func Builtin(name schema.GroupResource) (_ schema.GroupResource, namespaced, found bool) {
+	for _, b := range builtins {
+		known := append(names(b.short), b.plural, strings.ToLower(b.kind))
+		if slices.Contains(known, strings.ToLower(name.Resource)) && (name.Group == "" || name.Group == b.group) {
+			return schema.GroupResource{Group: b.group, Resource: b.plural}, b.namespaced, true
+		}
+	}
+	return schema.GroupResource{}, false, false
+}

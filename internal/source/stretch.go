@@ -1,0 +1,189 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// lookBack is how much of an archive is read if the user names no start.
+const lookBack = time.Hour
+
+// Stretch is a source with every revision between two moments.
+type Stretch struct {
+	*State
+	// First and Last are the revisions of the first and the last change between the moments. Without a moment, they are 0.
+	First, Last int64
+	Running     bool // the source is the running etcd
+}
+
+// OpenStretch is [Open] for what happened between two moments, both included. Either may be zero.
+func OpenStretch(ctx context.Context, s Spec, from, to Moment, read func(*Stretch) error) (stretch *Stretch, err error) {
+	err = s.withFallback(ctx, from, func(r reader) (again bool, err error) {
+		if stretch, err = s.openStretch(ctx, r, from, to); err != nil {
+			return true, err
+		}
+		if err := read(stretch); err != nil {
+			return !stretch.pinned, errors.Join(err, stretch.Close())
+		}
+		return false, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return stretch, nil
+}
+
+func (s Spec) openStretch(ctx context.Context, r reader, from, to Moment) (stretch *Stretch, err error) {
+	_, live := r.(running)
+	if !live {
+		if err := errors.Join(s.compareClocks(ctx, from), s.compareClocks(ctx, to)); err != nil {
+			return nil, err
+		}
+	}
+	if a, ok := r.(archive); ok {
+		stretch, err = a.openStretch(ctx, from, to)
+	} else {
+		stretch = &Stretch{Running: live}
+		if stretch.State, err = r.open(ctx, Moment{}); err != nil {
+			return nil, err
+		}
+		err = s.findEnds(ctx, stretch, from, to)
+	}
+	if stretch == nil {
+		return nil, err
+	}
+	if err == nil && stretch.Prefix == "" {
+		stretch.Prefix, err = s.PrefixIn(ctx, stretch)
+	}
+	if err == nil && stretch.Last > 0 && stretch.First > stretch.Last+1 {
+		err = &OrderError{From: stretch.First, To: stretch.Last}
+	}
+	if err != nil {
+		return nil, errors.Join(err, stretch.Close())
+	}
+	return stretch, nil
+}
+
+// findEnds finds two moments in a source that has all its revisions in one database.
+func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) error {
+	floor, head, err := stretch.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	if stretch.Running && from.revision > head+1 {
+		return &OrderError{From: from.revision, To: head}
+	}
+	revisionOf := func(m Moment) (revision int64, err error) {
+		switch found := *stretch.State; {
+		case !m.hasTime():
+			return m.revision, nil
+		case stretch.Running:
+			err = running{s}.findTime(ctx, m, &found)
+			return found.Revision, err
+		}
+		revision, _, err = s.revisionAt(ctx, stretch, m.at)
+		return revision, err
+	}
+	switch stretch.First, err = revisionOf(from); {
+	case errors.Is(err, past.ErrForgotten) && floor == 1: // the cluster is younger, and nothing is forgotten
+		stretch.First = 1
+	case err != nil:
+		return err
+	case from.hasTime():
+		stretch.First++
+	case !from.IsZero() && stretch.First < floor:
+		return fmt.Errorf("%w: its history begins at revision %d", past.ErrForgotten, floor)
+	}
+	stretch.Last, err = revisionOf(to)
+	return err
+}
+
+// openStretch opens the newest base that has the start, and all changes from there to the end.
+func (a archive) openStretch(ctx context.Context, from, to Moment) (*Stretch, error) {
+	scratch, err := ScratchDir(a.Scratch)
+	if err != nil {
+		return nil, err
+	}
+	t, err := a.openGenuine(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer t.Close() //nolint:errcheck // only read
+	if latest, _ := t.contents.Latest(); to.revision > int64(latest) {
+		to = Moment{}
+	}
+	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, to.when())
+	if err = errors.Join(err, a.checkNewest(t.contents, to)); err != nil {
+		return nil, err
+	}
+	stretch := &Stretch{First: from.revision}
+	if !to.IsZero() {
+		stretch.Last = int64(plan.Revision)
+	}
+	_, end := t.contents.Latest()
+	if !to.IsZero() {
+		end = plan.Chain.Base.Time
+	}
+	begins := func(b store.Base) bool {
+		switch {
+		case from.IsZero():
+			return b.Time.Before(end.Add(-lookBack))
+		case from.hasTime():
+			return b.Time.Before(from.at)
+		}
+		return int64(b.Info.Last) < from.revision
+	}
+	further := restore.When{Latest: true} // what began before the end goes on after it
+	if _, latest := t.contents.Latest(); latest.Sub(end) > 2*lookBack {
+		further = restore.When{Time: end.Add(2 * lookBack), Now: time.Now()}
+	}
+	plan = t.reachBack(ctx, plan, begins)
+	if longer, err := restore.PlanArchive(ctx, t.Archive, t.contents, further); err == nil && longer.Revision > plan.Revision {
+		if longer = t.reachBack(ctx, longer, begins); longer.Chain.Base.Info.Last <= plan.Chain.Base.Info.Last { // no gap is in between
+			plan = longer
+		}
+	}
+	records, err := past.OpenArchive(ctx, t.Archive, plan, scratch)
+	if err != nil {
+		return nil, err
+	}
+	stretch.State = &State{Source: past.Decrypt(records, a.Keys), close: records.Close}
+	floor, _, err := records.Bounds(ctx)
+	if from.hasTime() && begins(plan.Chain.Base) {
+		var start *restore.ArchivePlan
+		if start, err = restore.PlanArchive(ctx, t.Archive, t.contents, from.when()); err == nil {
+			stretch.First = int64(start.Revision) + 1
+		}
+	} else if from.hasTime() { // the base's own history may have it
+		if stretch.First, _, err = a.revisionAt(ctx, stretch, from.at); err == nil {
+			stretch.First++
+		} else if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNoClock) {
+			stretch.First, err = 1, nil
+		}
+	}
+	if err == nil && !from.IsZero() && stretch.First < floor {
+		a.notice("warning: the archive has the changes only from revision %d on, shortly before %s; what happened earlier is left out", floor, stamp(plan.Chain.Base.Time))
+		stretch.First = floor
+	}
+	return stretch, err
+}
+
+// reachBack returns the plan for the same revision from the newest base that begins accepts, or else from the oldest one
+// that leads there.
+func (t *timeline) reachBack(ctx context.Context, plan *restore.ArchivePlan, begins func(store.Base) bool) *restore.ArchivePlan {
+	for contents := t.contents; !begins(plan.Chain.Base); {
+		contents = contents.Without([]store.Mark{plan.Chain.Base.Mark}, nil)
+		older, err := restore.PlanArchive(ctx, t.Archive, contents, restore.When{Revision: plan.Revision})
+		if err != nil || older.Chain.Base.Info.Last > plan.Chain.Base.Info.Last {
+			break
+		}
+		plan = older
+	}
+	return plan
+}

@@ -1,0 +1,103 @@
+package past_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// postponing is the etcdctl of an etcd like 3.5.12, which never answers a stream that asked for progress too early.
+// The etcd is at revision 9, and key "a/b" was created at revision 3 and deleted at 5.
+type postponing struct {
+	catchUp time.Duration // how long a watch is behind
+	started atomic.Int32  // watches
+	ended   atomic.Int32  // watches that were told to end
+}
+
+func (p *postponing) run(_ context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	if args[0] == "txn" {
+		_, err := io.WriteString(stdout, `{"header":{"revision":9},"succeeded":true,"responses":[{"Response":{"response_range":{}}}]}`)
+		return err
+	}
+	p.started.Add(1)
+	began, postponed := time.Now(), false
+	for lines := bufio.NewScanner(stdin); lines.Scan(); {
+		answer := ""
+		switch line := lines.Text(); {
+		case line == "watch --end":
+			p.ended.Add(1)
+			return errors.New("unknown flag")
+		case strings.Contains(line, "--rev=2 "):
+			answer = `{"Events":[{"kv":{"key":"YS9i","create_revision":3,"mod_revision":3}},{"type":1,"kv":{"key":"YS9i","mod_revision":5}}]}`
+		case line == "progress":
+			if postponed = postponed || time.Since(began) < p.catchUp; !postponed {
+				answer = `{"Header":{"revision":9}}`
+			}
+		}
+		if _, err := fmt.Fprintln(stdout, answer); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Every change arrives once and the watch ends, however long etcd takes to catch up.
+func TestPostponedProgress(t *testing.T) {
+	for catchUp, watches := range map[time.Duration]int32{100 * time.Millisecond: 1, time.Second: 2, 7 * time.Second: 3} {
+		for _, key := range []string{"a/b", "a/"} {
+			synctest.Test(t, func(t *testing.T) {
+				server := &postponing{catchUp: catchUp}
+				if got, want := changes(t.Context(), past.Exec{Run: server.run}, key, 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
+					t.Errorf("%s after %s: got %q, want %q", key, catchUp, got, want)
+				}
+				if started, ended := server.started.Load(), server.ended.Load(); started != watches || ended != watches {
+					t.Errorf("%s after %s: %d watches started and %d ended, want %d", key, catchUp, started, ended, watches)
+				}
+			})
+		}
+	}
+}
+
+func TestSilenceEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &postponing{catchUp: time.Hour}
+		if _, err := past.FindDeletion(t.Context(), past.Exec{Run: server.run}, "a/b"); !errors.Is(err, past.ErrSilent) {
+			t.Errorf("got %v, want ErrSilent", err)
+		}
+	})
+}
+
+func TestSlowReaderIsNoSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &postponing{}
+		for _, err := range (past.Exec{Run: server.run}).Changes(t.Context(), "a/b", 2, 9) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		if started := server.started.Load(); started != 1 {
+			t.Errorf("%d watches, want 1", started)
+		}
+	})
+}
+
+// A watch from the first revision would make etcd read its whole history.
+func TestBoundsBeforeTheFirstCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &postponing{catchUp: time.Hour}
+		floor, head, err := past.Exec{Run: server.run}.Bounds(t.Context())
+		if floor != 1 || head != 9 || err != nil || server.started.Load() != 0 {
+			t.Errorf("from %d to %d with %d watches, %v", floor, head, server.started.Load(), err)
+		}
+	})
+}
