@@ -7,6 +7,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -17,6 +18,19 @@ func ModeFor(wanted Mode, owns error) (Mode, error) {
 		return EtcdOnly, nil
 	}
 	return wanted, owns
+}
+
+// Owns is [undelete.API.Owns] for the running etcd. An etcd without a namespace kube-system counts as the API server's only
+// if it was found through that server.
+func Owns(ctx context.Context, api undelete.API, live past.Source, target undelete.Target, found bool) error {
+	system, err := past.Get(ctx, live, target.Prefix()+"namespaces/kube-system", 0)
+	if err == nil && system == nil && !found {
+		err = undelete.ErrOtherCluster
+	}
+	if err != nil {
+		return err
+	}
+	return api.Owns(ctx, live, target, 0)
 }
 
 // RefusedError means that the API server refused the object that the user named, in a dry run.

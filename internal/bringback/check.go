@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/metadata"
 
@@ -18,6 +17,9 @@ import (
 // interval is how often the check looks for the objects.
 const interval = 10 * time.Second
 
+// glance is how often a check that may end early asks whether the collector has caught up.
+const glance = 500 * time.Millisecond
+
 // DeletedError means that objects were missing at the end of the check. Perhaps somebody has deleted them.
 type DeletedError struct{ Objects []undelete.Object }
 
@@ -28,27 +30,59 @@ func (e *DeletedError) Error() string { return etcd.Count(len(e.Objects), "objec
 // and so are objects that it had not yet deleted when the first plan was made. If ctx ends, the check ends without an
 // error.
 //
-// Only a Direct run is checked, and only then is connect called. In any mode, the plan's Objects are afterwards those
-// that were written.
+// connect is called only in a Direct run. An EtcdOnly run looks into etcd, and copies are not checked. In any mode, the
+// plan's Objects are afterwards those that were written.
 func (r *Run) Check(ctx context.Context, wait time.Duration, connect func() (metadata.Interface, meta.RESTMapper, error)) error {
-	r.Plan.Objects = slices.DeleteFunc(r.Plan.Objects, func(o undelete.Object) bool {
+	r.Plan.Objects = slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o undelete.Object) bool {
 		return slices.ContainsFunc(r.conflicts, func(left undelete.Left) bool { return left.Object.Object == o.Object })
 	})
-	if r.Mode != Direct || wait <= 0 || len(r.Plan.Objects) == 0 {
+	if r.Mode == ThroughAPI || wait <= 0 || len(r.Plan.Objects) == 0 {
 		return nil
 	}
-	client, mapper, err := connect()
-	if err != nil {
-		return err
-	}
-	w := watch{
-		plan: r.Plan, target: r.Target, report: r.Report, writeAgain: r.writeAgain,
-		missing: func(ctx context.Context) ([]undelete.Object, error) { return r.Plan.Missing(ctx, client, mapper) },
+	w := watch{plan: r.Plan, target: r.Target, report: r.Report, writeAgain: r.writeAgain}
+	w.early = r.Early && (r.garbage != nil || r.Plan.Collectable() == 0)
+	w.missing = func(ctx context.Context) ([]undelete.Object, error) { return r.Plan.MissingIn(ctx, r.Etcd) }
+	if r.Mode == Direct {
+		client, mapper, err := connect()
+		if err != nil {
+			return err
+		}
+		w.missing = r.missingOnServer(client, mapper)
 	}
 	if r.garbage != nil {
-		w.caughtUp = r.garbage.Gone
+		w.caughtUp = r.caughtUp
 	}
 	return w.run(ctx, wait)
+}
+
+// missingOnServer returns a look for missing objects. It uses etcd once the API server has failed to list them.
+func (r *Run) missingOnServer(client metadata.Interface, mapper meta.RESTMapper) func(context.Context) ([]undelete.Object, error) {
+	lists := true
+	return func(ctx context.Context) ([]undelete.Object, error) {
+		if r.garbage == nil && r.Plan.Collectable() > 0 {
+			_ = r.litter(ctx) // a webhook may work again; Write has reported the refusal
+		}
+		if lists {
+			listing, cancel := context.WithTimeout(ctx, 2*time.Minute)
+			defer cancel()
+			missing, err := r.Plan.Missing(listing, client, mapper)
+			if lists = err == nil; lists || ctx.Err() != nil {
+				return missing, err
+			}
+			r.Report(Event{Kind: CheckedInEtcd, Err: err})
+		}
+		return r.Plan.MissingIn(ctx, r.Etcd)
+	}
+}
+
+// caughtUp reports whether all garbage is gone.
+func (r *Run) caughtUp(ctx context.Context) (bool, error) {
+	for _, garbage := range r.garbage {
+		if gone, err := garbage.Gone(ctx); !gone {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // watch is the loop of the check, with its I/O as funcs.
@@ -56,6 +90,7 @@ type watch struct {
 	plan   *undelete.Plan
 	target undelete.Target
 	report func(Event)
+	early  bool // it ends when the collector has caught up
 
 	missing    func(context.Context) ([]undelete.Object, error)
 	writeAgain func(context.Context, []undelete.Object) (wrote bool, err error)
@@ -75,29 +110,31 @@ func (w *watch) run(ctx context.Context, wait time.Duration) error {
 			saidBusy = true
 			w.report(Event{Kind: CollectorBusy})
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		for until := time.Now().Add(pause); w.early && busy && time.Now().Before(until) && sleep(ctx, glance); {
+			busy = w.collectorBusy(ctx)
 		}
-		over := !busy && !time.Now().Before(end)
+		if w.early {
+			pause = glance
+		}
+		sleep(ctx, pause)
+		over := !busy && (w.early || !time.Now().Before(end))
 		missing, err := w.missing(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil // the objects are back, and the user has skipped the check
-		case apierrors.IsForbidden(err):
-			w.report(Event{Kind: Unchecked, Err: err})
+			w.report(Event{Kind: Unchecked})
 			return nil
 		case err != nil:
 			return err
 		}
 		// If the target itself is missing, somebody has deleted it on purpose.
-		if !final && !slices.ContainsFunc(missing, func(o undelete.Object) bool { return w.target.Is(o.Object) }) {
+		if !final && !slices.ContainsFunc(missing, w.target.IsRoot) {
 			wrote, err := w.writeAgain(ctx, missing)
 			if err != nil {
 				return err
 			}
 			if wrote {
-				final, end = over, time.Now().Add(max(time.Until(end), interval))
+				w.early = w.early && busy // or the collector has done what it shouldn't be able to
+				final, end = over && !time.Now().Before(end), time.Now().Add(max(time.Until(end), interval))
 				continue
 			}
 		}
@@ -112,6 +149,15 @@ func (w *watch) run(ctx context.Context, wait time.Duration) error {
 	}
 }
 
+// sleep reports whether ctx is still alive afterwards.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
 // collectorBusy reports whether the garbage collector has yet to check some of the objects.
 func (w *watch) collectorBusy(ctx context.Context) bool {
 	if w.caughtUp == nil {
@@ -120,6 +166,7 @@ func (w *watch) collectorBusy(ctx context.Context) bool {
 	done, err := w.caughtUp(ctx)
 	if err != nil && ctx.Err() == nil {
 		w.report(Event{Kind: CollectorUnsafe, Err: err})
+		w.early = false
 	}
 	if done || err != nil {
 		w.caughtUp = nil
@@ -137,12 +184,12 @@ func (r *Run) writeAgain(ctx context.Context, missing []undelete.Object) (bool, 
 	if err != nil {
 		return false, err
 	}
-	if again.OnlyCollected(); len(again.Objects) == 0 {
+	again.OnlyCollected()
+	if r.Plan.Add(again); len(again.Objects) == 0 {
 		return false, nil
 	}
 	r.Report(Event{Kind: Collected, Objects: again.Objects})
 	again.Say = r.Plan.Say
 	_, err = again.Run(ctx, r.Etcd, r.Servers)
-	r.Plan.Add(again)
 	return true, err
 }

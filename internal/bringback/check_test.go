@@ -35,6 +35,7 @@ func TestWatch(t *testing.T) {
 		listErr      error
 		writeErr     error
 		interrupt    int
+		early        bool
 
 		ends    int
 		writes  int
@@ -54,10 +55,13 @@ func TestWatch(t *testing.T) {
 		{name: "deleted by hand", byHand: always, ends: 25, deleted: 1},
 		{name: "deleted by hand, and created again", byHand: seconds{10}, ends: 25, events: []Kind{Stayed}},
 		{name: "the target is deleted again", noTarget: always, collected: always, ends: 25, deleted: 2},
-		{name: "no right to list", listErr: errForbidden, ends: 10, events: []Kind{Unchecked}},
+		{name: "early, with nothing to wait for", early: true, events: []Kind{Stayed}},
+		{name: "early, after the collector", early: true, busyUntil: 14, ends: 14, events: []Kind{Stayed}},
+		{name: "early, but collected", early: true, busyUntil: 14, collected: seconds{14}, ends: 25, writes: 1, events: []Kind{Stayed}},
+		{name: "not early without the collector", early: true, busyUntil: 3, collectorErr: undelete.ErrCollector, ends: 25, events: []Kind{CollectorUnsafe, Stayed}},
 		{name: "the list fails", listErr: context.DeadlineExceeded, ends: 10, err: context.DeadlineExceeded},
 		{name: "the write fails", collected: always, writeErr: undelete.ErrGone, ends: 10, writes: 1, err: undelete.ErrGone},
-		{name: "interrupted", interrupt: 3, collected: seconds{3}, listErr: context.Canceled, ends: 3},
+		{name: "interrupted", interrupt: 3, collected: seconds{3}, listErr: context.Canceled, ends: 3, events: []Kind{Unchecked}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -68,7 +72,7 @@ func TestWatch(t *testing.T) {
 				if test.interrupt > 0 {
 					time.AfterFunc(time.Duration(test.interrupt)*time.Second, cancel)
 				}
-				w := watch{plan: &undelete.Plan{}, target: shop, report: func(e Event) { events = append(events, e.Kind) }}
+				w := watch{plan: &undelete.Plan{}, target: shop, early: test.early, report: func(e Event) { events = append(events, e.Kind) }}
 				w.caughtUp = func(context.Context) (bool, error) {
 					if now() < test.busyUntil {
 						return false, nil

@@ -16,6 +16,8 @@ type Kind int
 const (
 	// Forgetting: the run waits until the garbage collector has forgotten the deleted owners.
 	Forgetting Kind = iota + 1
+	// NotForgotten: that has failed because of Err, and the objects are written anyway.
+	NotForgotten
 	// CollectorUnsafe: because of Err, the garbage collector may delete the objects again, until it is restarted.
 	CollectorUnsafe
 	// Checking: the check begins.
@@ -24,7 +26,9 @@ const (
 	CollectorBusy
 	// Collected: the garbage collector has deleted Objects, and they are written again.
 	Collected
-	// Unchecked: the check has ended, because the right to list the objects is missing. Err says which.
+	// CheckedInEtcd: the API server can't list the objects because of Err, so the check looks for them in etcd.
+	CheckedInEtcd
+	// Unchecked: the user has ended the check.
 	Unchecked
 	// Stayed: the check has ended, and all Objects are still there.
 	Stayed

@@ -1,6 +1,6 @@
 // Package bringback runs an undelete from its first plan to its last check. Package undelete has the single steps.
 //
-// A [Planner] makes the plan, and waits for a namespace that is still being deleted. [Run.Write] writes the objects in
+// A [Planner] makes the plan, and waits for a namespace or a definition that is still being deleted. [Run.Write] writes the objects in
 // the right order, ahead of Kubernetes' garbage collector. [Run.Check] then watches them, and writes again what the
 // collector has deleted. The package prints nothing: it reports an [Event].
 package bringback
@@ -9,8 +9,7 @@ import (
 	"context"
 	"errors"
 
-	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
-
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -22,39 +21,69 @@ type Planner struct {
 	// Then shows the target before its deletion: at Revision or, if that is 0, just before it.
 	Then     past.Source
 	Revision int64
+	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
+	Choice *accident.Choice
 	// Waited is set by [Planner.First] if the target was still being deleted.
 	Waited *undelete.Waited
 }
 
-// Waiting is what it takes to wait for a namespace that is still being deleted.
+// Waiting is what it takes to wait for a namespace or a definition that is still being deleted.
 type Waiting struct {
-	Agree   func() error                         // asks whether to wait
-	Say     func(string)                         // gets what is being waited for
-	Volumes coreclient.PersistentVolumeInterface // nil without an API server
+	undelete.Wait
+	DryRun bool // it plans as if the deletion had ended
 }
 
-// First makes the first plan. If the target is a namespace that is still being deleted, it waits until that is gone.
-// For other targets, or if waiting is nil, it returns [undelete.ErrTerminating] instead.
+// First makes the first plan. If the target is a namespace or a definition that is still being deleted, it waits until that
+// is gone. For other targets, or if waiting is nil, it returns [undelete.ErrTerminating] instead.
 func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
+	if p.Choice != nil {
+		return p.firstOfSeveral(ctx, waiting)
+	}
 	plan, err := p.plan(ctx, p.Revision)
 	if err == nil && p.Target.Name != "" { // a plan for a given moment doesn't look at the deletion
 		err = undelete.CheckTerminating(ctx, p.Etcd, p.Target)
 	}
-	if !errors.Is(err, undelete.ErrTerminating) || p.Target.Resource != "namespaces" || waiting == nil {
+	if !errors.Is(err, undelete.ErrTerminating) || !(undelete.Object{Object: p.Target.Object}).HoldsOthers() || waiting == nil {
 		return plan, err
 	}
-	source := past.Join(p.Then, p.Etcd, p.Revision)
-	if p.Waited, err = undelete.AfterDeletion(ctx, source, p.Target, p.Revision, waiting.Volumes, waiting.Agree, waiting.Say); err != nil {
+	source, wait := past.Join(p.Then, p.Etcd, p.Revision), waiting.Wait
+	if wait.Revision = p.Revision; waiting.DryRun {
+		p.Waited, err = undelete.Ahead(ctx, source, p.Target, p.Revision)
+	} else {
+		p.Waited, err = undelete.Await(ctx, source, p.Target, wait)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return p.plan(ctx, p.Waited.Revision)
 }
 
+// firstOfSeveral is First for a choice. What has not gone by the end of the wait is named in the plan.
+func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (_ *undelete.Plan, err error) {
+	if going, revision := p.Choice.Going(); revision > 0 && waiting != nil {
+		wait := waiting.Wait
+		if wait.Revision = revision; waiting.DryRun {
+			p.Waited, err = undelete.Ahead(ctx, p.Etcd, going, revision)
+		} else {
+			p.Waited, err = undelete.Await(ctx, p.Etcd, going, wait)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return p.Choice.Plan(ctx, p.Etcd, p.Waited)
+}
+
 // plan plans what to bring back from revision.
 func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, error) {
 	switch {
+	case p.Choice != nil:
+		if err := p.Choice.CatchUp(ctx, p.Etcd); err != nil {
+			return nil, err
+		}
+		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
 	case p.Waited != nil:
-		return undelete.PlanFrom(ctx, p.Waited, p.Target, revision)
+		return undelete.PlanFrom(ctx, p.Waited.Source, p.Waited.Target(), revision)
 	case p.Target.Name == "":
 		return undelete.PlanSelected(ctx, p.Then, p.Etcd, p.Target, p.Revision)
 	}

@@ -2,9 +2,9 @@ package bringback
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -34,12 +34,14 @@ type Run struct {
 	Core    coreclient.CoreV1Interface   // needed only for Direct
 	API     func() (undelete.API, error) // called only if an object needs a new UID
 	Servers undelete.Servers
+	// Early lets the check end as soon as the garbage collector can delete none of the objects.
+	Early bool
 
 	Report func(Event)
 	Log    *slog.Logger
 
 	conflicts []undelete.Left
-	garbage   *undelete.Garbage // gone once the collector has checked all objects; nil if unknown
+	garbage   []*undelete.Garbage // gone once the collector can delete no more of the objects; nil if unknown
 }
 
 // WriteError means that only some of the objects may be back. Another run brings back the rest.
@@ -50,10 +52,17 @@ func (e *WriteError) Unwrap() error { return e.Err }
 
 // Write brings the objects back, and gives protected volumes their reclaim policy again.
 func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
+	if r.Mode == Direct {
+		if err := r.Plan.AwaitKubelets(ctx, r.Etcd); err != nil {
+			return undelete.Outcome{}, err
+		}
+	}
 	if r.Mode == Direct && r.Plan.Checked > 0 {
 		r.Report(Event{Kind: Forgetting})
-		if err := undelete.Retry(ctx, r.Plan.Say, func() error { return r.forget(ctx) }); err != nil {
-			return undelete.Outcome{}, err
+		if err := r.forget(ctx); ctx.Err() != nil {
+			return undelete.Outcome{}, ctx.Err()
+		} else if err != nil {
+			r.Report(Event{Kind: NotForgotten, Err: err})
 		}
 	}
 	done, err := r.write(ctx, orderOf(r.Plan, r.Mode))
@@ -63,29 +72,55 @@ func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
 	r.conflicts = done.Conflict
 	if r.Mode == Direct {
 		r.Plan.Record(ctx, r.Core, r.Log)
-		r.garbage, err = undelete.CatchUp(ctx, r.Core, len(r.Plan.Objects))
-		if err == nil && r.Plan.Checked == 0 { // the collector may check the objects later, for example when a Pod is relabeled
-			_, err = undelete.Forget(ctx, r.Core)
-		}
-		if err != nil {
+		if err := r.litter(ctx); err != nil && r.Plan.Collectable() > 0 {
 			r.Report(Event{Kind: CollectorUnsafe, Err: err})
 		}
 	}
 	if r.Waited != nil {
-		return done, r.Waited.Release(ctx)
+		if err := r.Waited.Release(ctx); err != nil { // the caller names the volumes that stay retained
+			r.Log.Info("a volume keeps the policy Retain", "because", err)
+		}
 	}
 	return done, nil
 }
 
-// forget waits until the garbage collector has forgotten the deleted owners, or reports that this is impossible.
+// How often the API server is asked for the garbage, and for how long. A webhook that is down refuses it until the objects
+// are back.
+const (
+	garbageTries = 3
+	garbageLimit = 15 * time.Second
+)
+
+// forget waits until the garbage collector has forgotten the deleted owners.
 func (r *Run) forget(ctx context.Context) error {
-	garbage, err := undelete.Forget(ctx, r.Core)
-	if err == nil {
-		err = garbage.Wait(ctx)
+	asking, cancel := context.WithTimeout(ctx, garbageLimit)
+	defer cancel()
+	for try := 1; ; try++ {
+		garbage, err := undelete.Forget(asking, r.Core)
+		if err == nil {
+			return garbage.Wait(ctx)
+		}
+		if try == garbageTries || apierrors.IsForbidden(err) || !sleep(asking, time.Second) {
+			return err
+		}
 	}
-	if apierrors.IsForbidden(err) || errors.Is(err, undelete.ErrCollector) { // trying again doesn't help
-		r.Report(Event{Kind: CollectorUnsafe, Err: err})
-		return nil
+}
+
+// litter creates the garbage for the check. The collector may have found an owner missing until the write, and check its
+// objects at any later time, for example when a Pod is relabeled.
+func (r *Run) litter(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, garbageLimit)
+	defer cancel()
+	r.garbage = nil
+	caughtUp, err := undelete.CatchUp(ctx, r.Core, len(r.Plan.Objects))
+	if err != nil {
+		return err
+	}
+	forgotten, err := undelete.Forget(ctx, r.Core)
+	if r.garbage = []*undelete.Garbage{caughtUp}; err == nil && r.Plan.Collectable() > 0 {
+		r.garbage = append(r.garbage, forgotten)
+	} else if err != nil {
+		r.garbage = nil
 	}
 	return err
 }

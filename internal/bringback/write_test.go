@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -94,11 +95,15 @@ func TestWriteAndTheCollector(t *testing.T) {
 		events  []Kind
 	}{
 		{name: "no API server", mode: EtcdOnly, checked: 1},
-		{name: "at once", mode: Direct, checked: 1, litter: []string{"500 owners, 0 back", "1 owners, 3 back"}, events: []Kind{Forgetting}},
+		{name: "at once", mode: Direct, checked: 1, litter: []string{"500 owners, 0 back", "1 owners, 3 back", "500 owners, 3 back"}, events: []Kind{Forgetting}},
 		{name: "later", mode: Direct, litter: []string{"1 owners, 3 back", "500 owners, 3 back"}},
 		{
 			name: "no right", mode: Direct, checked: 1, err: errForbidden,
-			litter: []string{"500 owners, 0 back", "1 owners, 3 back"}, events: []Kind{Forgetting, CollectorUnsafe, CollectorUnsafe},
+			litter: []string{"500 owners, 0 back", "1 owners, 3 back"}, events: []Kind{Forgetting, NotForgotten, CollectorUnsafe},
+		},
+		{
+			name: "a webhook is down", mode: Direct, checked: 1, err: apierrors.NewInternalError(errors.New("failed calling webhook")),
+			litter: append(slices.Repeat([]string{"500 owners, 0 back"}, 3), "1 owners, 3 back"), events: []Kind{Forgetting, NotForgotten, CollectorUnsafe},
 		},
 	} {
 		if _, err := raw.Delete(t.Context(), "/registry/", clientv3.WithPrefix()); err != nil {
@@ -151,7 +156,6 @@ func TestWhatIsChecked(t *testing.T) {
 		{Direct, time.Minute, []undelete.Left{{Object: a}}, errConnects},
 		{Direct, time.Minute, []undelete.Left{{Object: a}, {Object: b}}, nil},
 		{Direct, 0, nil, nil},
-		{EtcdOnly, time.Minute, []undelete.Left{{Object: a}}, nil},
 		{ThroughAPI, time.Minute, nil, nil},
 	} {
 		r := &Run{Plan: &undelete.Plan{Objects: []undelete.Object{a, b}}, Mode: test.mode, conflicts: test.conflicts}
@@ -159,6 +163,21 @@ func TestWhatIsChecked(t *testing.T) {
 		if !errors.Is(err, test.want) || len(r.Plan.Objects) != 2-len(test.conflicts) {
 			t.Errorf("%+v: %v, with the objects %v", test, err, r.Plan.Objects)
 		}
+	}
+}
+
+// Without an API server, the check looks into etcd.
+func TestCheckInEtcd(t *testing.T) {
+	t.Parallel()
+	r, raw := deletedShop(t)
+	_, writeErr := r.Write(t.Context())
+	_, deleteErr := raw.Delete(t.Context(), configMaps+"lost-by-hand")
+	if err := errors.Join(writeErr, deleteErr); err != nil {
+		t.Fatal(err)
+	}
+	err := r.Check(t.Context(), time.Millisecond, nil)
+	if deleted, ok := errors.AsType[*DeletedError](err); !ok || len(deleted.Objects) != 1 {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -192,7 +211,7 @@ func TestFirstPlanOfATerminatingNamespace(t *testing.T) {
 	namespace.DeletionTimestamp = new(metav1.Now())
 	etcdtest.Put(t, raw, shop.Key(), string(registrytest.Stored(t, namespace)))
 	errNo := errors.New("no")
-	for want, waiting := range map[error]*Waiting{undelete.ErrTerminating: nil, errNo: {Agree: func() error { return errNo }}} {
+	for want, waiting := range map[error]*Waiting{undelete.ErrTerminating: nil, errNo: {Wait: undelete.Wait{Agree: func() error { return errNo }}}} {
 		if _, err := r.First(t.Context(), waiting); !errors.Is(err, want) || r.Waited != nil {
 			t.Errorf("%v, want %v", err, want)
 		}

@@ -23,6 +23,8 @@ import (
 // FieldManager is the field manager of the objects that we create or change through the API server.
 const FieldManager = "kubectl-etcd"
 
+const hadFinished = "it had finished, and would run again"
+
 // API creates and changes objects through the API server.
 type API struct {
 	Client  dynamic.Interface
@@ -49,7 +51,7 @@ func (a API) Create(ctx context.Context, objects []Object) (Outcome, error) {
 		case err != nil:
 			done.Conflict = append(done.Conflict, Left{Object: o, Reason: err.Error()})
 		case reason != "":
-			done.Conflict = append(done.Conflict, Left{Object: o, Reason: reason})
+			done.Conflict = append(done.Conflict, Left{Object: o, Reason: reason, over: reason == hadFinished})
 		default:
 			done.Written++
 		}
@@ -68,7 +70,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 		return "", err
 	}
 	if finished(object) {
-		return "it had finished, and would run again", nil
+		return hadFinished, nil
 	}
 	client, err := a.resource(object.GroupVersionKind(), object.GetNamespace())
 	if meta.IsNoMatchError(err) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,7 +36,11 @@ func (w *world) checked(ctx context.Context, objects []*Object) (count int, err 
 			owns[owner.UID][o.Namespace] = true
 		}
 	}
+	mayOwn := slices.ContainsFunc(objects, (*Object).mayOwn)
 	for _, o := range objects {
+		if mayOwn && o.opaque() {
+			count++
+		}
 		for _, reference := range o.owners() {
 			owner := byUID[reference.UID]
 			if owner == nil {

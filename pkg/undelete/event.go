@@ -20,7 +20,7 @@ func (p *Plan) Record(ctx context.Context, events coreclient.EventsGetter, log *
 	}
 	kind := ""
 	for _, o := range p.Objects {
-		if p.Target.Is(o.Object) {
+		if p.Target.Is(o.Object) && !p.Target.several() {
 			kind = o.Kind
 		}
 	}

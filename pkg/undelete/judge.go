@@ -141,6 +141,8 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	if now := o.stored.Now; now != nil {
 		kv, exists := w.again[o.stored.Key]
 		switch {
+		case exists && kv.CreateRevision == o.stored.CreateRevision:
+			return judgeRemaining(o, kv), nil
 		case exists && !o.is(kv):
 			return left(existsAgain)
 		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
@@ -157,7 +159,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		return left("its value can't be read: %v", err)
 	}
 	if o.meta != nil && o.meta.DeletionTimestamp != nil {
-		return left("it was already being deleted at that moment")
+		return &Left{Reason: "it was already being deleted at that moment", over: true}, nil
 	}
 	if o.Group != "" && o.Resource != crds && o.Resource != "apiservices" {
 		if reason, err := w.judgeCustom(ctx, o); reason != "" || err != nil {
@@ -197,6 +199,9 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	case "persistentvolumeclaims":
 		return w.judgeClaim(ctx, o, object)
 	case "persistentvolumes":
+		if policy, _, _ := unstructured.NestedString(object.Object, "spec", "persistentVolumeReclaimPolicy"); policy == string(corev1.PersistentVolumeReclaimDelete) {
+			o.Risk = "it had the reclaim policy Delete, so its data may be gone"
+		}
 		return w.judgeVolume(ctx, object)
 	case "secrets":
 		if account := object.GetAnnotations()[corev1.ServiceAccountUIDKey]; account != "" && !w.uids[types.UID(account)] {
@@ -312,7 +317,7 @@ func judgePod(pod *unstructured.Unstructured) *Left {
 	case policy == string(corev1.RestartPolicyAlways):
 		return nil
 	case phase == string(corev1.PodSucceeded), phase == string(corev1.PodFailed):
-		return &Left{Reason: "it had ended"}
+		return &Left{Reason: "it had ended", over: true}
 	}
 	return &Left{Reason: "a Pod with restartPolicy " + policy + " does not start again", newUID: true}
 }
@@ -327,7 +332,7 @@ func judgeJob(object *unstructured.Unstructured, now time.Time) (*Left, error) {
 		ended := condition.Status == corev1.ConditionTrue && (condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobFailed)
 		ttl := job.Spec.TTLSecondsAfterFinished
 		if ended && ttl != nil && condition.LastTransitionTime.Add(time.Duration(*ttl)*time.Second).Before(now.Add(time.Minute)) {
-			return &Left{Reason: fmt.Sprintf("it had finished, and Kubernetes deletes it %d seconds after that", *ttl)}, nil
+			return &Left{Reason: fmt.Sprintf("it had finished, and Kubernetes deletes it %d seconds after that", *ttl), over: true}, nil
 		}
 	}
 	return nil, nil

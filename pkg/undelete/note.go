@@ -42,6 +42,9 @@ func addNote(notes []Note, o Object, text string) []Note {
 }
 
 func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err error) {
+	if w.guessed[o] {
+		return []string{noteGuessed}, nil
+	}
 	if o.meta == nil {
 		return nil, nil
 	}
@@ -51,6 +54,9 @@ func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err err
 			where = "applies to the whole cluster"
 		}
 		texts = append(texts, "this "+o.Kind+" "+where+", and comes back because its owner does") // each kind gets its own line, so that none is overlooked
+	}
+	if tool := o.gitOps(); tool != "" {
+		texts = append(texts, tool+" manages this; if it has pruned it, pause "+tool+" first, or it does so again")
 	}
 	for _, finalizer := range o.meta.Finalizers {
 		if strings.Contains(finalizer, ".") && !strings.Contains(finalizer, "kubernetes.io/") && !strings.HasSuffix(finalizer, ".k8s.io") {
@@ -116,4 +122,16 @@ func servers(object *unstructured.Unstructured) (services []registry.Object) {
 		}
 	}
 	return services
+}
+
+// gitOps returns the tool that keeps an object as a repository says, or "" if it has no marks of one.
+func (o *Object) gitOps() string {
+	switch labels := o.meta.Labels; {
+	case len(o.owners()) > 0: // it has inherited the marks
+	case o.meta.Annotations["argocd.argoproj.io/tracking-id"] != "", labels["argocd.argoproj.io/instance"] != "":
+		return "Argo CD"
+	case labels["kustomize.toolkit.fluxcd.io/name"] != "", labels["helm.toolkit.fluxcd.io/name"] != "":
+		return "Flux"
+	}
+	return ""
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"net/netip"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -13,11 +15,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// takePorts marks the node ports of the Services as taken, where API servers look before they give one to
-// another Service. By themselves they would do so only every three minutes (Kubernetes'
-// pkg/registry/core/service/portallocator).
+// takePorts marks the node ports and the cluster IPs of the Services as taken, where API servers look before they give
+// one to another Service. By themselves they would do so only every three minutes (Kubernetes'
+// pkg/registry/core/service/portallocator and ipallocator). Since 1.33, IPAddress objects take the place of the
+// ranges of IPs.
 func (p *Plan) takePorts(ctx context.Context, client Etcd) error {
 	var ports []int
+	var ips []netip.Addr
 	for _, o := range p.Objects {
 		if o.Resource != "services" || o.Group != "" {
 			continue
@@ -30,13 +34,27 @@ func (p *Plan) takePorts(ctx context.Context, client Etcd) error {
 			port := 0
 			if _, err := fmt.Sscanf(use, "node port %d", &port); err == nil {
 				ports = append(ports, port)
+			} else if ip, err := netip.ParseAddr(strings.TrimPrefix(use, "IP ")); err == nil {
+				ips = append(ips, ip)
+			}
+		}
+	}
+	ranges := p.Target.prefix + "ranges/"
+	if len(ips) > 0 {
+		for _, name := range []string{"serviceips", "secondaryserviceips"} { // one for each IP family
+			if err := editRange(ctx, client, ranges+name, func(taken *corev1.RangeAllocation) bool { return takeIPs(taken, ips) }); err != nil {
+				return err
 			}
 		}
 	}
 	if len(ports) == 0 {
 		return nil
 	}
-	key := p.Target.prefix + "ranges/servicenodeports"
+	return editRange(ctx, client, ranges+"servicenodeports", func(taken *corev1.RangeAllocation) bool { return take(taken, ports) })
+}
+
+// editRange writes the range in a key until change, which reports whether it changed anything, has nothing to do.
+func editRange(ctx context.Context, client Etcd, key string, change func(*corev1.RangeAllocation) bool) error {
 	for range 10 { // API servers write it too
 		kv, err := past.Get(ctx, client, key, 0)
 		if err != nil || kv == nil || kv.Encrypted != nil {
@@ -45,7 +63,7 @@ func (p *Plan) takePorts(ctx context.Context, client Etcd) error {
 		changed := false
 		value, err := registry.Edit(kv.Value, func(object runtime.Object) {
 			if taken, ok := object.(*corev1.RangeAllocation); ok {
-				changed = take(taken, ports)
+				changed = change(taken)
 			}
 		})
 		if err != nil || !changed {
@@ -68,6 +86,33 @@ func take(taken *corev1.RangeAllocation, ports []int) (changed bool) {
 	for _, port := range ports {
 		if port >= first && port <= last && bits.Bit(port-first) == 0 {
 			bits.SetBit(bits, port-first, 1)
+			changed = true
+		}
+	}
+	taken.Data = bits.Bytes()
+	return changed
+}
+
+// takeIPs sets a bit for each IP in the range, counted from the address after the network's own, and reports whether
+// any bit was previously unset (New in Kubernetes' pkg/registry/core/service/ipallocator/bitmap.go).
+func takeIPs(taken *corev1.RangeAllocation, ips []netip.Addr) (changed bool) {
+	network, err := netip.ParsePrefix(taken.Range)
+	if err != nil {
+		return false
+	}
+	size := big.NewInt(1 << 20) // API servers accept no larger range
+	if network.Addr().Is6() {
+		size.SetInt64(1<<16 - 1) // they use only the start of a larger one
+	}
+	first := new(big.Int).SetBytes(network.Masked().Addr().Next().AsSlice())
+	bits := new(big.Int).SetBytes(taken.Data)
+	for _, ip := range ips {
+		offset := new(big.Int).Sub(new(big.Int).SetBytes(ip.AsSlice()), first)
+		if !network.Contains(ip) || offset.Sign() < 0 || offset.Cmp(size) >= 0 {
+			continue
+		}
+		if bit := int(offset.Int64()); bits.Bit(bit) == 0 {
+			bits.SetBit(bits, bit, 1)
 			changed = true
 		}
 	}

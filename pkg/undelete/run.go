@@ -60,6 +60,9 @@ func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, 
 				return done, err
 			}
 		}
+		if len(servers) > 0 && rest[0].guards() { // without API servers, it is not known that anything starts Pods
+			p.awaitServers(ctx, client, rest[:size])
+		}
 		before := done
 		err := Retry(ctx, p.Say, func() error {
 			done = before
@@ -143,12 +146,12 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// batch returns how many of the first objects to write in one transaction. Definitions are written separately. A
-// Service is written together with its IP addresses, which come before it, so that no other Service can get them.
+// batch returns how many of the first objects to write in one transaction. Definitions and guards are written
+// separately. A Service is written together with its IP addresses, which come before it, so that no other Service can get them.
 func batch(objects []Object) int {
 	size := 0
 	for i, o := range objects {
-		if (o.Resource == crds) != (objects[0].Resource == crds) {
+		if (o.Resource == crds) != (objects[0].Resource == crds) || o.guards() != objects[0].guards() {
 			return i
 		}
 		size += len(o.stored.Key) + len(o.stored.Value)

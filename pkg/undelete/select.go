@@ -55,7 +55,7 @@ func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target
 	for _, d := range found {
 		target.chosen[d.Object] = true
 		if running && revision == 0 && d.Gone == 0 {
-			plan.Left = append(plan.Left, Left{Object: Object{Object: d.Object}, Reason: "it is still being deleted; run the same command again when it is gone"})
+			plan.Left = append(plan.Left, Left{Object: Object{Object: d.Object}, Reason: stillGoing})
 			continue
 		}
 		last := len(moments) - 1

@@ -10,11 +10,20 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/metadata"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// Add adds the objects of another plan, so that [Plan.Missing] checks them too.
+// Add adds the objects of a later plan, so that [Plan.Missing] checks them too, and those that it finds still being deleted.
 func (p *Plan) Add(other *Plan) {
+	for _, left := range other.Left {
+		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
+		if left.Reason == stillGoing && !slices.ContainsFunc(p.Left, isKnown) {
+			p.Left = append(p.Left, left)
+		}
+	}
 	for _, o := range other.Objects {
+		p.Left = slices.DeleteFunc(p.Left, func(left Left) bool { return left.Object.Object == o.Object })
 		if !slices.ContainsFunc(p.Objects, func(known Object) bool { return known.Object == o.Object }) {
 			p.Objects = append(p.Objects, o)
 		}
@@ -28,11 +37,11 @@ func (p *Plan) Part(objects []Object) *Plan {
 }
 
 // OnlyCollected keeps only the objects that the garbage collector deleted by mistake: those whose owners exist. The
-// others were deleted on purpose.
+// others were deleted on purpose. An encrypted object may have an owner.
 func (p *Plan) OnlyCollected() {
 	gone, collected := map[types.UID]bool{}, map[string]bool{}
 	for _, o := range p.Objects { // owners first
-		if slices.ContainsFunc(o.owners(), func(owner metav1.OwnerReference) bool { return !gone[owner.UID] }) {
+		if o.opaque() && !p.Target.IsRoot(o) || slices.ContainsFunc(o.owners(), func(owner metav1.OwnerReference) bool { return !gone[owner.UID] }) {
 			collected[o.stored.Key] = true
 		} else {
 			gone[o.UID] = true
@@ -41,7 +50,7 @@ func (p *Plan) OnlyCollected() {
 	p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return !collected[o.stored.Key] && !collected[o.service] })
 }
 
-// Missing returns the plan's objects that the API server doesn't have.
+// Missing returns the plan's objects that the API server doesn't have, or is deleting.
 func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) ([]Object, error) {
 	type place struct {
 		resource  schema.GroupVersionResource
@@ -74,7 +83,7 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 				return nil, fmt.Errorf("list %s: %w", at.resource.Resource, err)
 			}
 			for _, o := range list.Items {
-				shown[o.Name] = true
+				shown[o.Name] = o.DeletionTimestamp == nil
 			}
 			options.Continue = list.Continue
 		}
@@ -85,4 +94,20 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 		}
 	}
 	return missing, nil
+}
+
+// MissingIn is [Plan.Missing] without an API server.
+func (p *Plan) MissingIn(ctx context.Context, s past.Source) ([]Object, error) {
+	keys := make([]string, len(p.Objects))
+	for i, o := range p.Objects {
+		keys[i] = o.stored.Key
+	}
+	now, err := s.Newest(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(p.Objects), func(o Object) bool {
+		kv, exists := now[o.stored.Key]
+		return exists && deletedAt(&kv) == nil
+	}), nil
 }

@@ -1,9 +1,12 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -22,13 +26,45 @@ import (
 // settle is how long controllers may keep deleting objects after the namespace itself is gone.
 const settle = 10 * time.Second
 
-// Waited is a namespace whose deletion has ended, with what was in it.
+// stuck is how long a deletion may wait for the same blockers before it is taken for one that never ends.
+const stuck = 20 * time.Second
+
+// graceLimit is how long other objects than namespaces and definitions are waited for. A claim waits for its Pods, which
+// get 30 seconds by default, and for ever if they are not deleted too.
+const graceLimit = time.Minute
+
+// Waited is a namespace or a definition whose deletion has ended, with what was in it.
 type Waited struct {
 	past.Source // the source to plan from
 	Revision    int64
+	// Removed are the APIServices that were removed to end the deletion.
+	Removed []registry.Object
 
+	target   Target
+	pending  []string        // the keys of the target's objects
+	ahead    bool            // see Ahead
+	held     map[string]bool // the keys in memory
+	values   []past.KeyValue // of these keys
+	owned    map[string]bool // see ownedBy
 	volumes  coreclient.PersistentVolumeInterface
 	retained []string // volumes whose policy was Delete
+	other    *Blocker // see blockers
+	said     string   // the last refusal to end the deletion
+}
+
+// Wait configures [Await].
+type Wait struct {
+	Revision int64                                // to bring back; 0 means the last one before the deletion
+	Volumes  coreclient.PersistentVolumeInterface // nil if there is no API server
+	// Agree is called once everything has been read, because etcd may compact the data while the user decides.
+	Agree func() error
+	Say   func(string) // gets what is being waited for
+	// Unprotected gets the volumes whose disks the deletion destroys, because their policy could not be changed.
+	Unprotected func(volumes []string)
+	// Blocked asks whether to remove what has blocked the deletion for a while. It is not called while a volume is
+	// unprotected, and not again after a no. If it is nil, Remove is not needed.
+	Blocked func([]Blocker) bool
+	Remove  func(context.Context, past.KeyValue) error
 }
 
 // CheckTerminating returns ErrTerminating if the target is being deleted right now.
@@ -45,71 +81,128 @@ func CheckTerminating(ctx context.Context, live past.Source, target Target) erro
 // Delete policy would destroy their disks; [Waited.Release] undoes that. agree is called once everything has been read,
 // because etcd may compact the data while the user decides. say is called with what is being waited for. volumes may be
 // nil if there is no API server. revision is the one to bring back; 0 means the last one before the deletion.
-func AfterDeletion(ctx context.Context, s past.Source, target Target, revision int64, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (_ *Waited, err error) {
-	if revision == 0 {
-		deletion, err := past.FindDeletion(ctx, s, target.key)
-		if err != nil {
-			return nil, err
-		}
-		revision = deletion.Whole
-	}
-	w := &Waited{Revision: revision, volumes: volumes}
-	w.Source, err = past.Hold(ctx, s, target.all(), revision, func(kv past.KeyValue) bool {
-		o, ok := target.parse(kv.Key)
-		return ok && (target.contains(o) || o.Resource == "ipaddresses")
-	})
+func AfterDeletion(ctx context.Context, s past.Source, target Target, revision int64, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (*Waited, error) {
+	w, err := Await(ctx, s, target, Wait{Revision: revision, Volumes: volumes, Agree: agree, Say: say})
 	if err != nil {
-		return nil, err
-	}
-	if err := agree(); err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil && len(w.retained) > 0 {
+		if w != nil && len(w.retained) > 0 {
 			err = fmt.Errorf("%w (these volumes now have the reclaim policy Retain, and keep it: %s)", err, strings.Join(w.retained, ", "))
 		}
-	}()
-	if err := w.retain(ctx, target.Name); err != nil {
-		return nil, err
-	}
-	say(fmt.Sprintf("waiting until the deletion of %s has ended", target.Name))
-	for next := time.Now().Add(5 * time.Second); ; {
-		var now *past.KeyValue
-		err := Retry(ctx, say, func() (err error) {
-			now, err = past.Get(ctx, s, target.key, 0)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		if deletedAt(now) == nil { // it is gone, or someone recreated it immediately
-			break
-		}
-		if time.Now().After(next) {
-			next = time.Now().Add(30 * time.Second)
-			say("still waiting: " + blocking(now.Value))
-		}
-		if err := sleep(ctx, time.Second); err != nil {
-			return nil, err
-		}
-	}
-	if err := sleep(ctx, settle); err != nil {
 		return nil, err
 	}
 	return w, nil
 }
 
-// blocking returns what the namespace controller reports it is waiting for.
+// Await is [AfterDeletion] for a namespace, a definition or [Several] objects, which can also end a deletion that is blocked.
+// If it fails after it may have changed something, it returns the Waited too.
+func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, error) {
+	w, err := hold(ctx, s, target, o.Revision)
+	if err == nil {
+		err = o.Agree()
+	}
+	if err != nil {
+		return nil, err
+	}
+	w.volumes = o.Volumes
+	if err := w.retain(ctx); err != nil {
+		if o.Unprotected == nil {
+			return w, err
+		}
+		o.Say("warning: " + err.Error())
+	}
+	if o.Unprotected != nil {
+		if volumes, err := w.unprotected(ctx, s); err != nil {
+			return w, err
+		} else if len(volumes) > 0 {
+			o.Unprotected(volumes)
+		}
+	}
+	o.Say(fmt.Sprintf("waiting until the deletion of %s has ended", cmp.Or(target.Name, etcd.Count(len(w.pending), "object"))))
+	if err := w.untilGone(ctx, s, o); err != nil {
+		return w, err
+	}
+	if !target.has(namespaces) && !target.has(crds) {
+		return w, nil
+	}
+	return w, sleep(ctx, settle)
+}
+
+// going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
+func (w *Waited) going(ctx context.Context, s past.Source) (going []past.KeyValue, err error) {
+	now, err := s.Newest(ctx, w.pending)
+	for _, key := range w.pending {
+		if kv, exists := now[key]; exists && deletedAt(&kv) != nil {
+			going = append(going, kv)
+		}
+	}
+	return going, err
+}
+
+func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
+	var blockers []Blocker
+	since, report, look := time.Now(), time.Now().Add(5*time.Second), time.Now()
+	for {
+		var going []past.KeyValue
+		err := Retry(ctx, o.Say, func() (err error) {
+			if going, err = w.going(ctx, s); err != nil || len(going) == 0 || time.Now().Before(look) {
+				return err
+			}
+			found, err := w.blockers(ctx, s, going)
+			if !slices.EqualFunc(found, blockers, func(a, b Blocker) bool { return a.Object == b.Object }) {
+				since = time.Now()
+			}
+			blockers, look = found, time.Now().Add(stuck/4)
+			return err
+		})
+		holder := slices.IndexFunc(going, func(kv past.KeyValue) bool {
+			object, _ := w.target.parse(kv.Key)
+			return Object{Object: object}.HoldsOthers()
+		})
+		if err != nil || len(going) == 0 || holder < 0 && time.Since(since) > graceLimit {
+			return err
+		}
+		if time.Now().After(report) {
+			report = time.Now().Add(30 * time.Second)
+			o.Say("still waiting: " + w.describe(going[max(holder, 0)]) + w.howToEnd(blockers))
+		}
+		if len(blockers) > 0 && time.Since(since) > stuck && o.Blocked != nil {
+			removed, err := w.unblock(ctx, s, &o, blockers)
+			if err != nil {
+				return err
+			}
+			if removed || holder >= 0 {
+				since = time.Now()
+			}
+		}
+		if err := sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// Target returns the target together with what was removed to end its deletion.
+func (w *Waited) Target() Target { return w.target.with(w.Removed) }
+
+func (t Target) with(objects []registry.Object) Target {
+	t.chosen = maps.Clone(t.chosen)
+	for _, o := range objects {
+		t.chosen[o] = true
+	}
+	return t
+}
+
+var notBlocking = []corev1.NamespaceConditionType{"Established", "NamesAccepted", "KubernetesAPIApprovalPolicyConformant", "NonStructuralSchema"}
+
+// blocking returns what the controller of a namespace or a definition reports it is waiting for.
 func blocking(value []byte) string {
 	object, err := registry.Decode(value)
 	if err != nil {
-		return "the namespace is still there"
+		return "it is still there"
 	}
 	var namespace corev1.Namespace
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &namespace); err == nil {
 		var messages []string // the remaining objects and finalizers
 		for _, condition := range namespace.Status.Conditions {
-			if condition.Status == corev1.ConditionTrue && condition.Type != corev1.NamespaceDeletionContentFailure {
+			if condition.Status == corev1.ConditionTrue && !slices.Contains(notBlocking, condition.Type) {
 				messages = append(messages, condition.Message)
 			}
 		}
@@ -117,11 +210,39 @@ func blocking(value []byte) string {
 			return strings.Join(messages, "; ")
 		}
 	}
-	return "the namespace is still there"
+	return "it is still there"
 }
 
-// retain sets the reclaim policy of the namespace's volumes from Delete to Retain.
-func (w *Waited) retain(ctx context.Context, namespace string) error {
+// destroys reports whether the deletion destroys the disk of a volume.
+func (w *Waited) destroys(volume *corev1.PersistentVolume) bool {
+	claim := volume.Spec.ClaimRef
+	if claim == nil || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
+		return false
+	}
+	o := registry.Object{Resource: "persistentvolumeclaims", Namespace: claim.Namespace, Name: claim.Name}
+	return w.target.contains(o) || w.owned[registry.Key(w.target.prefix, "", o)]
+}
+
+// unprotected returns the volumes in etcd whose disks the deletion destroys. One that can't be read may be among them.
+func (w *Waited) unprotected(ctx context.Context, s past.Source) (names []string, err error) {
+	directory := w.target.prefix + "persistentvolumes"
+	for kv, err := range s.Range(ctx, past.Span{From: directory + "/", End: directory + "0"}, 0) {
+		if err != nil {
+			return nil, err
+		}
+		var volume corev1.PersistentVolume
+		object, err := registry.Decode(kv.Value)
+		if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &volume) != nil || w.destroys(&volume) {
+			if name := path.Base(kv.Key); !slices.Contains(w.retained, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names, nil
+}
+
+// retain sets the reclaim policy of the target's volumes from Delete to Retain.
+func (w *Waited) retain(ctx context.Context) error {
 	if w.volumes == nil {
 		return nil
 	}
@@ -131,8 +252,7 @@ func (w *Waited) retain(ctx context.Context, namespace string) error {
 	}
 	var failed []error // the other volumes must still be kept
 	for _, volume := range list.Items {
-		claim := volume.Spec.ClaimRef
-		if claim == nil || claim.Namespace != namespace || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
+		if !w.destroys(&volume) {
 			continue
 		}
 		switch err := w.setPolicy(ctx, volume.Name, corev1.PersistentVolumeReclaimRetain); {

@@ -115,6 +115,7 @@ type Left struct {
 	Reason  string `json:"reason"`
 	rebuilt bool   // Kubernetes recreates it automatically
 	newUID  bool   // the API server can create it, with another UID
+	over    bool   // its life had ended anyway
 }
 
 // existsAgain means that someone created an object with the same name.
@@ -178,16 +179,29 @@ func (p *Plan) read(ctx context.Context, s past.Source) error {
 	if err := w.read(ctx); err != nil {
 		return err
 	}
+	return w.decide(ctx, p)
+}
+
+// decide fills in a plan from the objects that were lost.
+func (w *world) decide(ctx context.Context, p *Plan) error {
+	others, err := w.guess(ctx)
+	if err != nil {
+		return err
+	}
 	if err := w.sort(ctx, p); err != nil {
 		return err
+	}
+	if len(others) > 0 {
+		p.Notes = append(p.Notes, Note{Text: noteUnknown, Objects: others})
 	}
 	return w.leaveOpenShift(ctx, p)
 }
 
-// StillDeleted returns those targets that don't exist after Run or [API.Create].
+// StillDeleted returns what doesn't exist after Run or [API.Create]. Of the objects that the user hasn't named, it leaves out
+// those that would be gone without the deletion too.
 func (p *Plan) StillDeleted(done Outcome) []Left {
 	return slices.DeleteFunc(slices.Concat(p.Left, done.Conflict), func(left Left) bool {
-		return !p.Target.Is(left.Object.Object) || left.Reason == existsAgain
+		return left.Reason == existsAgain || left.over && !p.Target.Is(left.Object.Object)
 	})
 }
 

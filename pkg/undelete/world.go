@@ -3,6 +3,7 @@ package undelete
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +20,7 @@ type world struct {
 	target    Target
 	then, now int64
 	lost      []*Object
+	guessed   map[*Object]bool // encrypted objects that probably belong to the target
 
 	// back has the objects that come back, as far as is known so far.
 	back map[registry.Object]*Object
@@ -39,22 +41,28 @@ func IsTransient(resource string) bool {
 
 // read reads all objects that were deleted: each may belong to the target through others.
 func (w *world) read(ctx context.Context) error {
-	want := func(key string) bool {
-		o, ok := w.target.parse(key)
-		return ok && (o.Group != "" || !IsTransient(o.Resource))
-	}
-	for lost, err := range past.Gone(ctx, w.source, w.target.all(), w.then, w.now, want) {
+	for lost, err := range past.Gone(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
 		if err != nil {
 			return err
 		}
-		o := &Object{stored: lost}
-		o.Object, _ = w.target.parse(lost.Key)
-		if o.meta, err = registry.Metadata(lost.Value); err == nil {
-			o.Kind, o.UID = o.meta.Kind, o.meta.UID
-		}
-		w.lost = append(w.lost, o)
+		w.add(lost)
 	}
 	return nil
+}
+
+func (w *world) add(lost past.Lost) {
+	o := &Object{stored: lost}
+	o.Object, _ = w.target.parse(lost.Key)
+	if meta, err := registry.Metadata(lost.Value); err == nil {
+		o.meta, o.Kind, o.UID = meta, meta.Kind, meta.UID
+	}
+	w.lost = append(w.lost, o)
+}
+
+// lasts reports whether a key is that of an object which can come back.
+func (t Target) lasts(key string) bool {
+	o, ok := t.parse(key)
+	return ok && (o.Group != "" || !IsTransient(o.Resource))
 }
 
 // all returns the span of all the API servers' keys.
@@ -87,7 +95,7 @@ func (w *world) belong() []*Object {
 	for before := -1; before != len(found); {
 		before = len(found)
 		rest = slices.DeleteFunc(rest, func(o *Object) bool {
-			belongs := w.target.contains(o.Object) || slices.ContainsFunc(o.owners(), w.comesBack) ||
+			belongs := w.target.contains(o.Object) || w.guessed[o] || slices.ContainsFunc(o.owners(), w.comesBack) ||
 				w.back[namespaceOf(o.Object)] != nil || w.back[definitionOf(o.Object)] != nil
 			if belongs {
 				found = append(found, o)
@@ -131,6 +139,14 @@ func (w *world) measure(objects []*Object) {
 					o.depth = min(max(o.depth, owner.depth+1), maxDepth)
 				}
 			}
+		}
+	}
+	for _, o := range objects {
+		if o.opaque() {
+			o.depth = maxDepth + 1
+		}
+		if o.guards() {
+			o.depth = maxDepth + 2
 		}
 	}
 }
@@ -200,7 +216,7 @@ func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bo
 // leaveOpenShift names what OpenShift's second API server had in the target's namespace: Routes, for example. It
 // has a prefix of its own, and its objects are not written back.
 func (w *world) leaveOpenShift(ctx context.Context, plan *Plan) error {
-	if w.target.Resource != namespaces || w.target.prefix != "/kubernetes.io/" {
+	if !w.target.has(namespaces) || w.target.prefix != "/kubernetes.io/" {
 		return nil
 	}
 	span := past.Span{From: "/openshift.io/", End: "/openshift.io0"}
@@ -209,6 +225,10 @@ func (w *world) leaveOpenShift(ctx context.Context, plan *Plan) error {
 		return ok && w.target.contains(o)
 	}
 	for lost, err := range past.Gone(ctx, w.source, span, w.then, w.now, want) {
+		if errors.Is(err, past.ErrForgotten) && w.target.several() {
+			plan.Notes = append(plan.Notes, Note{Text: "objects of OpenShift's own API server, such as Routes, don't come back"})
+			return nil
+		}
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,232 @@
+package accident
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// Filter selects deletions. Each comes with all that followed from it. The zero Filter selects all but the housekeeping.
+type Filter struct {
+	Since, Until int64           // revisions at which they may have begun, both included; 0 for no limit
+	Namespace    string          // only that namespace, and what is in it
+	Labels       labels.Selector // may be nil
+	Names        []Name          // only these objects, even if they are housekeeping
+	Releases     bool            // with Names: also the records of the Helm releases that have installed them
+	All          bool            // also the housekeeping
+}
+
+func (f Filter) narrows(d *deletion) bool {
+	in := f.Namespace == "" || d.Namespace == f.Namespace || d.is(namespaces) && d.Name == f.Namespace
+	return in && (f.Labels == nil || d.meta != nil && f.Labels.Matches(labels.Set(d.meta.Labels)))
+}
+
+// selection is the result of a Filter.
+type selection struct {
+	members      []*deletion
+	tops         map[*deletion]bool // the members whose parent is not a member
+	earlier      []*deletion        // another object of the same name was deleted after them
+	housekeeping int
+	sealed       int // encrypted objects, whose labels the filter can't read
+}
+
+// choose applies a filter. Of several deletions of one key, it takes the last.
+func (l *Log) choose(f Filter) selection {
+	s := selection{tops: map[*deletion]bool{}}
+	names, releases := map[string][]Name{}, map[release]bool{}
+	for _, n := range f.Names {
+		names[n.Name] = append(names[n.Name], n)
+	}
+	named := func(d *deletion) bool {
+		return slices.ContainsFunc(names[d.Name], d.has) || slices.ContainsFunc(names[""], d.has)
+	}
+	within := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool {
+		began := d.root().began
+		return began < f.Since || f.Until > 0 && began > f.Until
+	})
+	last := map[string]*deletion{}
+	for _, d := range within {
+		if known := last[d.key]; known == nil || !d.root().routine || known.root().routine { // a leftover doesn't hide what a user has deleted
+			last[d.key] = d
+		}
+		if f.Releases && named(d) {
+			releases[d.release()] = true
+		}
+	}
+	wanted := func(d *deletion) bool {
+		if of, version := recordOf(d.Object); f.Names != nil {
+			return f.narrows(d) && (named(d) || version > 0 && releases[of] && !d.routine)
+		}
+		return f.narrows(d) && !d.owned && (d.parent == nil || !d.isRebuilt()) && (f.All || !d.root().routine)
+	}
+	var member func(d *deletion) bool
+	member = func(d *deletion) bool {
+		inherits := d.parent != nil && (!d.owned || d.parent.now != replaced) && member(d.parent) || d.also != nil && member(d.also)
+		return last[d.key] == d && (inherits || wanted(d))
+	}
+	for _, d := range within {
+		switch {
+		case member(d):
+			s.members, s.tops[d] = append(s.members, d), d.parent == nil || !member(d.parent)
+		case f.Labels != nil && d.meta == nil && d.now == missing && !d.root().routine && !transient(d.Object) && (Filter{Namespace: f.Namespace}).narrows(d):
+			s.sealed++
+		case !f.All && d.root().routine && f.narrows(d):
+			s.housekeeping++
+		case d.parent == nil && !d.routine && wanted(d) && (d.meta == nil || last[d.key].meta == nil || d.meta.UID != last[d.key].meta.UID):
+			s.earlier = append(s.earlier, d)
+		}
+	}
+	return s
+}
+
+// Choice is deleted objects with their values. It needs no history to bring them back.
+type Choice struct {
+	// Unknown are the names of the filter for which there is no deletion.
+	Unknown []Name
+
+	log   *Log
+	kept  undelete.Kept
+	going []registry.Object
+	notes []undelete.Note
+	left  []undelete.Left
+}
+
+// Choose returns the objects that a filter selects, or [past.ErrNotDeleted] if there are none.
+func (l *Log) Choose(f Filter) (*Choice, error) {
+	s := l.choose(f)
+	s.members = slices.DeleteFunc(s.members, func(d *deletion) bool { return d.value.Key == "" })
+	if len(s.members) == 0 && s.sealed > 0 {
+		return nil, fmt.Errorf("%w, so --selector can't read the labels of %s", registry.ErrEncrypted, etcd.Count(s.sealed, "deleted object"))
+	}
+	if len(s.members) == 0 {
+		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, max(f.Since, l.From), l.lastOf(f))
+	}
+	c := &Choice{log: l, kept: undelete.Kept{Then: l.source, Revision: l.To}}
+	var chosen []registry.Object
+	byName := map[string][]*deletion{}
+	for _, d := range s.members {
+		c.kept.Values, c.kept.Revision = append(c.kept.Values, d.value), min(c.kept.Revision, max(d.revision(), l.From))
+		if byName[d.Name] = append(byName[d.Name], d); s.tops[d] || d.is("endpoints") {
+			chosen = append(chosen, d.Object)
+		}
+		if d.now == going && !d.isRebuilt() {
+			c.going = append(c.going, d.Object)
+		}
+	}
+	c.addEncrypted(s.members, f.Until)
+	c.kept.Target = undelete.Several(l.prefix, chosen)
+	c.Unknown = slices.DeleteFunc(slices.Clone(f.Names), func(n Name) bool {
+		has := func(d *deletion) bool { return d.has(n) }
+		if n.Name == "" { // a known type may have no deletions, but any other is probably mistyped
+			return n.Key != "" || slices.ContainsFunc(s.members, has)
+		}
+		return slices.ContainsFunc(byName[n.Name], has)
+	})
+	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
+	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
+		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
+	if s.sealed > 0 {
+		c.notes = append(c.notes, undelete.Note{Text: "the labels of " + etcd.Count(s.sealed, "deleted object") + " are encrypted, so --selector chooses none of these"})
+	}
+	if s.housekeeping > 0 && f.Names == nil {
+		c.notes = append(c.notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
+	}
+	return c, nil
+}
+
+// addEncrypted lets the plan guess which of the other encrypted objects had an owner that comes back. Those after until
+// belong to another accident, and are only named while the chosen one may have caused them.
+func (c *Choice) addEncrypted(members []*deletion, until int64) {
+	var later []*deletion
+	ended := slices.MaxFunc(members, func(a, b *deletion) int { return cmp.Compare(a.gone, b.gone) }).gone
+	for _, d := range c.log.deletions {
+		switch root := d.root(); {
+		case d.meta != nil || d.value.Key == "" || d.began <= c.kept.Revision || root.routine:
+		case until == 0 || root.began <= until:
+			c.kept.Values = append(c.kept.Values, d.value)
+		case d == root && d.now == missing && (d.began < ended || !c.log.apart(ended, d.began)):
+			later = append(later, d)
+		}
+	}
+	c.note("encrypted, so the owner is not known; stays deleted because it was deleted after --until; to bring it back, name it", later)
+}
+
+func (c *Choice) note(text string, about []*deletion) {
+	note := undelete.Note{Text: text}
+	for _, d := range about {
+		note.Objects = append(note.Objects, undelete.Object{Object: d.Object})
+	}
+	if len(about) > 0 {
+		c.notes = append(c.notes, note)
+	}
+}
+
+func (l *Log) lastOf(f Filter) int64 {
+	if f.Until > 0 {
+		return f.Until
+	}
+	return l.To
+}
+
+// Target returns the objects that were chosen, without what belongs to them.
+func (c *Choice) Target() undelete.Target { return c.kept.Target }
+
+// Going returns the objects that were still being deleted, and a revision of the running etcd at which they were. That is 0
+// if there are none.
+func (c *Choice) Going() (undelete.Target, int64) {
+	if len(c.going) == 0 {
+		return undelete.Target{}, 0
+	}
+	return undelete.Several(c.log.prefix, c.going), c.log.seen
+}
+
+// FirstGoing returns the first of the objects of Going. There must be one.
+func (c *Choice) FirstGoing() registry.Object { return c.going[0] }
+
+// Leave adds an object to those that the plan names as staying deleted.
+func (c *Choice) Leave(o registry.Object, reason string) {
+	c.left = append(c.left, undelete.Left{Object: undelete.Object{Object: o}, Reason: reason})
+}
+
+// Plan plans to bring the objects back into the running etcd. waited may be nil.
+func (c *Choice) Plan(ctx context.Context, now past.Source, waited *undelete.Waited) (*undelete.Plan, error) {
+	kept := c.kept
+	kept.Waited = waited
+	plan, err := kept.Plan(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	plan.Notes, plan.Left = append(plan.Notes, c.notes...), append(plan.Left, c.left...)
+	if at := c.log.TimeOf(kept.Revision + 1); !at.IsZero() && kept.Revision < c.log.To {
+		plan.DeletedAt = &at
+	}
+	return plan, nil
+}
+
+// CatchUp adds the objects that may have an owner, and that the running etcd has lost since the log was read: the garbage collector may
+// not have been done.
+func (c *Choice) CatchUp(ctx context.Context, now past.Source) error {
+	_, head, err := now.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	late := &Log{source: now, prefix: c.log.prefix, From: c.log.seen, To: head}
+	if err := late.readHistory(ctx); err != nil {
+		return err
+	}
+	for _, d := range late.deletions {
+		if d.value.Key != "" && (d.meta == nil || len(d.meta.OwnerReferences) > 0) && d.value.CreateRevision <= c.kept.Revision {
+			c.kept.Values = append(c.kept.Values, d.value)
+		}
+	}
+	c.log.seen = head
+	return nil
+}

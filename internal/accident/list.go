@@ -1,0 +1,122 @@
+package accident
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Deletions with more than gap between them are different accidents. Where no Lease shows the time, it is gapRevisions.
+const (
+	gap          = 30 * time.Second
+	gapRevisions = 1000
+)
+
+// Object is a deleted object.
+type Object struct {
+	registry.Object
+	Kind string `json:"kind,omitempty"` // empty if its value is encrypted
+}
+
+func (d *deletion) object() Object {
+	if d.meta == nil {
+		return Object{Object: d.Object}
+	}
+	return Object{d.Object, d.meta.Kind}
+}
+
+// Accident is deletions that were made one after the other, with all that followed from them.
+type Accident struct {
+	// Since and Until are the revisions of the first and the last of them.
+	Since int64     `json:"since"`
+	Until int64     `json:"until"`
+	At    time.Time `json:"at,omitzero"` // by the cluster's clock
+	// Later means that they are after the end of the backup, and At is that end.
+	Later bool `json:"afterBackup,omitempty"`
+	// Roots are the missing objects whose owner, namespace and definition are not missing too.
+	Roots []Object `json:"roots"`
+	// Objects is how many are missing, without those that Kubernetes makes by itself.
+	Objects int `json:"objects"`
+}
+
+// Listing is what was deleted.
+type Listing struct {
+	Accidents []Accident `json:"accidents"` // the newest first
+	// Replaced were deleted, and other objects have their names now. An encrypted one may only have been changed.
+	Replaced []Object `json:"existAgain,omitempty"`
+	// Housekeeping is how many more objects Kubernetes and its controllers have cleaned up.
+	Housekeeping int `json:"housekeeping"`
+	// Sealed is how many encrypted objects are left out, because the filter can't read their labels.
+	Sealed int `json:"encrypted,omitempty"`
+}
+
+// apart reports whether two revisions belong to different accidents.
+func (l *Log) apart(earlier, later int64) bool {
+	switch {
+	case earlier <= l.To && later > l.To: // any time after a backup
+		return true
+	case len(l.ticks) == 0:
+		return later-earlier > gapRevisions
+	}
+	return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > gap
+}
+
+// inGroups sorts deletions, and splits them where they are apart.
+func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
+	deletions = slices.SortedStableFunc(slices.Values(deletions), func(a, b *deletion) int { return cmp.Compare(a.began, b.began) })
+	for i, d := range deletions {
+		if i == 0 || l.apart(deletions[i-1].began, d.began) {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], d)
+	}
+	return groups
+}
+
+// Accidents lists the deletions that a filter selects, unless all their objects are back.
+func (l *Log) Accidents(f Filter) Listing {
+	s := l.choose(f)
+	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: s.sealed}
+	byRoot := map[*deletion][]*deletion{}
+	var roots []*deletion
+	for _, d := range s.members {
+		root := d.root()
+		if byRoot[root] == nil {
+			roots = append(roots, root)
+		}
+		if byRoot[root] = append(byRoot[root], d); d.now == replaced && s.tops[d] {
+			listing.Replaced = append(listing.Replaced, d.object())
+		}
+	}
+	for _, group := range slices.Backward(l.inGroups(roots)) {
+		first := group[0].began
+		a := Accident{Since: first, Until: group[len(group)-1].began, At: l.TimeOf(first), Later: first > l.To}
+		var absent []*deletion
+		for _, root := range group {
+			absent = append(absent, slices.DeleteFunc(byRoot[root], func(d *deletion) bool {
+				return d.now == back || d.now == replaced || d.isRebuilt() && !s.tops[d]
+			})...)
+		}
+		if a.Roots, a.Objects = rootsOf(absent), len(absent); a.Objects > 0 {
+			listing.Accidents = append(listing.Accidents, a)
+		}
+	}
+	return listing
+}
+
+// rootsOf returns the objects that are not in others, and not owned by them.
+func rootsOf(absent []*deletion) (roots []Object) {
+	names := map[registry.Object]bool{}
+	for _, d := range absent {
+		names[d.Object] = true
+	}
+	for _, d := range absent {
+		inside := slices.ContainsFunc(d.places(), func(place registry.Object) bool { return names[place] })
+		if !inside && (d.parent == nil || !names[d.parent.Object]) {
+			roots = append(roots, d.object())
+		}
+	}
+	return roots
+}

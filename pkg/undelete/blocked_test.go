@@ -1,0 +1,121 @@
+package undelete_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+var widgets = undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+
+const (
+	widgetsPath = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
+	deleting    = `,"deletionTimestamp":"2026-07-25T12:00:00Z"`
+)
+
+// deletingWidgets begins the deletion of a definition. Its object has a finalizer, and owns a claim.
+func (c *cluster) deletingWidgets() {
+	c.Helper()
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data", metav1.OwnerReference{APIVersion: "example.com/v1", UID: "one"})})
+	c.put("configmaps/shop/other", &corev1.ConfigMap{ObjectMeta: meta("shop", "other")})
+	const (
+		definition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"widgets.example.com","uid":"crd"%s},"status":{"storedVersions":["v1"]}}`
+		widget     = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"one","namespace":"shop","uid":"one","finalizers":["example.com/cleanup"]%s}}`
+	)
+	for _, state := range []string{"", deleting} {
+		c.putValue(widgetsPath, fmt.Sprintf(definition, state))
+		c.putValue("example.com/widgets/shop/one", fmt.Sprintf(widget, state))
+	}
+}
+
+func TestPlanAheadOfADeletion(t *testing.T) {
+	c := newCluster(t)
+	c.deletingWidgets()
+	ahead, err := undelete.Ahead(t.Context(), past.Live{Client: c.client}, widgets, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := undelete.PlanFrom(t.Context(), ahead, widgets, ahead.Revision)
+	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}
+
+// Nothing is removed while that would destroy a disk. Afterwards, what the object owned comes back too.
+func TestFinalizerWithoutItsOperator(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
+	}
+	c := newCluster(t)
+	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "disk"), Spec: corev1.PersistentVolumeSpec{
+		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"},
+	}}
+	c.put("persistentvolumes/disk", volume)
+	c.deletingWidgets()
+	live := past.Live{Client: c.client}
+	var steps []string
+	waited, err := undelete.Await(t.Context(), live, widgets, undelete.Wait{
+		Agree: func() error { return nil }, Remove: live.Remove,
+		Unprotected: func(volumes []string) { steps = append(steps, volumes...) },
+		Blocked: func(blockers []undelete.Blocker) bool {
+			steps = append(steps, fmt.Sprint(len(blockers), blockers[0].Finalizers))
+			return true
+		},
+		Say: func(text string) {
+			_, exists := c.now()["example.com/widgets/shop/one"]
+			switch {
+			case strings.Contains(text, "would destroy"):
+				steps, volume.Spec.PersistentVolumeReclaimPolicy = append(steps, "retained"), corev1.PersistentVolumeReclaimRetain
+				c.put("persistentvolumes/disk", volume)
+			case !exists: // as Kubernetes' controllers do
+				c.delete("persistentvolumeclaims/shop/data", widgetsPath)
+			}
+		},
+	})
+	if err != nil || !slices.Equal(steps, []string{"disk", "retained", "1 [example.com/cleanup]"}) {
+		t.Fatalf("%q, %v", steps, err)
+	}
+	plan, err := undelete.PlanFrom(t.Context(), waited, waited.Target(), waited.Revision)
+	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}
+
+func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
+	}
+	c := newCluster(t)
+	const service = `{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService","metadata":{"name":%q,"uid":%[1]q},"status":{"conditions":[{"type":"Available","status":%q}]}}`
+	c.putValue("apiregistration.k8s.io/apiservices/dead", fmt.Sprintf(service, "dead", "False"))
+	c.putValue("apiregistration.k8s.io/apiservices/alive", fmt.Sprintf(service, "alive", "True"))
+	namespace := &corev1.Namespace{ObjectMeta: meta("", "shop")}
+	c.put("namespaces/shop", namespace)
+	namespace.DeletionTimestamp = new(metav1.Now())
+	namespace.Status.Conditions = []corev1.NamespaceCondition{{Type: corev1.NamespaceDeletionDiscoveryFailure, Status: corev1.ConditionTrue, Message: "Discovery failed"}}
+	c.put("namespaces/shop", namespace)
+	live, said := past.Live{Client: c.client}, ""
+	waited, err := undelete.Await(t.Context(), live, shop, undelete.Wait{
+		Agree: func() error { return nil }, Remove: live.Remove, Say: func(text string) { said += text },
+		Blocked: func([]undelete.Blocker) bool {
+			c.delete("namespaces/shop")
+			return true
+		},
+	})
+	if err != nil || !strings.Contains(said, "kubectl delete apiservice/dead") {
+		t.Fatalf("%s, %v", said, err)
+	}
+	plan, err := undelete.PlanFrom(t.Context(), waited, waited.Target(), waited.Revision)
+	if err != nil || !slices.Equal(names(plan.Objects), []string{"shop", "dead"}) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}

@@ -1,0 +1,118 @@
+package undelete
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// justAfter is how long after its owner the garbage collector has usually deleted an object. perObject is added.
+const justAfter = 30 * time.Second
+
+const (
+	noteGuessed = "encrypted, so the owner is not known; comes back because it was deleted together with the others"
+	noteUnknown = "encrypted, so the owner is not known; stays deleted because nothing shows that it went with the others; to bring it back, name it"
+)
+
+// opaque reports whether nothing is known about an object's owners, and it can wait for all that it may have.
+func (o *Object) opaque() bool {
+	return o.meta == nil && registry.EncryptionKey(o.stored.Value) != "" && rank(o.Object) > rank(registry.Object{Resource: madeAtOnce})
+}
+
+// mayOwn reports whether an encrypted object outside the target may belong to o. Secrets and built-in objects without a
+// namespace hardly ever own one.
+func (o *Object) mayOwn() bool {
+	custom := o.Group != "" && o.Resource != crds && o.Resource != "apiservices"
+	return custom || o.Namespace != "" && o.Resource != "secrets"
+}
+
+// guess chooses the encrypted objects that probably belonged to the target: they were deleted just after it, in a
+// namespace where it has a possible owner. It returns those that were deleted at another time, or at an unknown one.
+func (w *world) guess(ctx context.Context) (others []Object, err error) {
+	found := w.belong()
+	places := map[string]bool{} // "" stands for all namespaces
+	for _, o := range found {
+		places[o.Namespace] = places[o.Namespace] || o.mayOwn()
+	}
+	candidates := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
+		return !o.opaque() || o.stored.Now != nil || w.back[o.Object] != nil || !places[o.Namespace] && !places[""]
+	})
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	history := past.Earlier(w.source)
+	end, err := w.endOfDeletion(ctx, history, len(found)+len(candidates))
+	if err != nil {
+		return nil, err
+	}
+	w.guessed = map[*Object]bool{}
+	for _, o := range candidates {
+		there := &o.stored.KeyValue
+		if end > 0 {
+			if there, err = past.Get(ctx, history, o.stored.Key, end); errors.Is(err, past.ErrForgotten) {
+				there = &o.stored.KeyValue
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		if w.guessed[o] = there == nil; there != nil {
+			others = append(others, *o)
+		}
+	}
+	return others, nil
+}
+
+// endOfDeletion returns the revision by which the garbage collector has deleted this many objects of the target. It is 0
+// if history doesn't have the target's deletion.
+func (w *world) endOfDeletion(ctx context.Context, history past.Source, objects int) (int64, error) {
+	floor, head, err := history.Bounds(ctx)
+	if err != nil {
+		return 0, err
+	}
+	gone, seen, begun := int64(0), map[registry.Object]bool{}, false
+	for change, err := range history.Changes(ctx, w.target.key, max(w.then, floor)+1, head) {
+		if err != nil {
+			return 0, err
+		}
+		switch o, _ := w.target.parse(change.Key); {
+		case !w.target.chosen[o] || seen[o]:
+		case change.Deleted:
+			gone, seen[o] = max(gone, change.ModRevision), true
+		case deletedAt(&change.KeyValue) != nil:
+			begun = true
+		}
+	}
+	if gone == 0 && begun { // it is still being deleted
+		return head, nil
+	}
+	if gone == 0 {
+		return 0, nil
+	}
+	var at time.Time
+	clock, err := past.FindClock(ctx, history, w.target.prefix)
+	if err == nil {
+		at, err = clock.TimeOf(ctx, gone)
+	}
+	if errors.Is(err, past.ErrNoClock) {
+		return min(head, gone+near), nil
+	}
+	if at = at.Add(justAfter + time.Duration(objects)*perObject); err != nil || !at.Before(clock.Now) {
+		return head, err
+	}
+	end, err := clock.RevisionAt(ctx, at)
+	return max(end, gone), err
+}
+
+// Collectable returns how many of the plan's objects have an owner, or may have one. The garbage collector deletes no others.
+func (p *Plan) Collectable() (count int) {
+	for _, o := range p.Objects {
+		if len(o.owners()) > 0 || o.opaque() {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,83 @@
+package undelete_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+const sealed = "k8s:enc:aescbc:v1:key1:"
+
+func names(objects []undelete.Object) (all []string) {
+	for _, o := range objects {
+		all = append(all, o.Name)
+	}
+	return all
+}
+
+// tick lets the cluster's clock show a number of seconds after noon.
+func (c *cluster) tick(seconds int) {
+	c.Helper()
+	at := metav1.NewMicroTime(time.Date(2026, 7, 25, 12, 0, seconds, 0, time.UTC))
+	c.put("leases/kube-system/kube-scheduler", &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: &at}})
+}
+
+func TestEncryptedObjectsOfAnOwner(t *testing.T) {
+	c := newCluster(t)
+	for _, namespace := range []string{"shop", "other"} {
+		c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: meta("", namespace)})
+	}
+	c.put("deployments/shop/web", &appsv1.Deployment{ObjectMeta: meta("shop", "web")})
+	c.put("replicasets/shop/web-1", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web-1", owned("Deployment", "deployments/shop/web"))})
+	for _, path := range []string{"shop/tls", "shop/later", "shop/stays", "other/elsewhere"} {
+		c.putValue("secrets/"+path, sealed+path)
+	}
+	c.tick(0)
+	c.delete("deployments/shop/web", "replicasets/shop/web-1")
+	c.tick(5)
+	c.delete("secrets/shop/tls", "secrets/other/elsewhere")
+	for seconds := 10; seconds < 100; seconds += 10 {
+		c.tick(seconds)
+	}
+	c.delete("secrets/shop/later")
+	c.tick(100)
+
+	plan := c.plan(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop", Name: "web"}))
+	var notes []string
+	for _, note := range plan.Notes {
+		notes = append(notes, fmt.Sprint(names(note.Objects), strings.Contains(note.Text, "stays deleted")))
+	}
+	if !slices.Equal(names(plan.Objects), []string{"web", "web-1", "tls"}) || !slices.Equal(notes, []string{"[tls] false", "[later] true"}) || plan.Checked != 1 || plan.Collectable() != 2 {
+		t.Errorf("%v, notes %q, %d checked", names(plan.Objects), notes, plan.Checked)
+	}
+	if plan.OnlyCollected(); !slices.Contains(names(plan.Objects), "tls") {
+		t.Errorf("after the collector, only %v would be written again", names(plan.Objects))
+	}
+	alone := c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "other", Name: "elsewhere"}))
+	if len(alone.Objects) != 1 || len(alone.Notes)+alone.Checked != 0 {
+		t.Errorf("a Secret alone: %+v", alone)
+	}
+}
+
+// Whatever is lost counts, but not what would be gone anyway.
+func TestStillDeleted(t *testing.T) {
+	c := newCluster(t)
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("pods/shop/ended", &corev1.Pod{ObjectMeta: meta("shop", "ended"), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "gone"}})
+	c.delete("namespaces/shop", "pods/shop/ended", "persistentvolumeclaims/shop/data")
+	plan := c.plan(shop)
+	if left := plan.StillDeleted(c.run(plan)); len(plan.Left) != 2 || len(left) != 1 || left[0].Name != "data" {
+		t.Errorf("of %v: %v", plan.Left, left)
+	}
+}

@@ -1,0 +1,129 @@
+package undelete
+
+import (
+	"context"
+	"iter"
+	"maps"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// hold reads into memory what a deletion that has begun will remove. revision is as for [AfterDeletion].
+func hold(ctx context.Context, s past.Source, target Target, revision int64) (w *Waited, err error) {
+	if revision == 0 {
+		deletion, err := past.FindDeletion(ctx, s, target.key)
+		if err != nil {
+			return nil, err
+		}
+		revision = deletion.Whole
+	}
+	w = &Waited{Revision: revision, target: target, held: map[string]bool{}}
+	if target.Resource == crds || target.several() { // a namespace contains what its objects own
+		if w.owned, err = ownedBy(ctx, s, target, revision); err != nil {
+			return nil, err
+		}
+	}
+	w.Source, err = past.Hold(ctx, s, target.all(), revision, func(kv past.KeyValue) bool {
+		o, ok := target.parse(kv.Key)
+		_, owned := w.owned[kv.Key]
+		held := ok && (target.contains(o) || owned || o.Resource == "ipaddresses" || o.Resource == apiServices)
+		if held {
+			w.held[kv.Key] = true
+		}
+		return held
+	})
+	if err != nil {
+		return nil, err
+	}
+	for kv, err := range w.Range(ctx, target.all(), revision) {
+		if err != nil {
+			return nil, err
+		}
+		if o, _ := target.parse(kv.Key); target.Is(o) {
+			w.pending = append(w.pending, kv.Key)
+		}
+		w.values = append(w.values, kv)
+	}
+	if !target.several() { // it may not have existed at the revision
+		w.pending = []string{target.key}
+	}
+	return w, nil
+}
+
+// ownedBy returns the keys of all that the target's objects own, directly or not. Those of encrypted objects are false:
+// they may have any owner.
+func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) (map[string]bool, error) {
+	type dependent struct {
+		key string
+		uid types.UID
+	}
+	var owners []types.UID
+	dependents, owned := map[types.UID][]dependent{}, map[string]bool{}
+	for kv, err := range past.Select(ctx, s, target.all(), revision, func(kv past.KeyValue) bool { return target.lasts(kv.Key) }) {
+		if err != nil {
+			return nil, err
+		}
+		object, err := registry.Metadata(kv.Value)
+		if err != nil {
+			owned[kv.Key] = false
+			continue
+		}
+		if o, _ := target.parse(kv.Key); target.contains(o) {
+			owners = append(owners, object.UID)
+		}
+		for _, owner := range object.OwnerReferences {
+			dependents[owner.UID] = append(dependents[owner.UID], dependent{kv.Key, object.UID})
+		}
+	}
+	for i := 0; i < len(owners); i++ {
+		for _, d := range dependents[owners[i]] {
+			if !owned[d.key] {
+				owned[d.key], owners = true, append(owners, d.uid)
+			}
+		}
+	}
+	return owned, nil
+}
+
+// goes reports whether the deletion removes a key.
+func (w *Waited) goes(key string) bool {
+	o, ok := w.target.parse(key)
+	return ok && (w.target.contains(o) || w.owned[key])
+}
+
+// Ahead is [AfterDeletion] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
+// ended.
+func Ahead(ctx context.Context, s past.Source, target Target, revision int64) (*Waited, error) {
+	w, err := hold(ctx, s, target, revision)
+	if err != nil {
+		return nil, err
+	}
+	w.Source, w.ahead = ended{w.Source, w, w.Revision}, true
+	return w, nil
+}
+
+// ended hides what a deletion will remove, except in the revision before it.
+type ended struct {
+	past.Source
+	deletion *Waited
+	before   int64
+}
+
+func (e ended) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
+	return func(yield func(past.KeyValue, error) bool) {
+		for kv, err := range e.Source.Range(ctx, span, revision) {
+			if (err != nil || revision == e.before || !e.deletion.goes(kv.Key)) && !yield(kv, err) {
+				return
+			}
+		}
+	}
+}
+
+func (e ended) Newest(ctx context.Context, keys []string) (map[string]past.KeyValue, error) {
+	found, err := e.Source.Newest(ctx, keys)
+	maps.DeleteFunc(found, func(key string, _ past.KeyValue) bool { return e.deletion.goes(key) })
+	return found, err
+}

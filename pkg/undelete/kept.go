@@ -1,0 +1,112 @@
+package undelete
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Several returns the target for objects of any types. They are as [registry.ParseKey] returns them.
+func Several(prefix string, objects []registry.Object) Target {
+	t := Target{key: prefix, prefix: prefix, chosen: map[registry.Object]bool{}}
+	for _, o := range objects {
+		t.chosen[o] = true
+	}
+	return t
+}
+
+// several reports whether the target is one of [Several].
+func (t Target) several() bool { return t.Resource == "" }
+
+// IsRoot is Is, except for an encrypted one among [Several] objects: that may have an owner.
+func (t Target) IsRoot(o Object) bool { return t.Is(o.Object) && (!t.several() || !o.opaque()) }
+
+// has reports whether the target has an object of a built-in resource.
+func (t Target) has(resource string) bool {
+	for o := range t.chosen {
+		if o.Resource == resource {
+			return true
+		}
+	}
+	return t.Resource == resource
+}
+
+// Kept are objects whose values are in memory, each as it was before its deletion.
+type Kept struct {
+	Target Target
+	// Values has those of the target, and of all that may belong to it.
+	Values []past.KeyValue
+	// Then is the source that they are from, and Revision is before all their deletions. etcd may have forgotten it.
+	Then     past.Source
+	Revision int64
+	// Waited has the objects that were still being deleted. It may be nil.
+	Waited *Waited
+}
+
+// Plan plans to bring the objects back into a running etcd.
+func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
+	plan, values := &Plan{Target: k.Target}, k.Values
+	if w := k.Waited; w != nil {
+		plan.Target = k.Target.with(w.Removed)
+		values = slices.Concat(values, w.values)
+		if w.ahead {
+			now = ended{now, w, -1}
+		}
+	}
+	_, head, err := now.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := &world{source: past.Join(k.Then, now, k.Revision), target: plan.Target, then: k.Revision, now: head}
+	if plan.OtherCluster, err = otherCluster(ctx, w.source, w.target, w.then, w.now); err != nil && !errors.Is(err, past.ErrForgotten) {
+		return nil, err // only the running etcd forgets, and that is one cluster
+	}
+	if err := w.take(ctx, values); err != nil {
+		return nil, err
+	}
+	return plan, w.decide(ctx, plan)
+}
+
+// take is read for values that are in memory. Of several with one key, it takes the first.
+func (w *world) take(ctx context.Context, values []past.KeyValue) error {
+	values = slices.Clone(values)
+	slices.SortStableFunc(values, func(a, b past.KeyValue) int { return cmp.Compare(a.Key, b.Key) })
+	values = slices.CompactFunc(values, func(a, b past.KeyValue) bool { return a.Key == b.Key })
+	values = slices.DeleteFunc(values, func(kv past.KeyValue) bool { return !w.target.lasts(kv.Key) })
+	keys := make([]string, len(values))
+	for i, kv := range values {
+		keys[i] = kv.Key
+	}
+	now, err := w.source.Newest(ctx, keys)
+	if err != nil {
+		return err
+	}
+	for _, kv := range values {
+		lost := past.Lost{KeyValue: kv}
+		if there, exists := now[kv.Key]; exists {
+			there.Value, there.Encrypted = nil, nil
+			lost.Now = &there
+		}
+		w.add(lost)
+	}
+	return nil
+}
+
+// judgeRemaining is judge for an object that has not been removed. now is its current state.
+func judgeRemaining(o *Object, now past.KeyValue) *Left {
+	switch {
+	case deletedAt(&now) == nil:
+		return &Left{}
+	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
+		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}
+	}
+	return &Left{Reason: stillGoing}
+}
+
+const stillGoing = "it is still being deleted; run the same command again when it is gone"
