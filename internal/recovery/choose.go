@@ -44,7 +44,7 @@ func choose(nodes []*remote.Node, r Request, archive *Archive) (Kind, error) {
 	switch {
 	case r.Back:
 		return chooseOld(newestOld(nodes), r)
-	case archive != nil && r.IfNewer && remote.Quorum(nodes): // the archive may only seem newer, because it was read later
+	case archive != nil && r.IfNewer && remote.Quorum(nodes) && !remote.Revived(nodes): // the archive may only seem newer, because it was read later
 		return NodeData, nil
 	case archive != nil && r.IfNewer && first.HasData() && first.Revision >= int64(archive.Plan.Revision):
 		return NodeData, nil
@@ -75,7 +75,7 @@ func newestOld(nodes []*remote.Node) *remote.Node {
 
 // onNodes returns the data that the nodes have now, in their order.
 func onNodes(nodes []*remote.Node) (sources []Source) {
-	if remote.Quorum(nodes) {
+	if remote.Quorum(nodes) && !remote.Revived(nodes) {
 		return []Source{{Kind: RunningEtcd, Revision: nodes[0].Revision}}
 	}
 	for _, n := range nodes {

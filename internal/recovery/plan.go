@@ -9,6 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // ErrGivenUp refuses an undo that was confirmed in advance, because the last recovery was given up. It is a
@@ -85,6 +86,36 @@ func CheckOwner(owner *discover.Owner, override bool) error {
 		return nil
 	}
 	return &recover.ManagedError{Owner: *owner}
+}
+
+// Examine returns a [recover.ObstacleError] if something on the nodes would make the recovery fail. If their program is
+// too old to say, the error is [errors.ErrUnsupported].
+func (p *Plan) Examine(ctx context.Context, overruled []recover.ObstacleKind) error {
+	found, err := remote.Obstacles(ctx, p.jobs)
+	if err != nil {
+		return err
+	}
+	return Refuse(found, overruled)
+}
+
+// Refuse returns a [recover.ObstacleError] unless the user has overruled all obstacles.
+func Refuse(found []recover.Obstacle, overruled []recover.ObstacleKind) error {
+	found = slices.DeleteFunc(slices.Clone(found), func(o recover.Obstacle) bool { return slices.Contains(overruled, o.Kind) })
+	if len(found) == 0 {
+		return nil
+	}
+	return &recover.ObstacleError{Obstacles: found}
+}
+
+// Loss returns what a snapshot or the old data changes in the newest data, by resource. It is nil for other sources,
+// if nothing newer is left, or if the node can't tell.
+func (p *Plan) Loss(ctx context.Context) *restore.LossReport {
+	chosen := p.Chosen()
+	if chosen.Kind == NodeData || chosen.Kind == ArchiveState || !p.CanUndo() || p.nodes[0].Revision <= chosen.Revision {
+		return nil
+	}
+	report, _ := remote.Loss(ctx, p.jobs) // the plan still has the number of changes
+	return report
 }
 
 // Chosen returns the data that the control plane starts from.

@@ -23,7 +23,7 @@ func SendFile(ctx context.Context, to *remote.Node, from *source.Restorable) (*r
 
 // SendArchive gives a node the base and the changes of a plan. The node keeps nothing of a backup that broke off.
 func SendArchive(ctx context.Context, to *remote.Node, from *store.Archive, p *restore.ArchivePlan) (*recover.Review, error) {
-	base, err := from.OpenBase(ctx, p.Timeline.ID, p.Chain.Base)
+	base, err := from.ReadBase(ctx, p.Timeline.ID, p.Chain.Base)
 	if err != nil {
 		return nil, err
 	}

@@ -67,10 +67,16 @@ func (r *run) begin(ctx context.Context) error {
 	return nil // the recovery continues
 }
 
-// rescue stops what runs on this node, since etcd has no quorum anyway, and proposes the data of its member.
+// rescue stops what runs on this node, and proposes the data of its member. etcd must have no quorum, or have it only
+// because --force-new-cluster has removed the other members.
 func (r *run) rescue(ctx context.Context) (err error) {
 	if r.healthy(ctx) {
-		return ErrQuorum
+		switch data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); {
+		case err != nil || len(data.Members) > 1:
+			return ErrQuorum
+		case len(r.Members) < 2:
+			return ErrOnlyMember
+		}
 	}
 	stopping := *r.journal // r.journal keeps the last recovery, which can be undone until a new one succeeds
 	stopping.State = State{Member: r.Member, Floor: r.journal.State.Floor}
@@ -114,8 +120,12 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
 	}
-	if _, err := restore.Salvage(ctx, dir, 0, r.SnapshotPath()); err != nil {
+	saved, err := restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.SnapshotPath())
+	if err != nil {
 		return err
+	}
+	for _, warning := range saved.Warnings() {
+		r.say("warning: %s", warning)
 	}
 	file, err := snapshot.Open(ctx, r.SnapshotPath())
 	if err != nil {
@@ -191,7 +201,7 @@ func (r *run) adopt(plan *Plan) error {
 		r.journal.State.Known = data.Revision
 	}
 	if plan.Survivor && r.journal.State.Known > plan.Revision {
-		_, _, err := restore.LogEnd(r.DataDir)
+		_, _, err := r.damage(context.Background())
 		r.journal.State.Damaged = err != nil
 	}
 	r.seen = map[string]State{}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -34,6 +34,8 @@ type Review struct {
 	// last revision before any of these deletions, or 0 if the snapshot doesn't go back that far.
 	Deleting []string `json:"deleting,omitempty"`
 	Before   int64    `json:"before,omitempty"`
+	// Warnings are those of the snapshot file.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Review inspects a snapshot. It returns an error if the snapshot can't be restored on this node.
@@ -48,7 +50,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	if blank(ctx, path) {
 		return nil, errBlank
 	}
-	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members), EncryptedPods: n.encryptsPods()}
+	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err
@@ -57,21 +59,21 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	if r.Owner, err = n.owner(ctx, data); err != nil {
 		return nil, err
 	}
-	if clock, err := past.FindClock(ctx, data, "/registry/"); err == nil {
+	if clock, err := past.FindClock(ctx, data, n.prefix().of(usualPrefix)); err == nil {
 		r.Time = clock.Now
 	}
-	if published, err := past.Get(ctx, data, "/registry/configmaps/kube-system/kube-root-ca.crt", 0); err == nil && published != nil {
+	if published, err := past.Get(ctx, data, n.prefix().of("/registry/configmaps/kube-system/kube-root-ca.crt"), 0); err == nil && published != nil {
 		content, _ := field(published.Value, "data", "ca.crt")
 		then, readable := content.(string)
-		now, err := os.ReadFile(filepath.Join(n.Kubernetes, "pki", "ca.crt"))
+		now, err := os.ReadFile(n.authority())
 		r.Foreign = readable && err == nil && !strings.Contains(then, strings.TrimSpace(string(now)))
 	}
-	return r, errors.Join(r.findDeletions(ctx, data), n.covers(ctx, data))
+	return r, errors.Join(r.findDeletions(ctx, data, n.prefix()), n.covers(ctx, data))
 }
 
-func (r *Review) findDeletions(ctx context.Context, data past.Source) error {
+func (r *Review) findDeletions(ctx context.Context, data past.Source, own keyPrefix) error {
 	before := r.Revision
-	for kind, prefix := range map[string]string{"namespace/": namespaceKeys, "crd/": definitionKeys, "persistentvolume/": volumeKeys} {
+	for kind, prefix := range map[string]string{"namespace/": own.of(namespaceKeys), "crd/": own.of(definitionKeys), "persistentvolume/": own.of(volumeKeys)} {
 		for kv, err := range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
 			if err != nil {
 				return err
@@ -110,7 +112,9 @@ func blank(ctx context.Context, path string) bool {
 		}
 		return false
 	}
-	return has(namespaceKeys) && !has(kubeadmKeys) && !has(deploymentKeys) || !has("/") // the API server may have another prefix
+	found, _ := past.FindPrefix(ctx, data) // without one, the usual prefix is tried
+	own := keyPrefix(found)
+	return has(own.of(namespaceKeys)) && !has(own.of(kubeadmKeys)) && !has(own.of(deploymentKeys)) || !has("/")
 }
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.
@@ -129,7 +133,7 @@ func (n *Node) checkOwner(ctx context.Context, path string) (err error) {
 }
 
 func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, error) {
-	node, err := past.Get(ctx, data, nodeKeys+n.Member, 0)
+	node, err := past.Get(ctx, data, n.prefix().of(nodeKeys)+n.Member, 0)
 	if err != nil || node == nil {
 		return nil, err
 	}
@@ -175,6 +179,23 @@ func (n *Node) checkKeys(ctx context.Context, path string) (err error) {
 }
 
 func (n *Node) covers(ctx context.Context, data past.Source) error {
+	readable := n.keyCheck()
+	for kv, err := range data.Range(ctx, allKeys, 0) {
+		if err != nil {
+			return err
+		}
+		if err := readable(kv.Stored()); err != nil {
+			return refusal{err}
+		}
+	}
+	return nil
+}
+
+var allKeys = past.Span{From: "/", End: "0"}
+
+// keyCheck returns a func that says why this node's API server can't decrypt a value. If the encryption config is not
+// understood, the func accepts everything: that is an [UnknownKeys] obstacle, which a user may overrule.
+func (n *Node) keyCheck() func(etcd.KeyValue) error {
 	file, keys, why := n.encryption()
 	if why == nil {
 		why = fmt.Errorf("%s lacks this key, or has another one with this name", file)
@@ -182,13 +203,10 @@ func (n *Node) covers(ctx context.Context, data past.Source) error {
 			why = errors.New("kube-apiserver has no --encryption-provider-config")
 		}
 	}
-	for kv, err := range data.Range(ctx, past.Span{From: "/", End: "0"}, 0) {
-		if err != nil {
-			return err
+	return func(kv etcd.KeyValue) error {
+		if keys.Cover(kv.Key, kv.Value) || errors.Is(why, registry.ErrNoKeys) {
+			return nil
 		}
-		if !keys.Cover(kv.Key, kv.Value) {
-			return refusal{fmt.Errorf("reading %s needs the encryption key %s: %w", kv.Key, registry.EncryptionKey(kv.Value), why)}
-		}
+		return fmt.Errorf("reading %s needs the encryption key %s: %w", kv.Key, registry.EncryptionKey(kv.Value), why)
 	}
-	return nil
 }

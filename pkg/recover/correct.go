@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
-// The keys that are read here, under the API server's usual prefix.
+// The keys that are read here, under the API server's usual prefix. keyPrefix.of moves them to the node's.
 const (
 	podKeys        = "/registry/pods/"
 	attachmentKeys = "/registry/volumeattachments/"
@@ -45,7 +45,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, done()) }()
 	r.mu.Lock()
-	c := corrector{client: client, restored: r.journal.NewRevision}
+	c := corrector{client: client, restored: r.journal.NewRevision, prefix: r.prefix()}
 	own, newest, corrected := r.journal.State, true, false
 	for _, s := range r.seen {
 		newest = newest && s.Old <= own.Old
@@ -53,11 +53,11 @@ func (r *run) correct(ctx context.Context) (err error) {
 	}
 	r.mu.Unlock()
 	for _, name := range controllerPods {
-		if err := c.change(ctx, clientv3.OpDelete(leaderKeys+name)); err != nil {
+		if err := c.change(ctx, clientv3.OpDelete(c.prefix.of(leaderKeys)+name)); err != nil {
 			return err
 		}
 	}
-	shells := podKeys + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
+	shells := c.prefix.of(podKeys) + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
 	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
 	if err != nil || own.Plan.GivenUp { // no controller has moved a pod since the old data was set aside
 		return err
@@ -110,6 +110,7 @@ type corrector struct {
 	client   *clientv3.Client
 	restored int64 // the last revision before the new cluster's own
 	keys     registry.Keys
+	prefix   keyPrefix
 }
 
 // change applies an operation, unless the new cluster has written to its key.
@@ -142,7 +143,7 @@ func (c corrector) podOf(key string, value []byte) (p pod, controlled, ok bool) 
 // successor replaces it: a StatefulSet would otherwise start a third db-0 before the kubelet has noticed that it must
 // stop the second.
 func (c corrector) correctPods(ctx context.Context, old past.Source) error {
-	known := map[string]pod{}
+	known, podKeys := map[string]pod{}, c.prefix.of(podKeys)
 	for kv, err := range old.Range(ctx, past.Span{From: podKeys, End: clientv3.GetPrefixRangeEnd(podKeys)}, 0) {
 		if err != nil {
 			return err
@@ -167,7 +168,7 @@ func (c corrector) correctPods(ctx context.Context, old past.Source) error {
 }
 
 func (c corrector) takeAttachments(ctx context.Context, old past.Source) error {
-	known := map[string]string{}
+	known, attachmentKeys := map[string]string{}, c.prefix.of(attachmentKeys)
 	for kv, err := range old.Range(ctx, past.Span{From: attachmentKeys, End: clientv3.GetPrefixRangeEnd(attachmentKeys)}, 0) {
 		if err != nil {
 			return err

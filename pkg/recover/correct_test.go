@@ -69,7 +69,7 @@ func TestNewerCorrects(t *testing.T) {
 // TestCorrectEnds: a node doesn't wait for ever for an etcd that has lost its quorum.
 func TestCorrectEnds(t *testing.T) {
 	t.Parallel()
-	r := &run{journal: &Journal{}, since: since{quorum: time.Now().Add(time.Minute)}} // so that no time is left
+	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}, since: since{quorum: time.Now().Add(time.Minute)}} // so that no time is left
 	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
 		client, err := dial("127.0.0.1:1")
 		return client, func() error { return client.Close() }, err

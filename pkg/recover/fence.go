@@ -34,13 +34,13 @@ const (
 
 // fence fences the restored pods that might share a volume with a successor.
 func (c corrector) fence(ctx context.Context) error {
-	return eachMovable(ctx, c.client, func(key string, value []byte, _ *corev1.Pod) error {
+	return eachMovable(ctx, c.client, c.prefix, func(key string, value []byte, _ *corev1.Pod) error {
 		return c.change(ctx, clientv3.OpPut(key, string(setFence(value, true))))
 	})
 }
 
-func eachMovable(ctx context.Context, client *clientv3.Client, visit func(key string, value []byte, pod *corev1.Pod) error) error {
-	return each(ctx, client, podKeys, func(key string, value []byte, _ int64) error {
+func eachMovable(ctx context.Context, client *clientv3.Client, prefix keyPrefix, visit func(key string, value []byte, pod *corev1.Pod) error) error {
+	return each(ctx, client, prefix.of(podKeys), func(key string, value []byte, _ int64) error {
 		var pod corev1.Pod
 		if stored, ok := unwrap(value); !ok || pod.Unmarshal(stored.Raw) != nil || !movable(&pod) {
 			return nil
@@ -64,9 +64,9 @@ func movable(pod *corev1.Pod) bool {
 
 // unfence removes all fences, also those in a backup that was taken during a recovery. It returns false if a pod was
 // written meanwhile, and is still fenced.
-func unfence(ctx context.Context, client *clientv3.Client) (done bool, err error) {
+func unfence(ctx context.Context, client *clientv3.Client, prefix keyPrefix) (done bool, err error) {
 	done = true
-	err = each(ctx, client, podKeys, func(key string, value []byte, revision int64) error {
+	err = each(ctx, client, prefix.of(podKeys), func(key string, value []byte, revision int64) error {
 		free := setFence(value, false)
 		if len(free) >= len(value) {
 			return nil

@@ -62,7 +62,7 @@ func TestFence(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantChanged("[database nfs]")
-	if done, err := unfence(t.Context(), client); !done {
+	if done, err := unfence(t.Context(), client, ""); !done {
 		t.Fatal(err)
 	}
 	wantChanged("[]")

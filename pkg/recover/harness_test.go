@@ -65,9 +65,10 @@ func parse(args []string, names ...string) map[string]*string {
 }
 
 func runEtcd(args []string) error {
-	v := parse(args, "name", "data-dir", "client", "peer", "metrics", "cluster")
+	v := parse(args, "name", "data-dir", "client", "peer", "metrics", "cluster", "wal-dir")
 	config := embed.NewConfig()
 	config.Name, config.Dir, config.InitialCluster = *v["name"], *v["data-dir"], *v["cluster"]
+	config.WalDir = *v["wal-dir"]
 	one := func(text string) []url.URL {
 		u, _ := url.Parse(text)
 		return []url.URL{*u}

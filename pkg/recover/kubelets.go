@@ -66,15 +66,15 @@ func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (d
 	if done, err = r.caughtUp(ctx, client, waited); !done {
 		return false, err
 	}
-	return unfence(ctx, client)
+	return unfence(ctx, client, r.prefix())
 }
 
 // caughtUp reports whether nine out of ten kubelets have renewed their leases and none runs a stray, or whether they were
 // waited for long enough.
 func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time.Duration) (bool, error) {
 	if r.kubelets == nil {
-		r.say("the API server answers; waiting for the kubelets")
-		all := kubelets{}
+		r.say(sayKubelets)
+		all, nodeKeys := kubelets{}, r.prefix().of(nodeKeys)
 		err := each(ctx, client, nodeKeys, func(key string, _ []byte, _ int64) error {
 			if name := strings.TrimPrefix(key, nodeKeys); !slices.Contains(r.journal.State.Plan.Lost, name) {
 				all[name] = nil
@@ -84,7 +84,7 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 		if err != nil {
 			return false, err
 		}
-		if r.graces, err = graces(ctx, client); err != nil {
+		if r.graces, err = graces(ctx, client, r.prefix()); err != nil {
 			return false, err
 		}
 		r.kubelets = all
@@ -95,7 +95,7 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 	if r.awaitsStrays(waited) {
 		return false, nil
 	}
-	silent, all, err := silentNodes(ctx, client, r.journal.NewRevision)
+	silent, all, err := silentNodes(ctx, client, r.prefix(), r.journal.NewRevision)
 	if err != nil {
 		return false, err
 	}
@@ -133,9 +133,9 @@ func (r *run) awaitsStrays(waited time.Duration) bool {
 
 // graces returns for each namespace how long its pods with volumes may take to stop. Their successors probably take as
 // long.
-func graces(ctx context.Context, client *clientv3.Client) (map[string]time.Duration, error) {
+func graces(ctx context.Context, client *clientv3.Client, prefix keyPrefix) (map[string]time.Duration, error) {
 	longest := map[string]time.Duration{}
-	return longest, eachMovable(ctx, client, func(_ string, _ []byte, pod *corev1.Pod) error {
+	return longest, eachMovable(ctx, client, prefix, func(_ string, _ []byte, pod *corev1.Pod) error {
 		if seconds := pod.Spec.TerminationGracePeriodSeconds; seconds != nil {
 			longest[pod.Namespace] = max(longest[pod.Namespace], min(time.Duration(*seconds), maxGrace/time.Second)*time.Second)
 		}
@@ -206,7 +206,8 @@ func strays(ctx context.Context, api coreclient.CoreV1Interface, node string) (n
 
 // silentNodes returns the nodes whose kubelets have not renewed their leases since a revision, and the total number of
 // nodes.
-func silentNodes(ctx context.Context, client *clientv3.Client, since int64) (silent []string, all int, err error) {
+func silentNodes(ctx context.Context, client *clientv3.Client, prefix keyPrefix, since int64) (silent []string, all int, err error) {
+	leaseKeys := prefix.of(leaseKeys)
 	err = each(ctx, client, leaseKeys, func(key string, _ []byte, revision int64) error {
 		all++
 		if revision <= since {

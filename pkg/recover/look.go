@@ -5,9 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -22,6 +20,8 @@ type Look struct {
 	Quorum    bool   `json:"quorum"`
 	Corrupt   bool   `json:"corrupt,omitempty"` // etcd has a CORRUPT alarm
 	Answers   bool   `json:"apiServerAnswers"`
+
+	Obstacles []Obstacle `json:"obstacles,omitempty"` // those that don't depend on the data or on other nodes
 
 	Members  []string `json:"members,omitempty"`  // the members listed in its data
 	Revision int64    `json:"revision,omitempty"` // of its database
@@ -38,8 +38,8 @@ type Look struct {
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
 func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
-	l := Look{Node: *n, Quorum: n.healthy(ctx), Answers: n.answers(ctx) == nil}
-	authority, err := os.ReadFile(filepath.Join(n.Kubernetes, "pki", "etcd", "ca.crt"))
+	l := Look{Node: *n, Quorum: n.healthy(ctx), Answers: n.answers(ctx) == nil, Obstacles: n.Obstacles()}
+	authority, err := os.ReadFile(n.etcdAuthority())
 	if err != nil {
 		return l, err
 	}
@@ -62,9 +62,9 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		l.Quorum, err = false, errBlank
 	}
 	if err == nil && !l.Quorum {
-		reason, _ := get(ctx, http.DefaultClient, n.Health+"?exclude=NOSPACE&serializable=true") // etcd may be down
+		reason, _ := n.health(ctx, "exclude=NOSPACE&serializable=true") // etcd may be down
 		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))
-		l.Term, l.Index, err = restore.LogEnd(n.DataDir)
+		l.Term, l.Index, err = n.damage(ctx)
 	}
 	if err != nil {
 		l.Damage = err.Error()

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"io/fs"
@@ -66,7 +67,7 @@ func TestInstall(t *testing.T) {
 	} {
 		for _, from := range states {
 			for _, test := range []struct {
-				do   func(*Node) error
+				do   func(*Node, context.Context) error
 				want state
 			}{{(*Node).install, states[len(states)-1]}, {(*Node).reinstall, states[0]}} {
 				n := &Node{DataDir: t.TempDir()}
@@ -75,7 +76,7 @@ func TestInstall(t *testing.T) {
 					t.Fatal(err)
 				}
 				for range 2 { // the second time changes nothing
-					if err := test.do(n); err != nil {
+					if err := test.do(n, t.Context()); err != nil {
 						t.Errorf("%s, from %v: %v", name, from, err)
 					}
 					if diff := cmp.Diff(test.want, files(t, n.DataDir)); diff != "" {
@@ -127,16 +128,6 @@ func TestSecondManifest(t *testing.T) {
 	put(t, n.Kubernetes, map[string]string{"manifests/etcd.yaml.bak": pod("etcd")})
 	if err := n.checkManifests(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "etcd.yaml.bak") {
 		t.Errorf("with a copy: %v", err)
-	}
-}
-
-func TestHealthURL(t *testing.T) {
-	for listens, want := range map[string]string{"[::1]": "[::1]", "127.0.0.1": "127.0.0.1", "0.0.0.0": "127.0.0.1"} {
-		dir := t.TempDir()
-		put(t, dir, map[string]string{"etcd.yaml": "- --listen-metrics-urls=http://" + listens + ":2381"})
-		if got, err := healthURL(filepath.Join(dir, "etcd.yaml"), 2381); err != nil || got != "http://"+want+":2381/health" {
-			t.Errorf("%s: %s, %v", listens, got, err)
-		}
 	}
 }
 

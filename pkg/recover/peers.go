@@ -5,60 +5,36 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
-
-// protocol names the purpose of the shared key. It changes when nodes of two versions can't work together.
-const protocol = "kubectl-etcd-recover/1"
 
 const (
 	answerLimit = 2 * time.Second
 	stateLimit  = 1 << 20 // bytes
 )
 
-// sharedConfig returns the TLS config for nodes that have the private key of etcd's CA, which kubeadm copies to every
-// control plane node. Both ends prove that they have it, so no password has to be copied.
-func sharedConfig(kubernetes string) (*tls.Config, error) {
-	path := filepath.Join(kubernetes, "pki", "etcd", "ca.key")
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read the key that all control plane nodes share: %w", err)
-	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, fmt.Errorf("read the key that all control plane nodes share: %s is not a PEM file", path)
-	}
-	key, err := relay.DeriveKey(block.Bytes, protocol)
-	if err != nil {
-		return nil, err
-	}
-	return key.Config(key.Pin(), "http/1.1"), nil
-}
-
 // peers are the other nodes of a recovery. They only report their states and serve the snapshot: none can make another
 // one do something.
 type peers struct {
 	port   int
+	trust  trust
 	client *http.Client
 }
 
-func newPeers(config *tls.Config, port int) *peers {
-	return &peers{port, &http.Client{Transport: &http.Transport{TLSClientConfig: config, TLSHandshakeTimeout: answerLimit}}}
+func newPeers(t trust, port int) *peers {
+	return &peers{port, t, &http.Client{Transport: &http.Transport{DialTLSContext: t.dial}}}
 }
 
 func (p *peers) url(m restore.Target, path string) string {
@@ -161,7 +137,7 @@ func (p *peers) serve(listener net.Listener, snapshot string, hear func(State) S
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerLimit, IdleTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
 	ended := make(chan error, 1)
 	go func() {
-		ended <- server.Serve(tls.NewListener(listener, p.client.Transport.(*http.Transport).TLSClientConfig.Clone()))
+		ended <- server.Serve(tls.NewListener(listener, p.trust.server()))
 	}()
 	return func() error {
 		if err := errors.Join(server.Close(), <-ended); !errors.Is(err, http.ErrServerClosed) {

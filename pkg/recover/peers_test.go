@@ -17,7 +17,7 @@ func TestPeers(t *testing.T) {
 	config := func(key []byte) string {
 		dir := t.TempDir()
 		put(t, dir, map[string]string{"pki/etcd/ca.key": string(key)})
-		return dir
+		return filepath.Join(dir, "pki/etcd/ca.key")
 	}
 	shared, err := sharedConfig(config(key))
 	if err != nil {
@@ -32,7 +32,7 @@ func TestPeers(t *testing.T) {
 	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
 	put(t, filepath.Dir(snapshot), map[string]string{"snapshot.db": "the data"})
 	var heard []State
-	stop := newPeers(shared, port).serve(listener, snapshot, func(s State) State {
+	stop := newPeers(trust{shared: shared}, port).serve(listener, snapshot, func(s State) State {
 		heard = append(heard, s)
 		return State{Member: "node1", Phase: Stopped, Vote: Back}
 	})
@@ -43,7 +43,7 @@ func TestPeers(t *testing.T) {
 	}()
 
 	plan := &Plan{ID: "x", Members: []restore.Target{{Name: "node0"}, there}}
-	got := newPeers(shared, port).tellAll(t.Context(), State{Member: "node0", Plan: plan, Phase: Prepared})
+	got := newPeers(trust{shared: shared}, port).tellAll(t.Context(), State{Member: "node0", Plan: plan, Phase: Prepared})
 	if len(got) != 1 || got[0].Member != "node1" || got[0].Phase != Stopped || got[0].Vote != Back {
 		t.Errorf("node1 answers %+v", got)
 	}
@@ -51,7 +51,7 @@ func TestPeers(t *testing.T) {
 		t.Errorf("node1 heard %+v", heard)
 	}
 	copied := filepath.Join(t.TempDir(), "copy")
-	if err := newPeers(shared, port).fetch(t.Context(), there, copied); err != nil {
+	if err := newPeers(trust{shared: shared}, port).fetch(t.Context(), there, copied); err != nil {
 		t.Error(err)
 	}
 	if text, err := os.ReadFile(copied); string(text) != "the data" {
@@ -62,7 +62,7 @@ func TestPeers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err := newPeers(stranger, port).tell(t.Context(), there, State{Member: "node0"}); err == nil || len(heard) != 1 {
+	if s, err := newPeers(trust{shared: stranger}, port).tell(t.Context(), there, State{Member: "node0"}); err == nil || len(heard) != 1 {
 		t.Errorf("a stranger got %+v", s)
 	}
 }

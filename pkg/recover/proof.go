@@ -165,17 +165,18 @@ const kubeletLimit = 30 * time.Second
 // missing adds to a proof the nodes that don't report to the new cluster, and the objects that the new cluster doesn't
 // know about.
 func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof) (err error) {
+	prefix := j.Node.prefix()
 	for deadline := time.Now().Add(kubeletLimit); ; {
-		if p.Silent, _, err = silentNodes(ctx, client, j.NewRevision); err != nil {
+		if p.Silent, _, err = silentNodes(ctx, client, prefix, j.NewRevision); err != nil {
 			return err
 		}
 		if len(p.Silent) == 0 || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
 			break
 		}
 	}
-	err = each(ctx, client, requestKeys, func(key string, value []byte, _ int64) error {
+	err = each(ctx, client, prefix.of(requestKeys), func(key string, value []byte, _ int64) error {
 		if conditions, ok := field(value, "status", "conditions"); ok && conditions == nil {
-			p.Pending = append(p.Pending, strings.TrimPrefix(key, requestKeys))
+			p.Pending = append(p.Pending, strings.TrimPrefix(key, prefix.of(requestKeys)))
 		}
 		return nil
 	})
@@ -188,9 +189,9 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
 	return errors.Join(
-		eachUnknown(ctx, client, old, nodeKeys, func(name string, _ []byte) { p.Unknown = append(p.Unknown, name) }),
-		eachUnknown(ctx, client, old, volumeKeys, func(name string, _ []byte) { p.Outside = append(p.Outside, "volume "+name) }),
-		eachUnknown(ctx, client, old, serviceKeys, func(name string, value []byte) {
+		eachUnknown(ctx, client, old, prefix.of(nodeKeys), func(name string, _ []byte) { p.Unknown = append(p.Unknown, name) }),
+		eachUnknown(ctx, client, old, prefix.of(volumeKeys), func(name string, _ []byte) { p.Outside = append(p.Outside, "volume "+name) }),
+		eachUnknown(ctx, client, old, prefix.of(serviceKeys), func(name string, value []byte) {
 			if kind, _ := field(value, "spec", "type"); kind == "LoadBalancer" {
 				p.Outside = append(p.Outside, "load balancer "+name)
 			}

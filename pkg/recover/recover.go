@@ -33,6 +33,8 @@ var (
 	ErrOther = errors.New("another recovery is under way")
 	// ErrQuorum is returned when a survivor's data was asked for, but etcd is working.
 	ErrQuorum = errors.New("etcd has a quorum: there is nothing to recover from")
+	// ErrOnlyMember is ErrQuorum on a node whose etcd knows no other member.
+	ErrOnlyMember = fmt.Errorf("%w; this node is its only member", ErrQuorum)
 	// ErrPartial is returned for the snapshot of an additional etcd, such as the one for Events.
 	ErrPartial = errors.New("this backup has no namespaces, so it is not from the main etcd")
 	// ErrRefused is returned when a node can't take part. It wraps the reason, and nothing was stopped.
@@ -131,11 +133,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if r.journal, err = ReadJournal(o.Node.Kubernetes); err != nil {
 		return err
 	}
-	config, err := sharedConfig(o.Node.Kubernetes)
+	trust, err := o.Node.trust()
 	if err != nil {
 		return err
 	}
-	r.peers = newPeers(config, o.Port)
+	r.peers = newPeers(trust, o.Port)
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(r.Host, strconv.Itoa(o.Port))) // so that a second process fails here
 	if err != nil {
 		return fmt.Errorf("wait for the other nodes: %w", err)

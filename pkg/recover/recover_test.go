@@ -237,9 +237,8 @@ func TestGiveUp(t *testing.T) {
 	p.nodes[2].mu.Lock()
 	start := sync.OnceFunc(p.nodes[2].mu.Unlock)
 	defer start()
-	patient := Options{GiveUpAfter: 5 * time.Second}
-	first := patient
-	first.Snapshot = snapshot
+	// node0 gives up first. If both others did, it would go back without a vote of its own.
+	first, patient := Options{Snapshot: snapshot, GiveUpAfter: 4 * time.Second}, Options{GiveUpAfter: 9 * time.Second}
 	for i, part := range p.interrupt([]string{"giving up", "putting the old data back"}, first, patient, patient) {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 			t.Errorf("node%d ends with %v", i, err)
@@ -648,8 +647,9 @@ func TestLacksKey(t *testing.T) {
 		t.Error("something was restarted")
 	}
 
-	for _, n := range p.nodes {
-		put(t, n.Kubernetes, map[string]string{"keys.yaml": registrytest.EncryptionConfig})
+	for i, n := range p.nodes {
+		// The files of node1 and node2 have the older kind, which API servers still accept.
+		put(t, n.Kubernetes, map[string]string{"keys.yaml": strings.Replace(registrytest.EncryptionConfig, "EncryptionConfiguration", "EncryptionConfig", i)})
 		pod, err := readManifest(n.manifest(apiServerPod))
 		if err != nil {
 			t.Fatal(err)

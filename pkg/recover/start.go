@@ -36,7 +36,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 // startAPIServer waits for this node's API server. If none answers for too long, the old data is brought back. If that is
 // impossible, the recovery ends without one, so that another one can follow.
 func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err error) {
-	r.say("starting the API server")
+	r.say(sayAPI)
 	if err := r.release(etcdPod, apiServerPod); err != nil { // etcd is held if this node was about to vote Back
 		return false, err
 	}

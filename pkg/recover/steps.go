@@ -61,7 +61,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	}
 	switch step {
 	case Prepare:
-		r.say("preparing and checking the %s data", s.Plan.age())
+		r.say(sayPrepare, s.Plan.age())
 		s.Phase = Prepared
 		s.Data, err = r.prepare(ctx, s.Plan)
 		return err == nil, err
@@ -69,7 +69,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		if err := r.sameData(s.Data); err != nil {
 			return false, err
 		}
-		r.say("stopping the control plane on this node")
+		r.say(sayStop)
 		passed(&r.since.stopped)
 		if done, err = r.stop(ctx); !done {
 			return false, err
@@ -80,8 +80,8 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase = Stopped
 		return true, nil
 	case StartEtcd:
-		r.say("starting etcd with the %s data", s.Plan.age())
-		if err := r.install(); err != nil {
+		r.say(sayStart, s.Plan.age())
+		if err := r.install(ctx); err != nil {
 			return false, err
 		}
 		s.Phase = Started
@@ -93,7 +93,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		if !r.healthy(ctx) {
 			return r.noEtcd(s)
 		}
-		r.say("etcd has a quorum")
+		r.say(sayQuorum)
 		if r.newerCorrects() {
 			return false, nil
 		}
@@ -129,11 +129,11 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 
 func (r *run) goBack(ctx context.Context, s *State) (done bool, err error) {
 	if s.Phase >= Stopped {
-		r.say("putting the old data back")
+		r.say(sayReturn)
 		if done, err = r.stop(ctx); !done {
 			return false, err
 		}
-		if err := r.reinstall(); err != nil {
+		if err := r.reinstall(ctx); err != nil {
 			return false, err
 		}
 	}
@@ -258,12 +258,12 @@ func (r *run) sayWaiting(plan *Plan) {
 	case len(silent) > 0 && r.idle == plan.ID:
 		r.say("this node has finished its last recovery, and waits for another one")
 	case len(silent) > 0:
-		r.say("waiting for %s; run there, as root: %s", strings.Join(silent, " and "), same)
+		r.say("waiting for %s on TCP port %d; run there, as root: %s", strings.Join(silent, " and "), r.Port, same)
 	case len(slow) > 0:
 		r.say("waiting for %s", strings.Join(slow, " and "))
 	case own.Phase == Done:
-		r.say("done; once you are sure, delete the old data: rm -rf %s", command.Quote(r.data()))
+		r.say(sayDone, command.Quote(r.data()))
 	case own.Phase == Returned:
-		r.say("this node has its old data back")
+		r.say(sayReturned)
 	}
 }

@@ -3,6 +3,7 @@ package recover
 import (
 	"os"
 	"testing"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -17,6 +18,10 @@ func TestOlderEtcd(t *testing.T) {
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	write(t, client, namespaceKeys+"default")
 	file, err := snapshot.Open(t.Context(), takeSnapshot(t, client))
+	for try := 0; err == nil && file.Contents.StorageVersion == "" && try < 100; try++ { // etcd writes it some time after its start
+		time.Sleep(200 * time.Millisecond)
+		file, err = snapshot.Open(t.Context(), takeSnapshot(t, client))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -102,6 +103,7 @@ func (w pieceWriter) Write(p []byte) (int, error) { return len(p), w.Encode(piec
 // read writes the snapshot of b.Revision into an empty file.
 func (b Backup) read(ctx context.Context, r io.Reader, file *os.File) error {
 	registerRecords()
+	defer durable.WriteBack(file)()
 	unpacked, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
 	if err != nil {
 		return err
@@ -151,11 +153,7 @@ func (b Backup) apply(ctx context.Context, file *os.File, changes restore.Change
 	if err != nil {
 		return err
 	}
-	moment, err := restore.SnapshotAtInPlace(ctx, base, b.Revision, changes)
-	if err != nil {
-		return err
-	}
-	_, err = restore.Prove(ctx, file, moment.Attestations, b.Voters)
+	_, err = restore.Advance(ctx, base, b.Revision, changes, b.Voters)
 	return err
 }
 

@@ -29,6 +29,7 @@ var sentinels = []struct {
 	{"late", recover.ErrLate, "it was too late to give up", ""},
 	{"other", recover.ErrOther, "another recovery is under way", ""},
 	{"quorum", recover.ErrQuorum, "etcd has a quorum: there is nothing to recover from", ""},
+	{"unsupported", recover.ErrUnsupported, "recover supports only", ""},
 	{"no-old-data", recover.ErrNoOldData, "there is nothing to undo", ""},
 }
 

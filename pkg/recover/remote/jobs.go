@@ -67,12 +67,20 @@ func Quorum(nodes []*Node) bool {
 	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Quorum })
 }
 
+// Revived reports whether etcd works only on the first of several nodes, as a cluster of one. That is how
+// --force-new-cluster leaves it.
+func Revived(nodes []*Node) bool {
+	return len(nodes) > 1 && nodes[0].Quorum && len(nodes[0].Members) == 1 && !Quorum(nodes[1:])
+}
+
 // order puts the node with the newest data first.
 func order(nodes []*Node) {
 	for _, n := range nodes {
-		// Without its data, kubeadm's first node starts a new cluster of one, which its API server begins to fill.
-		if len(nodes) > 1 && len(n.Members) == 1 && n.Revision < restore.DefaultBump && n.Damage == "" {
-			n.Quorum, n.Damage = false, "its etcd knows no other member: it seems to have started again without its data"
+		// Without its data, kubeadm's first node starts a new cluster of one, which its API server begins to fill. After
+		// --force-new-cluster a node is alone too, but goes on from the others' revision.
+		behind := slices.ContainsFunc(nodes, func(other *Node) bool { return other.Revision > n.Revision && other.Damage == "" })
+		if behind && len(n.Members) == 1 && n.Revision < restore.DefaultBump && n.Damage == "" {
+			n.Quorum, n.Apart, n.Damage = false, true, "its etcd knows no other member: it seems to have started again without its data"
 		}
 	}
 	slices.SortFunc(nodes, func(a, b *Node) int { return cmp.Or(compareData(b, a), strings.Compare(a.Member, b.Member)) })
@@ -111,7 +119,7 @@ func Restore(nodes []*Node, common Job, backup *recover.Review) ([]Job, error) {
 // Rescue returns the jobs that start all nodes from the data of the first one.
 func Rescue(nodes []*Node, common Job) ([]Job, error) {
 	switch {
-	case Quorum(nodes):
+	case Quorum(nodes) && !Revived(nodes):
 		return nil, recover.ErrQuorum
 	case !nodes[0].HasData():
 		return nil, ErrNoData

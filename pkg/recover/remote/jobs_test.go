@@ -19,6 +19,7 @@ func TestJobs(t *testing.T) {
 	}
 	resume := func(nodes []*Node, j Job) ([]Job, error) { return Resume(nodes, j), nil }
 	empty := func(n *Node) { n.Revision, n.Members, n.Quorum, n.Term = 200, []string{n.Member}, true, 0 }
+	blank := func(n *Node) { empty(n); n.Quorum, n.Damage = false, "empty" } // as Look reports it, by the content
 	for _, test := range []struct {
 		name   string
 		change func(a, b, c *Node, j *Job)
@@ -30,9 +31,12 @@ func TestJobs(t *testing.T) {
 		{"a log from before a restore", func(a, b, _ *Node, _ *Job) { a.Term = 9; b.Revision += restore.DefaultBump }, Rescue, "b:survivor a c"},
 		{"a damaged log", func(a, _, _ *Node, _ *Job) { a.Revision++; a.Damage = "crc" }, Rescue, "b:survivor c a"},
 		{"an empty cluster of one is no quorum", func(a, _, _ *Node, _ *Job) { empty(a) }, Rescue, "b:survivor c a"},
+		{"a node revived by --force-new-cluster", func(_, b, _ *Node, _ *Job) { empty(b); b.Revision = 1030 }, Rescue, "b:survivor a c"},
+		{"the others have a quorum of their own", func(a, b, _ *Node, _ *Job) { empty(b); b.Revision, a.Quorum = 1030, true }, Rescue, recover.ErrQuorum.Error()},
 		{"quorum", func(_, b, _ *Node, _ *Job) { b.Quorum = true }, Rescue, recover.ErrQuorum.Error()},
 		{"corrupt", func(_, b, _ *Node, _ *Job) { b.Corrupt = true }, Rescue, ErrCorrupt.Error()},
-		{"no data", func(a, b, c *Node, _ *Job) { empty(a); b.Revision, c.Revision = 1, 0 }, Rescue, ErrNoData.Error()},
+		{"no data", func(a, b, c *Node, _ *Job) { blank(a); b.Revision, c.Revision = 1, 0 }, Rescue, ErrNoData.Error()},
+		{"only a revived node has data", func(a, b, c *Node, _ *Job) { empty(a); b.Revision, c.Revision = 1, 0 }, Rescue, "a:survivor b c"},
 		{"another cluster", func(_, _, c *Node, _ *Job) { c.Authority = "other" }, Rescue, ErrNodes.Error() + ": a and c belong to different clusters"},
 		{"twice", func(_, _, c *Node, _ *Job) { c.Member = "b" }, Rescue, ErrNodes.Error() + ": b is named twice"},
 		{"not reached", func(_, _, c *Node, _ *Job) { c.Member = "" }, Rescue, "can't reach the node of c; nothing was changed"},

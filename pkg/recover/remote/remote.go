@@ -46,6 +46,10 @@ type Node struct {
 	recover.Look
 	// Request is the request of the node's last job, until a caller has shown how it ended.
 	Request string `json:"request,omitempty"`
+	// Apart means that its etcd has become a cluster of one, with a lower revision than another node. Its data isn't used.
+	Apart bool `json:"apart,omitempty"`
+	// Examines is false if the node's program is too old for [Obstacles] and [Loss].
+	Examines bool `json:"examines,omitempty"`
 
 	shell Shell
 	job   *Job // the job to start

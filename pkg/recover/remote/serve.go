@@ -9,12 +9,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -32,7 +32,7 @@ const (
 	resultFile = jobDir + "/result"
 )
 
-// The command lines of a job's processes, as launch.sh starts them and /proc shows them.
+// The command lines of a job's processes, as /proc shows them.
 const (
 	supervisor = "/bin/sh\x00" + launchFile + "\x00detached\x00"
 	worker     = "../kubectl-etcd\x00recover\x00serve\x00" + `{"Op":"work"}` + "\x00"
@@ -50,6 +50,9 @@ const (
 	opLook    = "look"
 	opReceive = "receive"
 	opDiscard = "discard"
+	opNeeds   = "needs"
+	opExamine = "examine"
+	opLoss    = "loss"
 	opStart   = "start"
 	opWork    = "work"
 	opFollow  = "follow"
@@ -116,7 +119,7 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 	var answer any
 	switch {
 	case r.Op == opLook:
-		n := &Node{}
+		n := &Node{Examines: true}
 		ended, unfinished := os.Stat(resultFile)
 		// A job that has no plan yet can't be resumed, because the other nodes have not been started.
 		if job := load[Job](jobFile); job != nil && (unfinished != nil && (job.Abandon || planned(job.After)) || unfinished == nil && time.Since(ended.ModTime()).Abs() < remembered) {
@@ -126,6 +129,12 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		answer = n
 	case r.Op == opReceive && r.Backup != nil:
 		answer, err = receive(ctx, node, *r.Backup, in)
+	case r.Op == opNeeds && r.Job != nil:
+		answer, err = node.NeedsOf(ctx, r.Job.data(node, journal))
+	case r.Op == opExamine && r.Job != nil:
+		answer, err = examine(ctx, node, r.Job, in)
+	case r.Op == opLoss && r.Job != nil:
+		answer, err = node.Loss(ctx, r.Job.data(node, journal))
 	case r.Op == opDiscard:
 		err = os.RemoveAll(inbox(node))
 	default:
@@ -203,14 +212,14 @@ func launch(ctx context.Context) error {
 	if err := os.WriteFile(launchFile, launchScript, 0o600); err != nil {
 		return err
 	}
-	out, err := exec.CommandContext(ctx, "/bin/sh", launchFile).CombinedOutput()
+	err := nodeprogram.Detach(ctx, "recovery of etcd", "/bin/sh", launchFile, "detached")
 	for tries := 0; err == nil && !running() && load[result](resultFile) == nil; tries++ {
 		if sleep(ctx, time.Second/20); tries == 200 {
 			err = context.DeadlineExceeded
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("run %s: %w: %s", launchFile, err, out)
+		return fmt.Errorf("run %s: %w", launchFile, err)
 	}
 	return nil
 }

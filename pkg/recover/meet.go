@@ -1,0 +1,102 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// Meet tests the connections that a recovery needs between this node and the other members. Call it on all nodes at about
+// the same time. It returns as soon as they have reached each other, and at the latest when ctx ends.
+func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []Obstacle {
+	trust, err := n.trust()
+	if err != nil { // it is among the Obstacles
+		return nil
+	}
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(n.Host, strconv.Itoa(port)))
+	if err != nil {
+		return []Obstacle{n.obstacle(BusyPort, "can't wait for the other nodes: "+err.Error(), "see what uses the port: ss -ltnp sport = :"+strconv.Itoa(port))}
+	}
+	others := slices.DeleteFunc(slices.Clone(members), func(m restore.Target) bool { return m.Name == n.Member })
+	var (
+		peers, own = newPeers(trust, port), State{Member: n.Member}
+		heard      sync.Map
+		testing    sync.WaitGroup
+		found      = make([][]Obstacle, 2*len(others))
+	)
+	stop := peers.serve(listener, "", func(s State) State {
+		heard.Store(s.Member, true)
+		return own
+	})
+	defer stop() //nolint:errcheck // the test is over
+	for i, m := range others {
+		testing.Go(func() { found[len(others)+i] = reachEtcd(context.WithoutCancel(ctx), m) })
+		testing.Go(func() {
+			found[i] = peers.reach(ctx, m, own)
+			for _, called := heard.Load(m.Name); !called && pause(ctx, meetEvery) == nil; {
+				_, called = heard.Load(m.Name)
+			}
+		})
+	}
+	testing.Wait()
+	_ = pause(ctx, 3*meetEvery) // for the last answer to arrive
+	return slices.Concat(found...)
+}
+
+const meetEvery = time.Second / 10
+
+// reach asks a node until it answers. The obstacle is on that node.
+func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstacle {
+	var last error
+	for ; ctx.Err() == nil; _ = pause(ctx, meetEvery) {
+		_, err := p.tell(ctx, m, own)
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() == nil || last == nil {
+			last = err
+		}
+	}
+	if failed, ok := errors.AsType[*net.OpError](last); ok && failed.Op == "dial" || last == nil || errors.Is(last, context.DeadlineExceeded) {
+		return []Obstacle{closed(ClosedPort, m, strconv.Itoa(p.port))}
+	}
+	return []Obstacle{{
+		Kind: BadCertificate, Member: m.Name, Problem: fmt.Sprintf("%s and this node don't accept each other: %v", own.Member, last),
+		Fix: "check that etcd's peer certificate is valid for the node's address, and from the same CA as the others",
+	}}
+}
+
+// reachEtcd tests the peer port of a member. Its etcd may be down, so a refused connection passes.
+func reachEtcd(ctx context.Context, m restore.Target) (found []Obstacle) {
+	for _, text := range m.PeerURLs {
+		peer, err := url.Parse(text)
+		if err != nil || peer.Port() == "" {
+			continue
+		}
+		conn, err := (&net.Dialer{Timeout: 5 * answerLimit}).DialContext(ctx, "tcp", peer.Host) // the kernel tries four times in that time
+		if err == nil {
+			_ = conn.Close() // nothing was sent
+		}
+		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			return nil
+		}
+		found = []Obstacle{closed(ClosedPeerPort, m, peer.Port())}
+	}
+	return found
+}
+
+func closed(kind ObstacleKind, m restore.Target, port string) Obstacle {
+	return Obstacle{
+		Kind: kind, Member: m.Name, Problem: "other nodes can't connect to TCP port " + port,
+		Fix: fmt.Sprintf("open that port. With firewalld: firewall-cmd --add-port=%s/tcp\nor with ufw: ufw allow %[1]s/tcp", port),
+	}
+}

@@ -1,0 +1,27 @@
+package recover
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+func TestAnotherPrefix(t *testing.T) {
+	t.Parallel()
+	n := &Node{Kubernetes: t.TempDir()}
+	put(t, n.Kubernetes, map[string]string{"manifests/kube-apiserver.yaml": manifest(t, apiServerPod, "--etcd-prefix=tenants/a/")})
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	write(t, client, "/tenants/a/namespaces/kube-system")
+	if !blank(t.Context(), takeSnapshot(t, client)) {
+		t.Error("a cluster with only a namespace is not blank")
+	}
+	write(t, client, "/tenants/a/deployments/shop/web", "/tenants/a/leases/kube-node-lease/worker")
+	etcdtest.Put(t, client, "/tenants/a/namespaces/shop", `{"apiVersion":"v1","kind":"Namespace","metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}}`)
+	if review, err := n.Review(t.Context(), takeSnapshot(t, client)); err != nil || !slices.Equal(review.Deleting, []string{"namespace/shop"}) {
+		t.Errorf("%+v, %v", review, err)
+	}
+	if silent, _, err := silentNodes(t.Context(), client, n.prefix(), 100); err != nil || !slices.Equal(silent, []string{"worker"}) {
+		t.Errorf("silent: %v, %v", silent, err)
+	}
+}

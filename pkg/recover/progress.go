@@ -1,0 +1,27 @@
+package recover
+
+import (
+	"slices"
+	"strings"
+)
+
+// What a node says when it begins a step that all nodes take. Some have "new" or "old" data.
+const (
+	sayPrepare  = "preparing and checking the %s data"
+	sayStop     = "stopping the control plane"
+	sayStart    = "starting etcd with the %s data"
+	sayQuorum   = "etcd has a quorum"
+	sayAPI      = "starting the API server"
+	sayKubelets = "the API server answers; waiting for the kubelets"
+	sayReturn   = "putting the old data back"
+	sayReturned = "the old data is back in place"
+	sayDone     = "done; once you are sure, delete the old data: rm -rf %s"
+)
+
+// IsStep reports whether a notice only says that a node has come to a step that all nodes take.
+func IsStep(notice string) bool {
+	return slices.ContainsFunc([]string{sayPrepare, sayStop, sayStart, sayQuorum, sayAPI, sayKubelets, sayReturn, sayReturned, sayDone}, func(format string) bool {
+		before, after, varies := strings.Cut(format, "%s")
+		return notice == format || varies && strings.HasPrefix(notice, before) && strings.HasSuffix(notice, after)
+	})
+}
