@@ -110,7 +110,7 @@ linters:
             - pkg: go.etcd.io/bbolt
               desc: restore writes databases; snapshot reads them, without bbolt
         etcd-knows-no-kubernetes:
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/snapshot/**", "**/pkg/render/**", "**/pkg/health/**", "**/pkg/maintain/**", "!$test"]
+          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/snapshot/**", "**/pkg/render/**", "**/pkg/health/**", "**/pkg/maintain/**", "**/internal/space/**", "!$test"]
           deny:
             - pkg: k8s.io/client-go
               desc: Kubernetes ends at connect
@@ -119,7 +119,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel
               desc: etcd takes a Dial func
         only-health-knows-pods: # its checks judge discover's Pod and APIServer, which are plain data
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/render/**", "**/pkg/maintain/**", "!$test"]
+          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/render/**", "**/pkg/maintain/**", "**/internal/space/**", "!$test"]
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/discover
               desc: etcd takes a Dial func
