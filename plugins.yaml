@@ -28,6 +28,16 @@ plugins:
     args:
       - -c
       - 'KUBECONFIG="$KUBECONFIG" kubectl etcd tune --suggest --context "$CONTEXT" --color always 2>&1 | less -RS'
+  # It needs a client certificate, as etcd-tail does.
+  etcd-top:
+    shortCut: Shift-G
+    description: etcd top
+    scopes: [pods, nodes]
+    command: sh
+    background: false
+    args:
+      - -c
+      - 'KUBECONFIG="$KUBECONFIG" kubectl etcd top --context "$CONTEXT" --color always 2>&1 | less -RS'
   # It wants a client's certificate: ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY, when k9s starts.
   etcd-tail:
     shortCut: Shift-W

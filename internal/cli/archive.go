@@ -110,12 +110,13 @@ func splitList(text string) (list []string) {
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
 
-// WriterKeys reads the public keys to encrypt to, and the private key to sign with.
-func (s *Session) WriterKeys(f ArchiveFlags) (keys store.Keys, err error) {
+// WriterKeys reads the public keys to encrypt to, and the private key to sign with. passphrase is nil if nobody will be
+// there to type one.
+func (s *Session) WriterKeys(f ArchiveFlags, passphrase func(file string) (string, error)) (keys store.Keys, err error) {
 	if keys.Recipients, err = s.WriterRecipients(f); err != nil || f.SignKey == "" {
 		return keys, err
 	}
-	if keys.Signer, err = store.ReadSigner(f.SignKey); err != nil {
+	if keys.Signer, err = store.ReadSignerWith(f.SignKey, passphrase); err != nil {
 		return keys, WithHints(err, signerHint)
 	}
 	return keys, nil

@@ -7,11 +7,16 @@ import (
 	"slices"
 	"syscall"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -55,6 +60,8 @@ var (
 	useOwnFiles        = rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without("--cert-secret")
 	otherDir           = rerun.Set("--out-dir", rerun.Dir).Without("--data-dir")
 	UndeleteThroughAPI = rerun.Add("--through-api")
+	logIn              = command.Textf("log in as an etcd user: %s", rerun.Set("--etcd-user", rerun.User))
+	withPrefix         = rerun.Set("--etcd-prefix", rerun.Prefix)
 	toRevision         = rerun.Set("--to-revision", rerun.Revision).Without("--latest", "--to-time")
 	notSaved           = command.Textf("nothing was saved; run this again: %s; if it fails again, choose another member: %s", SameAgain, FromMember)
 	certFilesHint      = command.Textf("use matching files for --cacert, --cert and --key: %s", useOwnFiles)
@@ -62,26 +69,42 @@ var (
 )
 
 // hintRules are all rules, in the order in which they are tried.
-var hintRules = slices.Concat(rules{as(ownHints)}, sourceRules, causeRules, ConnectRules, accessRules, StoreRules, dataRules, PlainRules, fileRules)
+var hintRules = slices.Concat(rules{expiredAPIServer, as(ownHints)}, sourceRules, causeRules, ConnectRules, accessRules, StoreRules, dataRules, PlainRules, fileRules)
 
 func ownHints(err *HintedError) []command.Text { return err.Hints }
 
 // causeRules are for causes that come with a more general sentinel, so they are tried before it.
 var causeRules = rules{
 	keyAsPath,
+	is(rpctypes.ErrUserEmpty, "%s", logIn), // from etcd's own client
+	is(input.ErrTooLarge, "check that you named the right file"),
 	is(errEtcdFull, "etcd is full, so Kubernetes can't create anything; %s", defragOnNode),
 	is(store.ErrIdentity, "a new key can't open an existing archive; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrTrustedWriter, "%s", SignPublicHint),
 	is(store.ErrSigner, "%s", signerHint),
 	is(recover.ErrNotReady, "check that all nodes run, then allow more time: %s", rerun.Set("--give-up-after", rerun.Duration)),
-	is(recover.ErrAlone, "open that port between the control plane nodes, then run this on each of them: %s", SameAgain),
+	obstacleHints,
+	is(recover.ErrAlone, "open that port between the control plane nodes, then run this again: %s", SameAgain),
+	is(recover.ErrOnlyMember, "to rebuild the other nodes from this one, name all of them, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
 	is(recover.ErrKubelet, "on that node: systemctl start kubelet; then run this again: %s", SameAgain),
 	is(recover.ErrNotAllBack, "start all control plane nodes, then run this again: %s", SameAgain),
 	is(remote.ErrNotLost, "to keep that node, run this: %s; to give it up, switch it off first", rerun.Without("--lost")),
+	is(rollout.ErrSingle, "to restart it anyway: %s", rerun.Add("--force")),
+	is(rollout.ErrNoSpare, "join a third control plane node first, then run this again: %s", SameAgain),
+	is(rollout.ErrUnhealthy, "see what is wrong: %s", SeeStatus).and(command.Textf("when it is fixed, run this again: %s", SameAgain)),
+	is(rollout.ErrValue, "nothing was changed; choose another flag or value: %s", rerun.Set("--set", rerun.Flag)),
+	is(rollout.ErrManifest, "make the change by hand, one member at a time; this prints the suggested ones: %s", command.New(command.Cluster, "tune", "--suggest", "-o", "patch")),
+	is(rollout.ErrRolledBack, "see whether all members work: %s", SeeStatus).
+		and(command.Textf("if the member only needs longer to start: %s", rerun.Set("--give-up-after", rerun.Duration))),
+	is(rollout.ErrUnreached, "the node finishes its restart by itself; when it can be reached, go on: %s", SameAgain).
+		and(command.Textf("if the node was restarted, and its etcd doesn't work, run there: cp %s /etc/kubernetes/manifests/etcd.yaml", command.Quote(rollout.OldManifest))),
 	is(maintain.ErrNoList, "see which members are down: %s", SeeStatus),
 	is(maintain.ErrSameName, "see which ID is the right one, and write it instead of the name: %s", SeeMembers),
 	is(registry.ErrKMS, "only the API server can decrypt these objects; run this without the file: %s", rerun.Without("--encryption-config")),
 	is(restore.ErrAfterLatest, "restore the newest state: %s", rerun.Add("--latest").Without("--to-time")),
+	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", rerun.Set("--from-data-dir", rerun.Dir)),
+	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s", rerun.Add("--skip-hash-check")),
+	is(unpack.ErrTooLarge, "check that you named the right file; if it is a snapshot, unpack it first"),
 	is(snapshot.ErrGzip, "unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db"),
 }
 
@@ -125,11 +148,14 @@ var dataRules = rules{
 var PlainRules = rules{
 	is(tunnel.ErrForbidden, "ask your administrator for this permission; check it with: %s", CanI(connect.Right{Namespace: "kube-system", Verb: "create", Resource: "pods/portforward"})),
 	is(tunnel.ErrKubelet, "an API server that has just started can't reach the kubelets yet: wait 30 seconds, then run this again: %s", SameAgain),
+	is(etcd.ErrNeedsTLS, "write the endpoints with https://, and pass etcd's certificates: %s", useOwnFiles.Set("--endpoints", rerun.URL)),
+	is(etcd.ErrProxy, "connect to the members themselves: %s", rerun.Set("--endpoints", rerun.URL)),
+	is(etcd.ErrNoTLS, "write the endpoints with http://: %s", rerun.Set("--endpoints", rerun.URL)),
 	is(etcd.ErrServerName, "connect with an address that the certificate contains; list them on a kubeadm control plane node: openssl x509 -in /etc/kubernetes/pki/etcd/server.crt -noout -ext subjectAltName"),
 	is(etcd.ErrUntrusted, "--cacert must be the CA that signed etcd's certificates: %s", rerun.Set("--cacert", rerun.File)),
 	is(etcd.ErrExpired, "renew it, on a kubeadm control plane node: kubeadm certs renew all; if it has not expired, correct this machine's clock"),
 	is(etcd.ErrClientCert, "use a client certificate that etcd's CA signed: %s", useOwnFiles),
-	is(etcd.ErrLogin, "log in as an etcd user: %s", rerun.Set("--etcd-user", rerun.User)),
+	is(etcd.ErrLogin, "%s", logIn),
 	is(etcd.ErrPermission, "log in as an etcd user with the role root: %s", rerun.Set("--etcd-user", rerun.User)),
 	is(tunnel.ErrRefused, "check whether etcd's pod runs: kubectl get pods -A -o wide | grep etcd"),
 	is(tunnel.ErrDropped, "run this again: %s", SameAgain),
@@ -155,7 +181,9 @@ var PlainRules = rules{
 	notInLocation,
 	is(restore.ErrNotCaptured, "choose a time from this list: %s; or restore another snapshot file: %s", SeeBackups, seeSnapshots),
 	is(restore.ErrRunning, "stop that etcd first; on a kubeadm node: mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"),
-	is(restore.ErrNoLog, "use the data directory of another member: %s; if there is none, recent writes may be lost: etcdutl snapshot restore DIR/member/snap/db --skip-hash-check", rerun.Set("--from-data-dir", rerun.Dir)),
+	is(restore.ErrNoLog, "if etcd ran with --wal-dir, name that folder: %s", rerun.Set("--from-wal-dir", rerun.Dir)).
+		and(command.Textf("or use the data directory of another member: %s", rerun.Set("--from-data-dir", rerun.Dir))).
+		and(command.Textf("or give up the newest writes, and restore only its file member/snap/db: %s", command.New(command.Nothing, "restore", "FILE", "--skip-hash-check"))),
 	is(backup.ErrSpoolFull, "the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", SameAgain),
 	is(backup.ErrBaseNeeded, "take a full backup: %s", TakeBase),
 	is(capture.ErrEventsWithheld, "log in as an etcd user that may read every key: %s", rerun.Set("--etcd-user", rerun.User)),
@@ -165,8 +193,12 @@ var PlainRules = rules{
 	is(maintain.ErrFull, "delete old history first: %s; then free the space: %s", command.New(command.Cluster, "compact", "--keep", "5m"), command.New(command.Cluster, "defrag")),
 	is(past.ErrForgotten, "look for an older state in your backups: %s", SeeBackups),
 	is(past.ErrNotDeleted, "look for an older state in your backups: %s", SeeBackups),
+	is(past.ErrSilent, "a snapshot keeps what etcd is about to forget, and --from-file reads it; take one now: %s", command.New(command.Cluster, "backup")),
+	is(accident.ErrTooMuch, "bring back one namespace or object at a time: %s", command.New(command.Cluster, "undelete", "namespace/NAME")),
 	is(past.ErrTooMany, "look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h")),
-	is(past.ErrNoPrefix, "choose the etcd of your control plane; if its API server has a special --etcd-prefix, leave out --endpoints and --on-node"),
+	is(past.ErrNoPrefix, "choose the etcd of your control plane, or name its key prefix: %s", withPrefix),
+	ofType[*past.SeveralPrefixesError]("use that cluster's kubeconfig, or name its key prefix: %s", withPrefix),
+	is(etcd.ErrOutvoted, "see which member differs (with --endpoints, add --all-members): %s", SeeStatus),
 	is(past.ErrNoClock, "replace the time with a revision number, below the current one; this shows the current one: %s", seeRevision),
 	is(registry.ErrEncrypted, "copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s", rerun.Set("--encryption-config", rerun.File)),
 	is(registry.ErrNoKeys, "copy the file from a control plane node again, and pass the copy: %s", rerun.Set("--encryption-config", rerun.File)),

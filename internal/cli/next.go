@@ -23,6 +23,29 @@ func RestoreCommand(path string) command.Command {
 	return command.New(command.Nothing, "restore", "--from-file", path, "--out-dir", "restored")
 }
 
+// NextAfterBackup returns the command that restores a snapshot of c: recover where that works, or else restore.
+func (t *Target) NextAfterBackup(c *connect.Cluster, path string) command.Command {
+	if c.Distro != "kubeadm" || c.Owner.Managed || !OwnEtcd(c) && (c.Node == nil || c.Name != "main") {
+		return RestoreCommand(path)
+	}
+	inPlace := slices.Concat([]string{"recover", path}, t.KubeFlags())
+	if c.Node != nil {
+		inPlace = append(inPlace, "--on-node")
+	}
+	return command.New(command.Nothing, inPlace...)
+}
+
+// KubeFlags returns the given flags that choose the Kubernetes cluster.
+func (s *Session) KubeFlags() (argv []string) {
+	if path := *s.Kube.KubeConfig; path != "" {
+		argv = append(argv, "--kubeconfig", path)
+	}
+	if name := *s.Kube.Context; name != "" {
+		argv = append(argv, "--context", name)
+	}
+	return argv
+}
+
 var (
 	RecoverySteps  = command.New(command.Nothing, "help", "recovery")
 	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")

@@ -22,11 +22,8 @@ const (
 	rootExamples  = `  # Is etcd healthy?
   kubectl etcd status
 
-  # Write a snapshot to a file
-  kubectl etcd backup -f snapshot.db
-
-  # Bring back a namespace that was deleted in the last minutes
-  kubectl etcd undelete namespace/shop`
+  # What was deleted in the last minutes, and how do I get it back?
+  kubectl etcd undelete`
 )
 
 // NewRoot builds the command "kubectl etcd", with the flags and the checks that all commands share.
@@ -52,6 +49,9 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 			if err := refusePlaceholders(c); err != nil {
 				return err
 			}
+			if err := s.refuseLogin(); err != nil {
+				return err
+			}
 			if err := s.Complete(); err != nil {
 				return err
 			}
@@ -66,6 +66,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	root.SetVersionTemplate(BinaryName + " {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	markArgsErrors(root)
+	widenDurations(root)
 	return root
 }
 
@@ -111,6 +112,18 @@ func refuseEmpty(c *cobra.Command) error {
 		}
 	})
 	return err
+}
+
+// refuseLogin refuses etcdctl's --user NAME:PASSWORD, before an error or a hint can repeat it. Here the flag is kubectl's.
+func (s *Session) refuseLogin() error {
+	user := s.Kube.AuthInfoName
+	if user == nil || !strings.Contains(*user, ":") {
+		return nil
+	}
+	if config, err := s.Kube.ToRawKubeConfigLoader().RawConfig(); err == nil && config.AuthInfos[*user] != nil {
+		return nil
+	}
+	return RunThis(Usagef("--user names a user of the kubeconfig, which has no such user; etcd's login is --etcd-user"), rerun.Without("--user").Set("--etcd-user", rerun.User))
 }
 
 // OnlyCommands refuses arguments where a command is expected.

@@ -19,7 +19,7 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 	archive := f.archive()
 	archive.Default, archive.Etcd, archive.Passphrase = !named, etcd, s.AskPassphrase
 	return source.Spec{
-		Archive: archive, Scratch: f.ScratchDir,
+		Archive: archive, Scratch: f.ScratchDir, Stdin: s.In,
 		Notice: func(text command.Text) { s.Noticef("%s", text.With(s.HintFlags)) },
 	}
 }
@@ -72,8 +72,9 @@ func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Sourc
 	}
 }
 
-// MomentFlag parses the value of a flag that takes a moment. Without a value, it returns the zero Moment.
-func MomentFlag(flag, text string, now time.Time) (source.Moment, error) {
+// MomentFlag parses the value of a flag that takes a moment, and says how it has read a time that has several readings.
+// Without a value, it returns the zero Moment.
+func (s *Session) MomentFlag(flag, text string, now time.Time) (source.Moment, error) {
 	if text == "" {
 		return source.Moment{}, nil
 	}
@@ -81,12 +82,15 @@ func MomentFlag(flag, text string, now time.Time) (source.Moment, error) {
 	if err != nil {
 		return m, BadMoment(err, flag)
 	}
+	if reading := m.Reading(); reading != "" {
+		s.NoticeWrapped("%s %s", flag, reading)
+	}
 	return m, nil
 }
 
 // EarlierFlag is MomentFlag for a moment that must be in the past.
-func EarlierFlag(flag, text string, now time.Time) (source.Moment, error) {
-	m, err := MomentFlag(flag, text, now)
+func (s *Session) EarlierFlag(flag, text string, now time.Time) (source.Moment, error) {
+	m, err := s.MomentFlag(flag, text, now)
 	if err != nil {
 		return m, err
 	}

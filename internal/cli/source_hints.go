@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -69,5 +70,5 @@ func badNameToRead(f Failure) []command.Text {
 // unclearSource reports whether an error of package source is a usage error.
 func unclearSource(f Failure) bool {
 	return f.is(source.ErrNoLocation, source.ErrNoTimes, source.ErrSigned) || has[*source.MomentError](f.Err) || has[*source.WriterError](f.Err) ||
-		has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
+		has[*past.SeveralPrefixesError](f.Err) || has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
 }

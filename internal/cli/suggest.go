@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 )
 
 // secretFlags are never suggested, or printed with their value.
@@ -25,7 +27,7 @@ func flagError(c *cobra.Command, err error) error {
 		if slices.Contains(secretFlags, f.Name) {
 			return
 		}
-		distance := editDistance(name, f.Name)
+		distance := input.EditDistance(name, f.Name)
 		if distance >= len(name) { // no letter matches
 			distance = best
 		}
@@ -40,25 +42,4 @@ func flagError(c *cobra.Command, err error) error {
 		err = fmt.Errorf("%w; did you mean --%s?", err, near)
 	}
 	return Usage(err).seeHelp(c)
-}
-
-// editDistance returns how many letters must be added, removed or changed (Levenshtein).
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := diagonal
-			if a[i] != b[j] {
-				change++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(change, diagonal+1, row[j]+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"net/url"
 	"strconv"
 	"strings"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -33,6 +32,7 @@ type Target struct {
 	all         bool
 	Endpoints   []string
 	allMembers  bool
+	AskOthers   bool // as in connect.Options; it has no flag
 	OnNode      bool
 	NodeRoot    string
 	files       connect.Files
@@ -112,7 +112,7 @@ func (t *Target) Complete(args []string) error {
 	if len(t.Endpoints) > 0 && (t.Name != "" || t.all) {
 		return AgainWithout(Usagef("--endpoints already chooses the etcd: omit --etcd, --all-etcd and the cluster's name"), "--etcd", "--all-etcd", t.Name)
 	}
-	if (t.files.Cert == "") != (t.files.Key == "") {
+	if files := t.certificateFiles(); t.files.Cert+t.files.Key != "" && (files.Cert == "" || files.Key == "") {
 		m := Usagef("--cert and --key are needed together: add the missing one")
 		if t.files.Cert == "" {
 			return RunThis(m, rerun.Set("--cert", rerun.File))
@@ -175,12 +175,14 @@ func (t *Target) withFiles(m Mistake, instead string) error {
 	return m.Hint("run this: %s", rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without(instead))
 }
 
-// parseEndpoints accepts what etcdctl accepts: URLs, host:port, and host for port 2379. Without a scheme, the URL
-// is https if a certificate is given.
+// parseEndpoints takes an endpoint without a scheme for https if a certificate is given.
 func (t *Target) parseEndpoints() error {
 	t.URLs = nil
-	for _, text := range t.Endpoints {
-		u, err := parseEndpoint(strings.TrimSpace(text), t.certificateFiles() != connect.Files{})
+	for i, text := range t.Endpoints {
+		if text == "" && i > 0 && i == len(t.Endpoints)-1 { // a list that a script has joined may end with a comma
+			break
+		}
+		u, err := input.ParseEndpoint(text, t.certificateFiles() != connect.Files{})
 		if err != nil {
 			return RunThis(Usagef("--endpoints %q: %w", WithoutPassword(text), err), rerun.Set("--endpoints", rerun.URL))
 		}
@@ -197,46 +199,19 @@ func WithoutPassword(text string) string {
 	return text
 }
 
-func parseEndpoint(text string, secure bool) (*url.URL, error) {
-	if !strings.Contains(text, "://") {
-		scheme := "http://"
-		if secure {
-			scheme = "https://"
-		}
-		text = scheme + text
-	}
-	u, err := url.Parse(text)
-	if err != nil {
-		var parse *url.Error
-		if errors.As(err, &parse) {
-			err = parse.Err
-		}
-		return nil, err
-	}
-	switch {
-	case u.Scheme != "http" && u.Scheme != "https":
-		return nil, fmt.Errorf("scheme %s is neither http nor https", u.Scheme)
-	case u.Hostname() == "":
-		return nil, errors.New("it has no host")
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil:
-		return nil, errors.New("only scheme, host and port are allowed")
-	}
-	port := u.Port()
-	if port == "" {
-		port = "2379"
-	}
-	return &url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(u.Hostname(), port)}, nil
-}
-
-// certificateFiles returns the files that the flags name, else those in etcdctl's environment variables.
+// certificateFiles returns the files that the flags name. As in etcdctl, a variable stands in for each missing flag.
 //
 // ETCDCTL_ENDPOINTS is not read, on purpose: a variable that another shell left behind
 // must not change which cluster is looked at, or backed up.
 func (t *Target) certificateFiles() connect.Files {
-	if t.files != (connect.Files{}) || t.certSecret != "" {
+	if t.certSecret != "" {
 		return t.files
 	}
-	return connect.Files{CA: t.Getenv("ETCDCTL_CACERT"), Cert: t.Getenv("ETCDCTL_CERT"), Key: t.Getenv("ETCDCTL_KEY")}
+	return connect.Files{
+		CA:   cmp.Or(t.files.CA, t.Getenv("ETCDCTL_CACERT")),
+		Cert: cmp.Or(t.files.Cert, t.Getenv("ETCDCTL_CERT")),
+		Key:  cmp.Or(t.files.Key, t.Getenv("ETCDCTL_KEY")),
+	}
 }
 
 // login returns etcd's user and password. The password may be in an environment variable.
@@ -261,7 +236,7 @@ func (t *Target) login() (user, password string, err error) {
 // ConnectOptions turns the flags into what package connect takes.
 func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	o = connect.Options{
-		Endpoints: t.URLs, AllMembers: t.allMembers,
+		Endpoints: t.URLs, AllMembers: t.allMembers, AskOthers: t.AskOthers,
 		Name: t.Name, Namespace: *t.Kube.Namespace, All: t.all,
 		Files: t.certificateFiles(), Secret: t.certSecret,
 		RelayImage: t.relayImage, HelperImage: t.HelperImage, Program: t.NodeProgram(t.Program),
@@ -284,7 +259,9 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 		o.NodeRoot = t.NodeRoot
 	}
 	if len(t.URLs) == 0 && !t.OnNode {
-		o.Kubernetes, err = t.RESTConfig()
+		if o.Kubernetes, err = t.RESTConfig(); t.Getenv("ETCDCTL_ENDPOINTS") != "" {
+			t.Noticef(`note: ETCDCTL_ENDPOINTS is not read; to use it, add --endpoints "$ETCDCTL_ENDPOINTS"`)
+		}
 	}
 	return o, err
 }
@@ -320,7 +297,14 @@ func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string
 	if !f.overrideOwner {
 		options.Admit = func(c discover.Cluster) error { return errManagedBy(c, what, advice(c.Owner)) }
 	}
-	return connect.OpenOne(ctx, options)
+	c, err := connect.OpenOne(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Obstacle(ctx, t.Timeout); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
 }
 
 // Find looks for the clusters that the flags name in Kubernetes, and opens none.

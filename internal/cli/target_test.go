@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -13,31 +14,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
-func TestParseEndpoint(t *testing.T) {
-	for _, test := range []struct {
-		text   string
-		secure bool
-		want   string // empty: refused
-	}{
-		{"10.0.0.1:2379", false, "http://10.0.0.1:2379"},
-		{"10.0.0.1:2379", true, "https://10.0.0.1:2379"},
-		{"http://10.0.0.1:2379", true, "http://10.0.0.1:2379"},
-		{"https://etcd.example", false, "https://etcd.example:2379"},
-		{"[::1]:4001", false, "http://[::1]:4001"},
-		{"https://10.0.0.1:2379/", false, "https://10.0.0.1:2379"},
-		{"unix:///x", false, ""},
-		{"https://", false, ""},
-		{"", false, ""},
-		{"https://u:p@x:1", false, ""},
-		{"https://x:1/health", false, ""},
-		{"10.0.0.1:port", false, ""},
-	} {
-		u, err := parseEndpoint(test.text, test.secure)
-		if (err != nil) != (test.want == "") || err == nil && u.String() != test.want {
-			t.Errorf("%q: got %v %v, want %q", test.text, u, err, test.want)
-		}
+func TestFlagsAndVariablesAreCombined(t *testing.T) {
+	s, _, _ := testSession(map[string]string{"ETCDCTL_CACERT": "ca", "ETCDCTL_CERT": "other", "ETCDCTL_KEY": "key"})
+	o := NewTarget(s)
+	o.Timeout, o.files.Cert, o.Endpoints = time.Second, "cert", []string{"a", "b:1", ""}
+	if err := o.Complete(nil); err != nil {
+		t.Fatal(err)
+	}
+	options, err := o.ConnectOptions()
+	if want := (connect.Files{CA: "ca", Cert: "cert", Key: "key"}); err != nil || options.Files != want || fmt.Sprint(options.Endpoints) != "[https://a:2379 https://b:1]" {
+		t.Errorf("%+v at %v, %v", options.Files, options.Endpoints, err)
 	}
 }
 

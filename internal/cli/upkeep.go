@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -118,4 +120,21 @@ func (s *Session) PlanScreen() *render.Screen {
 		return s.ScreenOn(s.ErrOut)
 	}
 	return s.Screen()
+}
+
+// Unread returns why no member can be read.
+func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration) error {
+	overview, errs := etcd.Observe(ctx, c.Sources(), timeout), []error{ctx.Err(), c.Refused(ctx), ErrNoVoter}
+	for i, m := range c.Members {
+		answers := slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Source == m.Name && v.Status != nil })
+		if answers && errors.Is(c.CheckMember(ctx, i, timeout), etcd.ErrOutvoted) {
+			return fmt.Errorf("%s: %w", m.Name, etcd.ErrOutvoted)
+		}
+	}
+	for _, m := range overview.Members {
+		if m.Err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", m.Name, m.Err))
+		}
+	}
+	return errors.Join(errs...)
 }

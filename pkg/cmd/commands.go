@@ -12,15 +12,16 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/maintaincmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/pastcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/restorecmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/topcmd"
 )
 
 // newRootCommand builds all commands.
 func newRootCommand(s *cli.Session) *cobra.Command {
 	s.Version, s.ReleaseImage = readBuild().Version, relayImage
 	root := cli.NewRoot(s,
-		inspectcmd.NewStatusCommand(s), inspectcmd.NewHealthCommand(s), inspectcmd.NewTuneCommand(s),
+		inspectcmd.NewStatusCommand(s), inspectcmd.NewHealthCommand(s), inspectcmd.NewTuneCommand(s), inspectcmd.NewRolloutCommand(s), topcmd.NewTopCommand(s),
 		pastcmd.NewAtCommand(s), pastcmd.NewUndeleteCommand(s), pastcmd.NewRevertCommand(s), pastcmd.NewHistoryCommand(s), pastcmd.NewDiffCommand(s),
-		backupcmd.NewBackupCommand(s), backupcmd.NewBackupsCommand(s), backupcmd.NewTailCommand(s), backupcmd.NewVerifyCommand(s), backupcmd.NewPruneCommand(s), backupcmd.NewKeygenCommand(s),
+		backupcmd.NewBackupCommand(s), backupcmd.NewBackupsCommand(s), backupcmd.NewTailCommand(s), backupcmd.NewVerifyCommand(s), backupcmd.NewPruneCommand(s), backupcmd.NewIndexCommand(s), backupcmd.NewKeygenCommand(s),
 		agentcmd.NewAgentCommand(s), agentcmd.NewRelayCommand(s),
 		restorecmd.NewRestoreCommand(s), restorecmd.NewRecoverCommand(s), restorecmd.NewExportCommand(s),
 		maintaincmd.NewDefragCommand(s), maintaincmd.NewCompactCommand(s), maintaincmd.NewAlarmCommand(s), maintaincmd.NewMemberCommand(s),

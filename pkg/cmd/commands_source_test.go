@@ -138,6 +138,11 @@ func TestPrintedCommandsRun(t *testing.T) {
 			t.Fatalf("%s: code %d\n%s", line, code, stderr)
 		}
 	}
+	// Commands that name the archive themselves change it, so the others copy one that none can name.
+	pristine := t.TempDir()
+	if err := os.CopyFS(pristine, os.DirFS(flags.Archive[1])); err != nil {
+		t.Fatal(err)
+	}
 	member := cluster.Members[0]
 	values := map[string][]string{
 		// Placeholders for values that only the user knows.
@@ -155,7 +160,9 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
+	values["previous"] = []string{"1"}
 	values["sameWay"] = []string{"recover", "status"}
+	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
 	values[`strings.Join(v.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}
@@ -187,7 +194,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 				t.Run(args[0], func(t *testing.T) {
 					t.Parallel()
 					own := command.Flags{Cluster: flags.Cluster, Archive: []string{"--archive", t.TempDir(), "--archive-name", "test"}}
-					if err := os.CopyFS(own.Archive[1], os.DirFS(flags.Archive[1])); err != nil {
+					if err := os.CopyFS(own.Archive[1], os.DirFS(pristine)); err != nil {
 						t.Fatal(err)
 					}
 					runPrinted(t, printed, own)
@@ -199,6 +206,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	if len(seen) < 30 {
 		t.Errorf("only %d commands were found", len(seen))
 	}
+	t.Chdir(t.TempDir()) // the commands run after this function has returned, and some write to their folder
 }
 
 func needsOf(e ast.Expr) (needs command.Needs) {
@@ -217,7 +225,7 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	args := shellWords(line)[2:]
 	s, _, errOut := clitest.NewSession(nil)
 	root := newRootCommand(s)
-	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && c.Flags().Lookup("dry-run") != nil {
+	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && c.Flags().Lookup("dry-run") != nil && (c.Name() != "tune" || slices.Contains(args, "--apply")) {
 		args = append(args, "--dry-run")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -227,7 +235,8 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	if code := s.Execute(ctx, root, args); code == cli.ExitUsage && strings.Contains(errOut.String(), "error: ") {
 		t.Errorf("%s\n%s", line, errOut)
 	}
-	if printed.Needs&command.Cluster != 0 && !slices.Equal(s.HintFlags.Cluster, flags.Cluster) {
+	reached := slices.DeleteFunc(slices.Clone(s.HintFlags.Cluster), func(flag string) bool { return flag == "--all-members" }) // of the same cluster
+	if printed.Needs&command.Cluster != 0 && !slices.Equal(reached, flags.Cluster) {
 		t.Errorf("%s\nleads to the cluster of %q", line, s.HintFlags.Cluster)
 	}
 	if printed.Needs&command.Archive != 0 && !slices.Equal(s.HintFlags.Archive, flags.Archive) {

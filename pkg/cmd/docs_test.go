@@ -167,7 +167,7 @@ func checkMake(args []string) error {
 
 // goFlags are the go command's own flags and that of clitest, both those that take a value and
 // those that don't.
-var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-race": false, "-update": false}
+var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-short": false, "-race": false, "-update": false}
 
 // checkGo checks that the packages named by "go test" and "go run", the tests named by -run,
 // and the package's own flags exist.

@@ -69,7 +69,7 @@ func TestCorrectedLines(t *testing.T) {
 		"backup a.db --follow":                             "backup --follow --archive LOCATION",
 		"history shop":                                     "history TYPE/NAME",
 		"prune --archive a --keep-last -1 --max-size 1G":   "prune --archive a --keep-within HOURS-OR-DAYS --keep-daily NUMBER",
-		"undelete a/b c/d":                                 "undelete a/b",
+		"history a/b c/d":                                  "history a/b",
 		"at -- kubectl get pods":                           "at TIME -- kubectl get pods",
 		"at 1h kubectl --context prod":                     "at 1h --context prod -- kubectl",
 		"at yesterday":                                     "at TIME",

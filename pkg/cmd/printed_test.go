@@ -46,6 +46,7 @@ var printed = map[string]func(t *testing.T, value string) []string{
 	"a restore": func(_ *testing.T, value string) []string {
 		members := []restore.Target{{Name: value, PeerURLs: []string{"https://" + value + ":2380"}, Dir: "/r/" + value}, {Name: "b", Dir: "/r/b"}}
 		return commandsOf(restore.NextSteps(&restore.Plan{Members: members, Build: members, Token: value}, restore.StepOptions{
+			LogDir:      "/" + value + "/log",
 			ManifestDir: "/m/" + value, Manifest: value, DataDir: "/d/" + value, DataDirFlag: "/f/" + value, Here: "b",
 			Kubectl: command.Join([]string{"kubectl", "--context", value}), Status: command.Join([]string{"kubectl", "etcd", "status", "--context", value}),
 		}))

@@ -76,7 +76,7 @@ func TestNoYesBesideAnotherValue(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"prune --archive a --yes --keep-within 1y":    "prune --archive a --keep-within 366d",
-		"prune --archive a -y --keep-within 4weeks":   "prune --archive a --keep-within HOURS-OR-DAYS",
+		"prune --archive a -y --keep-within 4moons":   "prune --archive a --keep-within HOURS-OR-DAYS",
 		"prune --archive a --yes --max-size 2tons":    "prune --archive a --max-size SIZE",
 		"recover --archive a -y --to-time 25.12.2026": "recover --archive a --to-time TIME",
 		"revert configmap/c --yes --at 25.12.2026":    "revert configmap/c --at TIME",

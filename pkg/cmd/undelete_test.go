@@ -21,10 +21,10 @@ import (
 
 func TestUndeleteUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"undelete":                                          "requires at least 1 arg",
+		"undelete --yes":                                    "--yes needs to know what comes back",
 		"undelete shop":                                     `"shop" is not TYPE/NAME, such as namespace/shop`,
 		"undelete ns/":                                      "is not TYPE/NAME",
-		"undelete ns/a cm/b":                                "one type at a time",
+		"undelete --since 1m --at 2m":                       "--at can't be combined",
 		"undelete ns a /":                                   "is not TYPE/NAME",
 		"undelete ns -A":                                    "--all-namespaces needs --selector",
 		"undelete cm/a -l app=web":                          "name only their type",

@@ -17,7 +17,7 @@ import (
 
 // version is the k9s release whose schema and source are read. Building all of k9s would take half
 // an hour.
-const version = "github.com/derailed/k9s@v0.50.18"
+const version = "github.com/derailed/k9s@v0.50.16"
 
 const file = "../../plugins.yaml"
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -256,9 +256,9 @@ func ownMember(c discover.Cluster) string {
 // publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
 // exist in the pod. Both have already been parsed.
 func publicKeys(recipient string) (keys []string) {
-	content, err := os.ReadFile(recipient)
+	content, err := input.ReadLines(recipient)
 	if err != nil {
-		return []string{recipient}
+		return []string{string(input.Unquote([]byte(recipient)))}
 	}
 	for _, line := range strings.Split(string(content), "\n") {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {

@@ -118,7 +118,7 @@ func isShare(text string) error {
 }
 
 func isDuration(text string) error {
-	d, err := time.ParseDuration(text)
+	d, err := input.ParseDuration(text)
 	if err == nil && d < 0 {
 		err = fmt.Errorf("%q is less than 0", text)
 	}

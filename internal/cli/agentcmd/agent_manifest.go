@@ -81,7 +81,7 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if err := o.completeAgent(); err != nil || o.DryRun {
 		return err
 	}
-	_, err = o.WriterKeys(o.ArchiveFlags)
+	_, err = o.WriterKeys(o.ArchiveFlags, nil)
 	return err
 }
 

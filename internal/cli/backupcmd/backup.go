@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -167,7 +168,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
-	return o.print(report)
+	return o.print(report, o.NextAfterBackup(c, report.Path))
 }
 
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
@@ -281,7 +282,7 @@ func showBackupEvent(progress *render.Progress, e backup.Event) {
 }
 
 // print shows the report, on stderr if the snapshot goes to stdout.
-func (o *Options) print(report *backup.Report) error {
+func (o *Options) print(report *backup.Report, next command.Command) error {
 	if o.Format.Structured() {
 		return o.Format.Print(o.Out, render.Object{Kind: "Backup", Name: filepath.Base(report.Path), Value: report})
 	}
@@ -290,6 +291,6 @@ func (o *Options) print(report *backup.Report) error {
 		w = o.ErrOut
 	}
 	screen := o.ScreenOn(w)
-	viewBackup(screen, report)
+	viewBackup(screen, report, next)
 	return screen.Flush()
 }

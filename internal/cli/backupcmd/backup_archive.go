@@ -78,7 +78,7 @@ func (o *Options) completeArchive() (err error) {
 		return cli.Usagef("--follow adds a full backup every %s, so it needs a retention rule", o.Every).Hint(
 			"run this, or use --keep-all to delete nothing: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number))
 	}
-	o.Writer, err = o.WriterKeys(o.ArchiveFlags)
+	o.Writer, err = o.WriterKeys(o.ArchiveFlags, o.AskPassphrase)
 	return err
 }
 

@@ -3,14 +3,14 @@ package backupcmd
 import (
 	"fmt"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // viewBackup shows the result, what the file contains, and the command that restores it.
-func viewBackup(s *render.Screen, r *backup.Report) {
+func viewBackup(s *render.Screen, r *backup.Report, next command.Command) {
 	where := r.Path
 	if where == "" {
 		where = "standard output"
@@ -41,7 +41,7 @@ func viewBackup(s *render.Screen, r *backup.Report) {
 	}
 	if r.Path != "" {
 		s.Line()
-		s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.RestoreCommand(r.Path).String(), Tone: render.Strong})
+		s.Line(render.Cell{Text: "to restore it: "}, render.Cell{Text: next.String(), Tone: render.Strong})
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -84,15 +83,6 @@ func (f *keepFlags) Args() (list []string) {
 		list = append(list, "--keep-all")
 	}
 	return list
-}
-
-// parseDays is time.ParseDuration, and also reads days: "14d".
-func parseDays(text string) (time.Duration, error) {
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.ParseFloat(days, 64)
-		return time.Duration(n * 24 * float64(time.Hour)), err
-	}
-	return time.ParseDuration(text)
 }
 
 // errSigned keeps full backups from unverified writers from counting when old

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -25,7 +26,7 @@ const maxWithin = 100 * 366 * 24 * time.Hour
 // parseRestic reads a duration such as 1y5m7d2h, with m as the given length. Years have their greatest length, so that
 // nothing is deleted earlier than by restic.
 func parseRestic(text string, m time.Duration) (total time.Duration, ok bool) {
-	if text = strings.TrimSpace(text); !resticDuration.MatchString(text) {
+	if text = strings.Join(strings.Fields(text), ""); !resticDuration.MatchString(text) {
 		return 0, false
 	}
 	units := map[string]time.Duration{"y": 366 * 24 * time.Hour, "m": m, "d": 24 * time.Hour, "h": time.Hour}
@@ -72,7 +73,7 @@ func parseWithin(text string) (time.Duration, error) {
 			command.Textf("if you mean months: %s", with(months)),
 			command.Textf("if you mean minutes (the last day is always kept): %s", with(minutes)))
 	}
-	within, err := parseDays(text)
+	within, err := input.ParseDuration(text)
 	if err == nil {
 		return within, nil
 	}

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -10,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -20,6 +23,9 @@ import (
 
 const tailExample = `  # Show changes as they happen
   kubectl etcd tail --cacert ca.crt --cert client.crt --key client.key
+
+  # Begin with the deletions of the last two minutes, which etcd still remembers
+  kubectl etcd tail --from 2m --deletes
 
   # Which Deployments were deleted in the last two hours?
   kubectl etcd tail --archive archive --identity archive-key.txt --from -2h --deletes --resource deployments -n shop
@@ -52,11 +58,14 @@ type tailOptions struct {
 	deletes   bool
 	flush     time.Duration
 	scratch   string
+	prefix    string
 
 	spec        source.Spec
 	first, last source.Moment // of --from and --to
 	now         func() time.Time
 	lost        registry.Object // the deleted object for the hint at the end
+	prefixes    registry.Prefixes
+	unmatched   string // a key that no filter could match, because it names no object
 }
 
 // NewTailCommand builds "kubectl etcd tail".
@@ -78,11 +87,12 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.StringArrayVar(&o.Recipients, "recipient", nil, "with --into: encrypt with this public `KEY`; repeat it for several (or "+cli.RecipientEnv+")")
 	flags.BoolVar(&o.NoEncryption, "no-encryption", false, "with --into: store the changes unencrypted, including all Secrets")
 	flags.StringVar(&o.SignKey, "sign-key", "", "with --into: sign with this private key `FILE` (or "+cli.SignKeyEnv+")")
-	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision: 2h (two hours ago), 14:03, 2026-07-25T14:30:00Z")
-	flags.StringVar(&o.to, "to", "", "with --archive: end at this `TIME` or revision")
+	flags.StringVar(&o.from, "from", "", "start at this `TIME` or revision: 2h (two hours ago), 14:03, 2026-07-25T14:30:00Z")
+	flags.StringVar(&o.to, "to", "", "end at this `TIME` or revision")
 	flags.StringSliceVar(&o.resources, "resource", nil, "show only these `RESOURCES`, such as pods,certificates.cert-manager.io")
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "show only objects in this `NAMESPACE`")
 	flags.StringVar(&o.object, "name", "", "show only objects with this `NAME`, or pattern, such as web-*")
+	flags.StringVar(&o.prefix, "etcd-prefix", "", "show only the cluster with this key `PREFIX`, as in its API server's flag")
 	flags.BoolVar(&o.deletes, "deletes", false, "show only deletions")
 	flags.DurationVar(&o.flush, "flush", 10*time.Second, "with --into: `TIME` between uploads")
 	flags.StringVar(&o.scratch, "scratch-dir", "", "with --into: `DIR` for temporary files, which are encrypted (default the user's cache)")
@@ -93,10 +103,10 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *tailOptions) complete(args []string) (err error) {
-	if o.first, err = cli.MomentFlag("--from", o.from, o.now()); err != nil {
+	if o.first, err = o.MomentFlag("--from", o.from, o.now()); err != nil {
 		return err
 	}
-	if o.last, err = cli.MomentFlag("--to", o.to, o.now()); err != nil {
+	if o.last, err = o.MomentFlag("--to", o.to, o.now()); err != nil {
 		return err
 	}
 	etcd := o.Name
@@ -112,14 +122,19 @@ func (o *tailOptions) complete(args []string) (err error) {
 		return cli.AgainWithout(cli.Usagef("--archive and --into can't be combined: --archive reads old changes, --into stores new ones"), "--into")
 	case o.into != "" && (o.namespace != "" || o.object != "" || o.deletes || len(o.resources) > 0):
 		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out -n, --name, --resource and --deletes"), "--namespace", "--name", "--resource", "--deletes")
-	case !given && (o.from != "" || o.to != ""):
-		return cli.RunThis(cli.Usagef("--from and --to work only with --archive: add --archive LOCATION, or leave them out to see new changes"), rerun.Set("--archive", rerun.Location))
+	case o.into != "" && o.prefix != "":
+		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out --etcd-prefix"), "--etcd-prefix")
+	case o.into != "" && (o.from != "" || o.to != ""):
+		return cli.AgainWithout(cli.Usagef("--into goes on where the archive ends: leave out --from and --to"), "--from", "--to")
 	}
 	if err := o.LinesOnly("tail"); err != nil {
 		return err
 	}
 	if _, err := path.Match(o.object, ""); err != nil {
 		return cli.RunThis(cli.Usagef("--name %q is not a valid pattern", o.object), rerun.Set("--name", rerun.Pattern))
+	}
+	if o.prefix = input.KeyPrefix(o.prefix); o.prefix != "" {
+		o.prefixes = registry.Prefixes{o.prefix}
 	}
 	if given {
 		return nil
@@ -129,6 +144,7 @@ func (o *tailOptions) complete(args []string) (err error) {
 
 func (o *tailOptions) run(ctx context.Context) error {
 	defer o.hintUndelete()
+	defer o.noteUnmatched()
 	switch {
 	case o.into != "":
 		return o.capture(ctx)
@@ -138,16 +154,29 @@ func (o *tailOptions) run(ctx context.Context) error {
 	return o.live(ctx)
 }
 
+// noteUnmatched says if a filter has dropped changes of a cluster whose prefix was not known.
+func (o *tailOptions) noteUnmatched() {
+	_, knownLater := o.prefixes.Parse(o.unmatched)
+	if o.unmatched != "" && (knownLater || len(o.prefixes) == 0) {
+		o.Noticef("%s", command.Textf("note: keys such as %q were not matched; if they are Kubernetes' objects, name their prefix: %s",
+			o.unmatched, rerun.Set("--etcd-prefix", rerun.Prefix)).With(o.HintFlags))
+	}
+}
+
 // hintUndelete prints how to undo a deletion that was shown. It does so at the end, because a namespace or a CRD is
 // deleted after its contents.
 func (o *tailOptions) hintUndelete() {
-	if o.lost.Name == "" || o.Format.Structured() {
+	if o.lost.Name == "" || o.Format.Structured() || len(o.prefixes) > 1 { // undelete might choose another cluster
 		return
 	}
-	undo := cli.UndeleteCommand(o.lost)
+	var args []string
 	if o.spec.NamesArchive() {
-		undo = cli.UndeleteCommand(o.lost, cli.ArchiveArgs(o.spec.Archive)...)
+		args = cli.ArchiveArgs(o.spec.Archive)
 	}
+	if o.prefix != "" {
+		args = append(args, "--etcd-prefix", o.prefix)
+	}
+	undo := cli.UndeleteCommand(o.lost, args...)
 	o.Noticef("%s", command.Textf("hint: to bring back a deleted object, run for example: %s", undo).With(o.HintFlags))
 }
 
@@ -159,7 +188,7 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	b.ArchiveFlags, b.Follow, b.Flush, b.ScratchDir = o.ArchiveFlags, true, o.flush, o.scratch
 	b.SpoolBytes, b.Keep.All = 1<<30, true
 	var err error
-	if b.Writer, err = o.WriterKeys(o.ArchiveFlags); err != nil {
+	if b.Writer, err = o.WriterKeys(o.ArchiveFlags, o.AskPassphrase); err != nil {
 		return err
 	}
 	c, err := o.ConnectOne(ctx)
@@ -174,7 +203,7 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	return b.runArchive(ctx, c, sources)
 }
 
-// live shows new changes.
+// live shows the changes of the running etcd.
 func (o *tailOptions) live(ctx context.Context) error {
 	c, err := o.ConnectOne(ctx)
 	if err != nil {
@@ -191,14 +220,29 @@ func (o *tailOptions) live(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", cli.ErrLive, err)
 	}
-	o.Noticef("showing changes from revision %d on, until Ctrl-C", head+1)
-	o.Endless = true
-	return capture.Follow(ctx, capture.Point{Revision: head, Time: asked}, capture.Options{
+	if o.prefix == "" {
+		o.prefixes = facts.Prefixes(ctx, c, o.Timeout)
+	}
+	r, err := o.findReplay(ctx, c, head)
+	switch {
+	case err != nil || r.last > 0 && r.last <= r.after:
+		return err
+	case r.last == 0:
+		o.Noticef("showing changes from revision %d on, until Ctrl-C", r.after+1)
+		o.Endless = true
+	case r.last > head:
+		o.Noticef("showing changes until etcd has reached revision %d; it is at %d", r.last, head)
+	}
+	err = capture.Follow(ctx, capture.Point{Revision: r.after, Time: asked}, capture.Options{
 		Sources: sources, Timeout: o.Timeout, Logger: o.Log,
 		OnEvent: func(e capture.Event) {
 			if e.Lost != nil {
 				o.Noticef("connection lost (%v); trying another member", e.Lost)
 			}
 		},
-	}, o.print)
+	}, r.pass(o.print))
+	if errors.Is(err, errShown) {
+		return nil
+	}
+	return err
 }

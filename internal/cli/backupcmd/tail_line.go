@@ -47,6 +47,10 @@ func (o *tailOptions) print(record segment.Record) error {
 		if err != nil {
 			return err
 		}
+		if !strings.HasPrefix(line.Key, o.prefix) {
+			continue
+		}
+		o.name(&line)
 		if e.Tombstone {
 			o.rememberDeletion(line)
 		}
@@ -60,10 +64,22 @@ func (o *tailOptions) print(record segment.Record) error {
 	return nil
 }
 
+// name adds the object of a line's key.
+func (o *tailOptions) name(line *shown) {
+	o.prefixes.Learn(line.Key)
+	object, ok := o.prefixes.Parse(line.Key)
+	filters := len(o.resources) > 0 || o.namespace != "" || o.object != ""
+	if ok {
+		line.Resource, line.Namespace, line.Name = object.ResourceName(), object.Namespace, object.Name
+	} else if filters && o.unmatched == "" && o.prefix == "" && strings.Count(line.Key, "/") > 2 {
+		o.unmatched = line.Key
+	}
+}
+
 // rememberDeletion keeps the last deletion of the highest rank. The namespace of that object counts even if it is not
 // shown, because the object can't come back without it.
 func (o *tailOptions) rememberDeletion(line shown) {
-	object, _ := registry.ParseKey([]byte(line.Key))
+	object, _ := o.prefixes.Parse(line.Key)
 	itsNamespace := object == registry.Object{Resource: "namespaces", Name: o.lost.Namespace}
 	if itsNamespace || o.wants(line) && cli.DeletionRank(object) >= max(1, cli.DeletionRank(o.lost)) {
 		o.lost = object
@@ -90,9 +106,6 @@ func newShown(c segment.Change, e segment.Event) (shown, error) {
 	}
 	if !utf8.Valid(kv.Key) {
 		line.KeyBase64 = kv.Key
-	}
-	if object, ok := registry.ParseKey(kv.Key); ok {
-		line.Resource, line.Namespace, line.Name = object.ResourceName(), object.Namespace, object.Name
 	}
 	return line, nil
 }
@@ -123,13 +136,16 @@ func (o *tailOptions) write(line shown) error {
 		return err
 	}
 	object := line.Key
-	if line.Resource != "" {
+	if line.Resource != "" && len(o.prefixes) < 2 { // or only the key shows whose object it is
 		object = line.Resource + " " + strings.TrimPrefix(line.Namespace+"/"+line.Name, "/")
 	}
-	screen := o.Screen()
+	screen, when := o.Screen(), views.TimeText(line.Time)
+	if line.Time.IsZero() {
+		when = fmt.Sprintf("%-24s", "time not recorded")
+	}
 	tone := map[string]render.Tone{"delete": render.Bad, "create": render.Good}[line.Verb]
 	screen.Say(4,
-		render.Cell{Text: fmt.Sprintf("%s  %10d  ", views.TimeText(line.Time), line.Revision), Tone: render.Dim},
+		render.Cell{Text: fmt.Sprintf("%s  %10d  ", when, line.Revision), Tone: render.Dim},
 		render.Cell{Text: fmt.Sprintf("%-6s  ", line.Verb), Tone: tone},
 		render.Cell{Text: object},
 		render.Cell{Text: fmt.Sprintf("  before: %d", line.Before), Tone: render.Dim},

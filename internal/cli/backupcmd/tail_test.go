@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -57,5 +58,26 @@ func TestTailReadsTheNamedEtcd(t *testing.T) {
 	o.Location = "backups"
 	if err := o.complete([]string{"events"}); err != nil || o.spec.Archive.Etcd != "events" {
 		t.Errorf("it reads etcd %q: %v", o.spec.Archive.Etcd, err)
+	}
+}
+
+// The first deletion comes before any key that shows the prefix.
+func TestTailWithAnotherPrefix(t *testing.T) {
+	for prefix, want := range map[string]int{"": 1, "a/b": 2} {
+		s, out, errOut := clitest.NewSession(nil)
+		o := &tailOptions{Target: cli.NewTarget(s), ArchiveFlags: cli.ArchiveFlags{Location: "archive"}, namespace: "shop", prefix: prefix, now: time.Now}
+		if err := errors.Join(s.Complete(), o.complete(nil)); err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range []string{"pods/shop/early", "masterleases/10.0.0.1", "pods/shop/late", "pods/other/late"} {
+			record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("/a/b/" + key)})
+			if err := errors.Join(err, o.print(segment.Change{Events: []segment.Event{{Tombstone: true, Record: record}}})); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o.noteUnmatched()
+		if strings.Count(out.String(), "pods shop/") != want || strings.Contains(errOut.String(), "--etcd-prefix KEY-PREFIX") != (prefix == "") {
+			t.Errorf("prefix %q:\n%s%s", prefix, out, errOut)
+		}
 	}
 }

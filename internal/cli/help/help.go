@@ -43,8 +43,9 @@ var lessUsed = []string{
 	"abort-at-quota", "agent-name", "agent-namespace", "archive-etcd", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
-	"override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
+	"overrule", "override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
+	"etcd-prefix", "from-wal-dir", "skip-hash-check",
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.

@@ -158,6 +158,8 @@ func memberRole(s *render.Screen, m etcd.MemberView) render.Cell {
 	switch {
 	case st == nil && m.Member != nil && m.Member.Name == "":
 		return s.State("unstarted", render.Dim)
+	case m.NotAsked:
+		return s.State("not asked", render.Dim)
 	case st == nil:
 		return s.State("no answer", render.Bad)
 	case st.Leader == 0:

@@ -13,39 +13,34 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
-const tuneExample = `  # Are the timeouts right for this network and these disks?
+const tuneExample = `  # Are the timeouts right for this network and these disks? What should be set?
   kubectl etcd tune
-
-  # What to set, flag by flag, and in which order to restart the members
   kubectl etcd tune --suggest
+
+  # Set the suggested values on all members of a kubeadm cluster, or your own; show the plan only
+  kubectl etcd tune --apply --dry-run
+  kubectl etcd tune --apply --set quota-backend-bytes=8GiB --dry-run
+
+  # Print the suggested changes, to make them yourself
   kubectl etcd tune --suggest -o patch
 
   # Plan five members across a continent
-  kubectl etcd tune --simulate rtt=130ms,fsync=8ms,members=5
-
-  # Show every flag with its default and the source of each rule
-  kubectl etcd tune --simulate rtt=2ms,fsync=6ms,members=3 -o wide`
+  kubectl etcd tune --simulate rtt=130ms,fsync=8ms,members=5`
 
 const tuneLong = `Measures network round trips and disks, and recommends heartbeat-interval and election-timeout.
 
-It changes nothing. With --suggest it checks every flag of etcd: the current value on each member, the
-recommended value and the reason, how long a write takes with 1, 3, 5 and 7 members, and the order of
-restarts.
+--suggest checks every flag of etcd, and says what to set and why. -o wide adds the flags that are fine,
+the disks, and how long a write takes with 1, 3, 5 and 7 members.
 
-With --relay, and with --on-node, round trips between all members are measured with TCP connections.
-With a client certificate only, they are estimated from read requests through the leader. Without one,
-only etcd's own long-term averages are available, and those are usually too high. Disk latency comes
-from the members' metrics during --sample.
+To measure every pair of members, it asks to start a temporary pod on each control plane node. Without
+these pods, it estimates the leader's round trips from reads, and names what it could not measure.
 
---simulate needs no cluster: rtt is the longest round trip between two members, fsync the p99 of the
-slowest disk (optional), members the number of voters (default 3).
-
---for-version 3.8 lists the flags that are removed in that version.
+--apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.
+A member that doesn't come back gets its old manifest. If it is interrupted, run it again.
 
 In -o json durations are seconds; etcd's flags use milliseconds.`
 
@@ -56,6 +51,8 @@ type tuneOptions struct {
 	suggest    bool
 	sample     time.Duration
 	forVersion string
+	yes        bool
+	applyFlags
 
 	version *tune.Minor // forVersion, parsed
 }
@@ -68,6 +65,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 		Long: tuneLong, Example: tuneExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "patch"},
 		RunE: func(c *cobra.Command, args []string) error {
+			o.waitGiven = c.Flags().Changed("give-up-after")
 			if err := o.complete(args); err != nil {
 				return err
 			}
@@ -76,9 +74,11 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.BoolVar(&o.suggest, "suggest", false, "check every flag, and recommend values")
-	flags.DurationVar(&o.sample, "sample", 10*time.Second, "`TIME` to measure the disks; 0 to use only the members' existing metrics")
+	flags.DurationVar(&o.sample, "sample", 5*time.Second, "`TIME` to measure the disks; 0 to leave them out")
 	flags.StringVar(&o.forVersion, "for-version", "", "list the flags that this `VERSION` of etcd no longer has, such as 3.8")
 	flags.StringVar(&o.simulate, "simulate", "", "calculate without a cluster: `rtt=TIME,fsync=TIME,members=N`")
+	o.addApplyFlags(flags)
+	cli.AddYes(flags, &o.yes)
 	o.AddFlags(flags)
 	return c
 }
@@ -100,7 +100,7 @@ func (o *tuneOptions) complete(args []string) error {
 	if o.simulate != "" && (o.Name != "" || len(o.Endpoints) > 0 || o.OnNode || o.forVersion != "") {
 		return cli.AgainWithout(cli.Usagef("--simulate doesn't use a cluster: leave out --for-version and the flags that choose a cluster"), "--for-version", "--endpoints", "--etcd", "--on-node", o.Name)
 	}
-	return nil
+	return o.completeApply()
 }
 
 func (o *tuneOptions) run(ctx context.Context) (err error) {
@@ -112,7 +112,16 @@ func (o *tuneOptions) run(ctx context.Context) (err error) {
 		o.suggest = true
 		return o.print([]tuneReport{newSimulatedReport(sim)})
 	}
-	reached, err := o.Connect(ctx)
+	if o.apply {
+		return o.runApply(ctx)
+	}
+	return o.advise(ctx, o.yes, o.print)
+}
+
+// advise measures the clusters, and calls show before it waits for its temporary pods to end. allowed means that the user
+// has agreed to these.
+func (o *tuneOptions) advise(ctx context.Context, allowed bool, show func([]tuneReport) error) (err error) {
+	reached, withoutPods, err := o.ConnectToMeasure(ctx, allowed)
 	if err != nil {
 		return err
 	}
@@ -123,31 +132,27 @@ func (o *tuneOptions) run(ctx context.Context) (err error) {
 	reports := make([]tuneReport, len(reached))
 	for i, c := range reached { // one after the other, because parallel reads would slow each other
 		reports[i] = o.measure(ctx, c)
+		reports[i].needsPods = withoutPods && c.Transport != connect.Relay
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	for i, c := range reached {
-		if err := c.Refused(ctx); err != nil && !reports[i].measured() {
-			return err
+		if !reports[i].measured() {
+			if err := errors.Join(c.Refused(ctx), c.Obstacle(ctx, o.Timeout)); err != nil {
+				return err
+			}
 		}
 	}
-	return o.print(reports)
+	return show(reports)
 }
 
-// readTime is enough for 40 reads through a follower that is 300 ms away: each takes two round trips.
-const readTime = time.Minute
-
-// measure collects the same facts as health, and nothing else.
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
-	collected := health.Collect(ctx, health.Sources{
-		Members: facts.Members(c), Timeout: o.Timeout, ReadTime: readTime, Sample: o.sample, Now: time.Now,
-		Archive: func(context.Context) health.Fact[health.Archive] { return health.Unknown[health.Archive]("not asked") },
-	})
-	found := facts.Tune(ctx, c, collected, o.Timeout, o.Log)
+	found, collected := facts.Tune(ctx, c, o.sample, o.Timeout, o.Log)
 	report := newTuneReport(found)
 	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &found
-	report.Notes = slices.Concat(unlistedSilence(collected), report.Notes)
+	report.silent, report.canApply = unlistedSilence(collected), c.Kubernetes != nil && canApply(c.Cluster) == nil
+	report.Notes = slices.Concat(report.silent, report.Notes)
 	if o.version != nil {
 		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
@@ -187,6 +192,10 @@ type tuneReport struct {
 	tune.Advice
 	KubeadmPatch    string            `json:"kubeadmPatch,omitempty"`
 	ManifestPatches map[string]string `json:"manifestPatches,omitempty"` // by member
+
+	silent    []string // the notes on endpoints that don't answer
+	needsPods bool     // temporary pods would measure more
+	canApply  bool
 }
 
 // memberRemovals are the flags of one member that a version does not have.
@@ -234,7 +243,7 @@ func (o *tuneOptions) print(reports []tuneReport) error {
 		if i > 0 {
 			screen.Line()
 		}
-		viewTune(screen, r, o.suggest || screen.Wide, o.HintFlags)
+		viewTune(screen, r, o.suggest, o.HintFlags)
 	}
 	return screen.Flush()
 }

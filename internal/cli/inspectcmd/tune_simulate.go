@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
@@ -66,7 +67,7 @@ func (s *simulation) set(key, value string) (err error) {
 const maxLatency = time.Minute
 
 func parseLatency(key, value string) (time.Duration, error) {
-	d, err := time.ParseDuration(value)
+	d, err := input.ParseDuration(value)
 	if err != nil {
 		return 0, fmt.Errorf("%s=%s is not a duration such as 8ms or 1.5s", key, value)
 	}

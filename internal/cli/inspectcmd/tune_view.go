@@ -3,12 +3,14 @@ package inspectcmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
@@ -27,54 +29,87 @@ var tuneColumns = []render.Column{
 
 var writeColumns = []render.Column{{Title: "MEMBERS", Right: true}, {Title: "CAN LOSE", Right: true}, {Title: "A WRITE TAKES", Right: true}, {Title: "NOTE", Below: true}}
 
-// rttColumns are the columns of viewRTTs.
+// rttColumns are the columns of viewRoundTrips.
 var rttColumns = []render.Column{
 	{Title: "FROM"}, {Title: "TO"}, {Title: "P50", Right: true}, {Title: "P99", Right: true}, {Title: "SAMPLES", Right: true}, {Title: "METHOD"}, {Title: "CONFIDENCE", Below: true},
 }
 
 var diskColumns = []render.Column{{Title: "MEMBER"}, {Title: "NODE"}, {Title: "ROLE"}, {Title: "FSYNC P99", Right: true}, {Title: "COMMIT P99", Right: true}, {Title: "WHY NOT", Below: true}}
 
-// viewTune shows the summary and the measurements; with suggest also the settings, the time of a write, and
-// how to apply them; and finally the notes.
+// viewTune shows the verdict and the measurements; with suggest, what to set instead of the disks. The rest is for -o wide.
 func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags) {
-	level := s.State(string(r.Level), adviceTone(r.Level))
-	s.Say(2, level, render.Cell{Text: ": " + r.Summary, Tone: render.Strong})
+	viewAdvice(s, r)
+	if e := r.Effects; e != nil && s.Wide {
+		s.Item(effectsText(*r.Timing, *e), render.Plain)
+	}
+	viewRemoved(s, r)
+	var unjudged []string
+	if suggest || s.Wide {
+		s.Line()
+		unjudged = viewItems(s, r.Items)
+	}
+	if r.Facts != nil {
+		viewRoundTrips(s, r.Facts.RTTs)
+		if !suggest || s.Wide {
+			viewDisks(s, r.Facts.Members)
+		}
+	}
+	if r.Simulated != nil || s.Wide {
+		s.Line()
+		viewWrites(s, r.Writes)
+	}
+	if s.Wide {
+		viewRestarts(s, r.Steps, flags)
+		if r.KubeadmPatch != "" {
+			s.Line()
+			s.Line(render.Cell{Text: "the suggested values, for kubeadm:", Tone: render.Strong})
+			viewLines(s, "  ", r.KubeadmPatch)
+		}
+	}
+	s.Line()
+	if len(unjudged) > 0 {
+		s.Text(0, "note: could not be judged (-o wide shows why): "+strings.Join(unjudged, ", "), render.Dim)
+	}
+	viewUnmeasured(s, r, flags)
+	viewNext(s, r, suggest || s.Wide, flags)
+}
+
+func viewAdvice(s *render.Screen, r tuneReport) {
+	s.Say(2, s.State(string(r.Level), adviceTone(r.Level)), render.Cell{Text: ": " + r.Summary, Tone: render.Strong})
 	if sim := r.Simulated; sim != nil {
-		s.Item(fmt.Sprintf("simulated: %d members as kubeadm starts them with etcd %s, round trip %s, fsync %s", sim.Members, sim.Version, render.Duration(sim.RTT), factText(sim.Fsync)), render.Plain)
+		s.Item(fmt.Sprintf("simulated: %d members of etcd %s, round trip %s, fsync %s", sim.Members, sim.Version, render.Duration(sim.RTT), factText(sim.Fsync)), render.Plain)
 	}
 	for _, reason := range r.Reasons {
 		s.Item(reason, render.Plain)
 	}
-	if e := r.Effects; e != nil {
-		s.Item(effectsText(*r.Timing, *e), render.Plain)
+}
+
+// viewUnmeasured shows the notes on what is missing; with -o wide, all notes.
+func viewUnmeasured(s *render.Screen, r tuneReport, flags command.Flags) {
+	for _, note := range r.Notes {
+		if s.Wide || strings.HasPrefix(note, "not measured: ") || slices.Contains(r.silent, note) {
+			s.Text(0, "note: "+note, render.Dim)
+		}
 	}
-	viewRemoved(s, r)
-	if r.Facts != nil {
-		viewMeasured(s, *r.Facts)
-	}
-	notes := []string{"what to set, flag by flag: --suggest; every method's round trips: -o wide"}
-	if suggest {
-		notes = viewSuggestions(s, r, flags)
-	}
-	s.Line()
-	for _, note := range append(notes, r.Notes...) {
-		s.Text(0, "note: "+note, render.Dim)
+	if r.needsPods {
+		s.Line(render.Cell{Text: "to measure every pair, allow temporary pods: " + rerun.Add("--yes").With(flags)})
 	}
 }
 
-// viewSuggestions returns the columns that didn't fit.
-func viewSuggestions(s *render.Screen, r tuneReport, flags command.Flags) []string {
-	s.Line()
-	left := viewItems(s, r.Items)
-	s.Line()
-	viewWrites(s, r.Writes)
-	viewRestarts(s, r.Steps, flags)
-	if r.KubeadmPatch != "" {
-		s.Line()
-		s.Line(render.Cell{Text: "what is suggested, for kubeadm:", Tone: render.Strong})
-		viewLines(s, "  ", r.KubeadmPatch)
+func viewNext(s *render.Screen, r tuneReport, suggested bool, flags command.Flags) {
+	switch {
+	case !suggested:
+		s.Text(0, "note: what to set, flag by flag: --suggest; all details: -o wide", render.Dim)
+	case len(r.Changes()) == 0 && r.Level == tune.LevelKeep:
+		s.Line(render.Cell{Text: "the settings fit; there is nothing to change"})
+	case len(r.Changes()) == 0:
+		s.Line(render.Cell{Text: "no value is suggested"})
+	case r.Timing == nil && r.needsPods: // --apply would measure, and set more than is shown
+	case r.canApply:
+		s.Line(render.Cell{Text: "to set these values: "}, render.Cell{Text: command.New(command.Kubernetes, "tune", "--apply").With(flags), Tone: render.Strong})
+	default:
+		s.Text(0, "note: the changes to make, and the order of the restarts: -o patch", render.Dim)
 	}
-	return leftOutNotes(left)
 }
 
 func viewLines(s *render.Screen, indent, text string) {
@@ -102,19 +137,17 @@ func viewRemoved(s *render.Screen, r tuneReport) {
 	}
 }
 
-// viewMeasured shows the round trip times between the members, and the speed of their disks.
-func viewMeasured(s *render.Screen, f tune.Facts) {
-	if len(f.RTTs) == 0 && len(f.Members) == 0 {
-		return
-	}
-	s.Line()
+// viewRoundTrips shows the slower direction of each pair; with -o wide, every measurement.
+func viewRoundTrips(s *render.Screen, shown []tune.RTT) {
 	pairs := render.Table{Columns: rttColumns}
-	shown := f.RTTs
 	if !s.Wide {
-		shown = tune.Best(shown)
+		shown = slowerDirections(tune.Best(shown))
 	}
 	for _, r := range shown {
-		method, confidence := string(r.Method), r.Confidence+r.P50.Missing
+		method, confidence := string(r.Method), r.Confidence
+		if s.Wide { // otherwise a note has the reason
+			confidence += r.P50.Missing
+		}
 		if s.TTY && confidence != "" && !strings.Contains(confidence, " ") { // "±700µs" needs no line of its own
 			method, confidence = method+" "+confidence, ""
 		}
@@ -122,11 +155,31 @@ func viewMeasured(s *render.Screen, f tune.Facts) {
 		pairs.Rows = append(pairs.Rows, row)
 	}
 	if len(pairs.Rows) > 0 {
-		s.Table(pairs)
 		s.Line()
+		s.Table(pairs)
 	}
+}
+
+func slowerDirections(all []tune.RTT) (kept []tune.RTT) {
+	for _, r := range all {
+		back := slices.IndexFunc(kept, func(k tune.RTT) bool { return k.From == r.To && k.To == r.From })
+		if back < 0 {
+			kept = append(kept, r)
+		} else if *r.P50.Value > *kept[back].P50.Value { // Best returns two directions only if both are known
+			r.From, r.To = r.To, r.From // so that a pair keeps its place from run to run
+			kept[back] = r
+		}
+	}
+	return kept
+}
+
+func viewDisks(s *render.Screen, members []tune.Member) {
+	if len(members) == 0 {
+		return
+	}
+	s.Line()
 	disks := render.Table{Columns: diskColumns}
-	for _, m := range f.Members {
+	for _, m := range members {
 		role := map[bool]string{true: "leader", false: "follower"}[m.Leader]
 		if m.Learner {
 			role = "learner"
@@ -156,30 +209,20 @@ func effectsText(t tune.Timing, e tune.Effects) string {
 }
 
 // viewItems shows the settings to change, and always heartbeat-interval and election-timeout; with -o wide it
-// shows all. It returns the flags that it left out, by level.
-func viewItems(s *render.Screen, items []tune.Item) (left map[tune.Level][]string) {
+// shows all. It returns the flags that it left out because they could not be judged.
+func viewItems(s *render.Screen, items []tune.Item) (unjudged []string) {
 	table := render.Table{Columns: tuneColumns}
-	left = map[tune.Level][]string{}
 	for _, item := range items {
 		timing := item.Flag == "heartbeat-interval" || item.Flag == "election-timeout"
-		if quiet := item.Level == tune.LevelKeep || item.Level == tune.LevelUnknown; quiet && !timing && !s.Wide {
-			left[item.Level] = append(left[item.Level], item.Flag)
-			continue
+		switch {
+		case timing, s.Wide, item.Level != tune.LevelKeep && item.Level != tune.LevelUnknown:
+			table.Rows = append(table.Rows, itemRow(s, item))
+		case item.Level == tune.LevelUnknown:
+			unjudged = append(unjudged, item.Flag)
 		}
-		table.Rows = append(table.Rows, itemRow(s, item))
 	}
 	s.Table(table)
-	return left
-}
-
-func leftOutNotes(left map[tune.Level][]string) (notes []string) {
-	if unknown := left[tune.LevelUnknown]; len(unknown) > 0 {
-		notes = append(notes, "could not be judged (-o wide shows why): "+strings.Join(unknown, ", "))
-	}
-	if kept := len(left[tune.LevelKeep]); kept > 0 {
-		notes = append(notes, fmt.Sprintf("%d more flags are fine; -o wide lists them", kept))
-	}
-	return notes
+	return unjudged
 }
 
 // itemRow returns a cell for each of tuneColumns.
@@ -260,7 +303,7 @@ func viewRestarts(s *render.Screen, steps []tune.Step, flags command.Flags) {
 	for _, line := range restartLines(steps) {
 		s.Item(line, render.Plain)
 	}
-	s.Text(0, "note: the leader is last; who that is may change with each restart: "+render.Whole(cli.SeeStatus.With(flags)), render.Dim)
+	s.Text(0, "note: the leader is last, and may change with each restart: "+render.Whole(cli.SeeStatus.With(flags)), render.Dim)
 }
 
 // restartLines returns one line for all members that get the same settings in the same pass.

@@ -93,17 +93,20 @@ func newAlarmListCommand(s *cli.Session) *cobra.Command {
 func (o *alarmListOptions) run(ctx context.Context) error {
 	list, unknown := render.List{Kind: "ClusterAlarmsList"}, false
 	var all []clusterAlarms
+	var obstacle error
 	err := o.ObserveEach(ctx, func(c *connect.Cluster, overview etcd.Overview) {
 		alarms := listAlarms(overview)
 		for i, alarm := range alarms.Alarms {
 			alarms.Alarms[i].Means = alarm.Means.With(o.HintFlagsFor(c.Cluster))
 		}
 		alarms.Cluster, alarms.Namespace = c.Name, c.Namespace
-		unknown = unknown || alarms.Unknown != ""
+		if alarms.Unknown != "" {
+			unknown, obstacle = true, c.Obstacle(ctx, o.Timeout)
+		}
 		all = append(all, alarms)
 		list.Items = append(list.Items, render.Object{Kind: "ClusterAlarms", Name: alarms.Cluster, Value: alarms})
 	})
-	if err != nil {
+	if err := cmp.Or(err, obstacle); err != nil {
 		return err
 	}
 	if err := o.print(all, list); err != nil {

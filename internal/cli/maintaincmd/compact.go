@@ -142,7 +142,7 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
 	client := c.Reader(ctx, o.Timeout)
 	if client == nil {
-		return done, errors.Join(ctx.Err(), c.Refused(ctx), silentError(overview))
+		return done, cli.Unread(ctx, c, o.Timeout)
 	}
 	found, err := facts.Compact{Cluster: c, Client: client, Keep: o.keep, Now: o.now}.Collect(ctx, overview)
 	if err != nil {
@@ -154,17 +154,6 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	}
 	done.Kubernetes, done.Plan = found.Kubernetes, maintain.PlanCompact(found, revision, o.physical)
 	return done, nil
-}
-
-// silentError returns why no member answers.
-func silentError(overview etcd.Overview) error {
-	errs := []error{cli.ErrNoVoter}
-	for _, m := range overview.Members {
-		if m.Err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", m.Name, m.Err))
-		}
-	}
-	return errors.Join(errs...)
 }
 
 func (o *compactOptions) print(done compaction) error {

@@ -99,6 +99,7 @@ func planned(text string, plan func(etcd.Overview, etcd.MemberView) maintain.Mem
 // change plans, shows the plan, asks for confirmation, and runs it. next adds the
 // steps that follow.
 func (o *memberChange) change(ctx context.Context, refusal string, plan planMembers, next func(*connect.Cluster, *membership)) (err error) {
+	o.AskOthers = true // the plan depends on every member
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", func(owner discover.Owner) string { return owner.Advice })
 	if err != nil {
 		return err
@@ -282,10 +283,10 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 		return
 	}
 	layout := layoutFor(c.Cluster, added.PeerURLs)
-	if layout == nil || logsApart(c.Cluster) {
+	if layout == nil || layout.LogDir == "" && facts.LogsApart(c.Cluster) {
 		return
 	}
-	j.Layout = maintain.Layout{Manifest: layout.Manifest, DataDir: layout.DataDir, DataDirFlag: layout.DataDirFlag}
+	j.Layout = maintain.Layout{Manifest: layout.Manifest, DataDir: layout.DataDir, DataDirFlag: layout.DataDirFlag, LogDir: layout.LogDir}
 	done.Next = j.NodeSteps()
 	if c.Distro == "kubeadm" && c.Name == "main" {
 		done.Machine = kubeadmJoin()
@@ -305,12 +306,6 @@ func layoutFor(c discover.Cluster, peers []string) *restore.StepOptions {
 		own = c
 	}
 	return facts.Layout(own)
-}
-
-// logsApart reports whether a member's write-ahead log is outside its data directory. It would have to be moved,
-// too.
-func logsApart(c discover.Cluster) bool {
-	return slices.ContainsFunc(c.Pods, func(p discover.Pod) bool { return p.Settings["wal-dir"].Value != "" })
 }
 
 // kubeadmJoin returns the commands that add a machine to the control plane.

@@ -76,6 +76,10 @@ func memberState(s *render.Screen, m etcd.MemberView) render.Cell {
 		return s.State("not in the member list", render.Warn)
 	case m.Member.Name == "":
 		return s.State("never started", render.Warn)
+	case m.NotAsked:
+		return s.State("not asked", render.Dim)
+	case m.Agreement != etcd.Agrees:
+		return s.State("other data", render.Bad)
 	case m.Healthy, m.Member.Learner && m.Status != nil && m.Error == "":
 		return s.State("healthy", render.Good)
 	case m.Status == nil:

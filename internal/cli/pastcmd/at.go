@@ -45,6 +45,7 @@ etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reache
 type atOptions struct {
 	cli.Target
 	cli.ArchiveFlags
+	tenant
 	serve     bool
 	file      string
 	namespace string
@@ -71,6 +72,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
 	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
 	c.Flags().StringVar(&o.file, "from-file", "", "snapshot `FILE` to read; a time after it means its end")
+	o.addPrefix(c.Flags())
 	o.AddReader(c.Flags())
 	o.AddScratch(c.Flags())
 	o.AddFlags(c.Flags())
@@ -97,6 +99,7 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	}
 	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
 	o.spec.Path = o.file
+	o.chooseIn(&o.spec, o.Session)
 	return o.Complete(nil)
 }
 
@@ -173,8 +176,8 @@ func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 	if err != nil {
 		return err
 	}
-	if prefix := facts.KeyPrefix(c); prefix != "" {
-		o.spec.Prefix = prefix + "/"
+	if prefix := facts.KeyPrefix(c); prefix != "" && o.spec.Prefix == "" {
+		o.spec.Prefix = strings.TrimSuffix(prefix, "/") + "/"
 	}
 	o.AddEtcd(&o.spec, c, live)
 	return nil

@@ -50,7 +50,7 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 			if err := o.complete(args); err != nil {
 				return err
 			}
-			if o.moment, err = cli.EarlierFlag("--from", o.from, o.now()); err != nil {
+			if o.moment, err = o.EarlierFlag("--from", o.from, o.now()); err != nil {
 				return err
 			}
 			return o.run(c.Context())
@@ -129,6 +129,9 @@ func viewHistory(s *render.Screen, found objectHistory) {
 		}
 		if edit.Encrypted {
 			line += " (its value is encrypted)"
+		}
+		if edit.Unreadable {
+			line += " (its value can't be read)"
 		}
 		s.Line(render.Cell{Text: when, Tone: render.Dim}, render.Cell{Text: line})
 		for _, field := range edit.Fields {

@@ -1,10 +1,10 @@
 package pastcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -16,11 +16,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -34,6 +36,7 @@ type objectOptions struct {
 	at         string
 	file       string
 	decryption
+	tenant
 
 	object schema.GroupResource
 	named  string // empty for several objects of the type, for example with "undelete -l"
@@ -52,6 +55,7 @@ func (o *objectOptions) addObject(flags *pflag.FlagSet, at string) {
 	flags.StringVar(&o.at, "at", "", at)
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the earlier state from")
 	o.addDecryption(flags)
+	o.addPrefix(flags)
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
@@ -71,7 +75,7 @@ func (d *decryption) readKeys() error {
 	if d.config == "" {
 		return nil
 	}
-	content, err := os.ReadFile(d.config)
+	content, err := input.ReadText(d.config)
 	if err != nil {
 		return fmt.Errorf("read encryption keys: %w", err)
 	}
@@ -100,7 +104,7 @@ func (o *objectOptions) completeType(kind string) error {
 		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	}
 	var err error
-	if o.moment, err = cli.EarlierFlag("--at", o.at, o.now()); err != nil {
+	if o.moment, err = o.EarlierFlag("--at", o.at, o.now()); err != nil {
 		return err
 	}
 	o.object = schema.ParseGroupResource(kind)
@@ -112,55 +116,37 @@ func (o *objectOptions) completeType(kind string) error {
 	}
 	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
 	o.spec.Path, o.spec.Keys = o.file, o.keys
+	o.chooseIn(&o.spec, o.Session)
 	return nil
 }
 
-// always lists the types that can be resolved without asking the API server.
-var always = map[string]schema.GroupResource{
-	"ns": {Resource: "namespaces"}, "namespace": {Resource: "namespaces"}, "namespaces": {Resource: "namespaces"},
-	"crd":                       {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
-	"crds":                      {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
-	"customresourcedefinition":  {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
-	"customresourcedefinitions": {Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions"},
+// prefixOf returns the prefix of the keys of the user's cluster.
+func (o *objectOptions) prefixOf(ctx context.Context, cluster *connect.Cluster) (string, error) {
+	if prefix := cmp.Or(o.spec.Prefix, facts.KeyPrefix(cluster)); prefix != "" {
+		return strings.TrimSuffix(prefix, "/") + "/", nil
+	}
+	client, err := readerOf(ctx, &o.Target, cluster)
+	if err != nil {
+		return "", err
+	}
+	return o.spec.PrefixIn(ctx, client)
 }
 
 // resolve returns the target for the TYPE/NAME that the user gave.
 func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (undelete.Target, error) {
-	prefix := facts.KeyPrefix(cluster)
-	if prefix == "" {
-		client, err := readerOf(ctx, &o.Target, cluster)
-		if err != nil {
-			return undelete.Target{}, err
-		}
-		if prefix, err = past.FindPrefix(ctx, client); err != nil {
-			return undelete.Target{}, err
-		}
-	}
-	if known, ok := always[o.object.Resource]; ok && (o.object.Group == "" || o.object.Group == known.Group) {
-		return undelete.NewTarget(prefix, known.Group, registry.Object{Resource: known.Resource, Name: o.named}), nil
-	}
-	mapper, err := o.Kube.ToRESTMapper()
+	prefix, err := o.prefixOf(ctx, cluster)
 	if err != nil {
-		return undelete.Target{}, fmt.Errorf("ask for the API's resources: %w", err)
+		return undelete.Target{}, err
 	}
-	resource, err := mapper.ResourceFor(o.object.WithVersion(""))
-	if meta.IsNoMatchError(err) {
-		return undelete.Target{}, cli.WithHint(fmt.Errorf("the API server has no resource type %q", o.object),
-			"find the right name: kubectl api-resources; if its CustomResourceDefinition was deleted, bring that back first: %s", command.New(command.Cluster, "undelete", "crd/NAME"))
+	if o.object.Empty() {
+		return undelete.Several(prefix, nil), nil
 	}
+	resource, namespaced, err := o.resourceOf(ctx, o.object)
 	if err != nil {
-		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
-	}
-	kind, err := mapper.KindFor(resource)
-	if err != nil {
-		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
-	}
-	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
-	if err != nil {
-		return undelete.Target{}, fmt.Errorf("find resource type %s: %w", o.object, err)
+		return undelete.Target{}, err
 	}
 	object := registry.Object{Resource: resource.Resource, Name: o.named}
-	if mapping.Scope.Name() == meta.RESTScopeNameNamespace && !o.everywhere {
+	if namespaced && !o.everywhere {
 		if object.Namespace = o.namespace; object.Namespace == "" {
 			if object.Namespace, _, err = o.Kube.ToRawKubeConfigLoader().Namespace(); err != nil {
 				return undelete.Target{}, fmt.Errorf("read the context's namespace: %w", err)
@@ -168,6 +154,40 @@ func (o *objectOptions) resolve(ctx context.Context, cluster *connect.Cluster) (
 		}
 	}
 	return undelete.NewTarget(prefix, resource.Group, object), nil
+}
+
+// resourceOf returns the type that the user means. Only for one that is not built in, it needs the API server.
+func (o *objectOptions) resourceOf(ctx context.Context, name schema.GroupResource) (_ schema.GroupResource, namespaced bool, err error) {
+	if resource, namespaced, found := serve.Builtin(name); found {
+		return resource, namespaced, nil
+	}
+	if _, err := o.RESTConfig(); err != nil {
+		return name, false, fmt.Errorf("%s is not a built-in type, so the API server has to be asked: %w", name, err)
+	}
+	mapper, err := o.Kube.ToRESTMapper()
+	if err != nil {
+		return name, false, fmt.Errorf("ask for the API's resources: %w", err)
+	}
+	resource, err := mapper.ResourceFor(name.WithVersion(""))
+	if meta.IsNoMatchError(err) {
+		return name, false, cli.WithHint(fmt.Errorf("the API server has no resource type %q", name),
+			"find the right name: kubectl api-resources; if its CustomResourceDefinition was deleted, bring that back first: %s", command.New(command.Cluster, "undelete", "crd/NAME"))
+	}
+	if err != nil {
+		return name, false, fmt.Errorf("find resource type %s: %w", name, err)
+	}
+	kind, err := mapper.KindFor(resource)
+	if err != nil {
+		return name, false, fmt.Errorf("find resource type %s: %w", name, err)
+	}
+	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
+	if err != nil {
+		return name, false, fmt.Errorf("find resource type %s: %w", name, err)
+	}
+	if err := o.refuseAggregated(ctx, mapper, resource); err != nil {
+		return name, false, err
+	}
+	return resource.GroupResource(), mapping.Scope.Name() == meta.RESTScopeNameNamespace, nil
 }
 
 // openEarlier calls read with the earlier state of a target, as source.Open does. What is read may get into the cluster.
@@ -222,23 +242,41 @@ func inOtherEtcds(c *connect.Cluster) (types []string) {
 }
 
 // etcd returns a client for one member that decrypts what it reads.
-func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (undelete.Etcd, error) {
+func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (member, error) {
 	client, err := readerOf(ctx, &o.Target, cluster)
 	if err != nil {
 		return nil, err
 	}
-	return struct {
-		past.Source
-		undelete.Writer
-	}{past.Decrypt(client, o.keys), client}, nil
+	return decrypting{past.Decrypt(client, o.keys), client}, nil
+}
+
+type decrypting struct {
+	past.Source
+	writer
+}
+
+// GetMany keeps [past.GetAll] fast.
+func (d decrypting) GetMany(ctx context.Context, wanted []past.Version) ([]*past.KeyValue, error) {
+	return past.GetAll(ctx, d.Source, wanted)
+}
+
+// member is a running etcd, as [past.Live] or [past.Exec].
+type member interface {
+	past.Source
+	writer
+}
+
+type writer interface {
+	undelete.Writer
+	Remove(context.Context, past.KeyValue) error
 }
 
 // readerOf returns a client for one member.
-func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (undelete.Etcd, error) {
+func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (member, error) {
 	if client := cluster.Reader(ctx, t.Timeout); client != nil {
 		return past.Live{Client: client}, nil
 	}
-	for _, m := range cluster.Members {
+	for i, m := range cluster.Members {
 		if m.Etcdctl == nil {
 			continue
 		}
@@ -247,9 +285,26 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (und
 		_, _, err := through.Bounds(bounded)
 		cancel()
 		if err == nil {
+			err = cluster.CheckMember(ctx, i, t.Timeout)
+		}
+		if err == nil {
 			return through, nil
 		}
 		t.Log.Info("trying another member", "instead of", m.Name, "because", err)
 	}
-	return nil, errors.Join(ctx.Err(), cluster.Refused(ctx), cli.ErrNoVoter)
+	return nil, cli.Unread(ctx, cluster, t.Timeout)
+}
+
+// sourceFlags returns the flags with which another command reads the same snapshot or archive.
+func (o *objectOptions) sourceFlags() []string {
+	flags := o.ReadAgain()
+	if o.spec.NamesArchive() {
+		flags = cli.ArchiveArgs(o.spec.Archive)
+	} else if o.file != "" {
+		flags = []string{"--from-file", o.file}
+	}
+	if o.config != "" {
+		flags = append(flags, "--encryption-config", o.config)
+	}
+	return flags
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -24,7 +25,10 @@ import (
 )
 
 const diffExample = `  # What changed in the last two minutes?
-  kubectl etcd diff deployment/web -n shop --at 2m`
+  kubectl etcd diff deployment/web -n shop --at 2m
+
+  # Which objects were created, changed or deleted in the last two minutes?
+  kubectl etcd diff --at 2m`
 
 const revertExample = `  # Undo the changes of the last two minutes
   kubectl etcd revert configmap/settings -n shop --at 2m`
@@ -41,8 +45,8 @@ type revertOptions struct {
 func NewDiffCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s)}
 	return o.command(&cobra.Command{
-		Use: "diff TYPE/NAME --at TIME", Short: "Compare an object with its earlier state", GroupID: cli.GroupLook, Example: diffExample,
-		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.",
+		Use: "diff [TYPE/NAME] --at TIME", Short: "Compare an object, or all, with an earlier state", GroupID: cli.GroupLook, Example: diffExample,
+		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.\n\nWithout an object, it lists all that was created, changed or deleted since, in all namespaces or in the one of -n.",
 	})
 }
 
@@ -59,10 +63,18 @@ func NewRevertCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
-	c.Args = cobra.RangeArgs(1, 2)
+	if c.Args = cobra.RangeArgs(0, 2); o.change {
+		c.Args = cobra.RangeArgs(1, 2)
+	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.at == "" {
 			return cli.BadMoment(errors.New("--at is missing: say how long ago, such as 1h, or the time, such as 14:03"), "--at")
+		}
+		if len(args) == 0 {
+			if err := o.completeType(""); err != nil {
+				return err
+			}
+			return o.runAll(c.Context())
 		}
 		if err := o.complete(args); err != nil {
 			return err
@@ -150,20 +162,6 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	return nil
 }
 
-// sourceFlags returns the flags with which another command reads the same snapshot or archive.
-func (o *revertOptions) sourceFlags() []string {
-	flags := o.ReadAgain()
-	if o.spec.NamesArchive() {
-		flags = cli.ArchiveArgs(o.spec.Archive)
-	} else if o.file != "" {
-		flags = []string{"--from-file", o.file}
-	}
-	if o.config != "" {
-		flags = append(flags, "--encryption-config", o.config)
-	}
-	return flags
-}
-
 // diffSide is one of two texts to compare.
 type diffSide struct{ name, text string }
 
@@ -177,6 +175,7 @@ func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, 
 			unstructured.RemoveNestedField(shown.Object, "metadata", field)
 		}
 		unstructured.RemoveNestedField(shown.Object, "status")
+		dropNulls(shown.Object, scheme.Scheme.Recognizes(shown.GroupVersionKind()))
 		if shown.GetKind() == "Secret" {
 			hideData(shown, now, then, i)
 		}
@@ -190,6 +189,24 @@ func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, 
 		sides[0], sides[1] = sides[1], sides[0]
 	}
 	return sides, nil
+}
+
+// dropNulls removes null fields that mean the same as no field: each version of Kubernetes prints other ones. In a
+// built-in type these are all. A custom resource can give null a meaning, except in the metadata of a template.
+func dropNulls(value any, builtIn bool) {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, field := range value {
+			if field == nil && (builtIn || name == "creationTimestamp") {
+				delete(value, name)
+			}
+			dropNulls(field, builtIn)
+		}
+	case []any:
+		for _, element := range value {
+			dropNulls(element, builtIn)
+		}
+	}
 }
 
 // showDifference prints a unified diff, or runs the program that "kubectl diff" would run.

@@ -41,3 +41,31 @@ func TestReverted(t *testing.T) {
 		t.Errorf("an object differs from itself: %v\n%s", err, text)
 	}
 }
+
+// API servers before 1.34 print an empty time as null.
+func TestNullIsNoChange(t *testing.T) {
+	const deployment, widget = `"apiVersion": "apps/v1", "kind": "Deployment"`, `"apiVersion": "example.com/v1", "kind": "Widget"`
+	for _, test := range []struct {
+		kind, with, without string
+		differs             bool
+	}{
+		{deployment, `{"template": {"metadata": {"creationTimestamp": null}}}`, `{"template": {"metadata": {}}}`, false},
+		{deployment, `{"list": [{"name": "a", "ports": null}]}`, `{"list": [{"name": "a"}]}`, false},
+		{deployment, `{"replicas": null}`, `{"replicas": 1}`, true},
+		{widget, `{"template": {"metadata": {"creationTimestamp": null}}}`, `{"template": {"metadata": {}}}`, false},
+		{widget, `{"values": {"limit": null}}`, `{"values": {}}`, true},
+	} {
+		var objects [2]unstructured.Unstructured
+		for i, spec := range []string{test.with, test.without} {
+			if err := objects[i].UnmarshalJSON([]byte(`{` + test.kind + `, "spec": ` + spec + `}`)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for now := range objects {
+			sides, err := diffSides(&objects[now], &objects[1-now], false)
+			if err != nil || (sides[0].text != sides[1].text) != test.differs {
+				t.Errorf("%s and %s: %v, %v", test.with, test.without, sides, err)
+			}
+		}
+	}
+}

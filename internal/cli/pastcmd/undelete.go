@@ -15,39 +15,34 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-const undeleteExample = `  # Bring back a namespace that was deleted a few minutes ago; no backup needed
+const undeleteExample = `  # What was deleted in the last minutes? No backup is needed
+  kubectl etcd undelete
+
+  # Bring back all that was deleted in the last two minutes
+  kubectl etcd undelete --since 2m
+
+  # Bring back a namespace, a CRD with its custom resources, or an object with all that it owned
   kubectl etcd undelete namespace/shop
+  kubectl etcd undelete crd/widgets.example.com deployment/web -n shop
 
-  # Bring back a CustomResourceDefinition with all its custom resources
-  kubectl etcd undelete crd/widgets.example.com
-
-  # Bring back one object with everything that it owned
-  kubectl etcd undelete deployment/web -n shop
-
-  # Bring back every deployment with this label that was deleted
+  # Bring back the deployments with a label, or what a manifest names
   kubectl etcd undelete deployments -l app=web -n shop
-
-  # Show what would come back
-  kubectl etcd undelete namespace/shop --dry-run
+  kubectl etcd undelete --manifest app.yaml
 
   # Deleted longer ago: from an archive, or from a snapshot file
   kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt
   kubectl etcd undelete namespace/shop --from-file snapshot.db`
 
-const undeleteLong = `Brings back a deleted object exactly as it was, with everything in it and everything it owned.
-etcd itself remembers the last 5 to 10 minutes, so this needs no backup.
-What was deleted outside of Kubernetes, such as a disk, does not come back.
+const undeleteLong = `Brings back deleted objects exactly as they were, with their UIDs, everything in them and everything they
+owned. Without arguments, it lists what was deleted. etcd itself remembers the last 5 to 10 minutes, so
+this needs no backup. What was deleted outside of Kubernetes, such as a disk, does not come back.
 
-Several objects of one type come back by their names, or by --selector.
-
-The objects keep their UIDs, so volumes bind to their claims again. Existing objects are never
-overwritten. If the command is interrupted, run it again to bring back the rest.
+Existing objects are never overwritten. If the command is interrupted, run it again to bring back the rest.
 
 The objects are written directly to etcd, so admission controllers and the API server's audit log don't
 see it. With --through-api they are created through the API server instead, with new UIDs.`
@@ -55,20 +50,22 @@ see it. With --through-api they are created through the API server instead, with
 // undeleteOptions are the options of "kubectl etcd undelete".
 type undeleteOptions struct {
 	objectOptions
+	choosing
 	labels     string
 	selector   undelete.Selector
 	throughAPI bool
 	dryRun     bool
 	yes        bool
 	wait       time.Duration
+	early      bool // wait is only a limit
 }
 
 // NewUndeleteCommand builds "kubectl etcd undelete".
 func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	o := &undeleteOptions{objectOptions: newObjectOptions(s)}
 	c := &cobra.Command{
-		Use: "undelete TYPE/NAME", Short: "Bring back a deleted namespace, CRD or object",
-		Long: undeleteLong, Example: undeleteExample, GroupID: cli.GroupBackup, Args: cobra.MinimumNArgs(1),
+		Use: "undelete [TYPE/NAME...]", Short: "List what was deleted, and bring it back",
+		Long: undeleteLong, Example: undeleteExample, GroupID: cli.GroupBackup, Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {
 				return err
@@ -80,32 +77,40 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 			if o.throughAPI && (len(o.Endpoints) > 0 || o.OnNode) {
 				return cli.AgainWithout(cli.Usagef("--through-api can't be combined with --endpoints or --on-node: leave out --through-api"), "--through-api")
 			}
+			o.early = !c.Flags().Changed("wait")
 			return o.run(c.Context())
 		},
 	}
 	flags := c.Flags()
-	flags.StringVarP(&o.labels, "selector", "l", "", "bring back all deleted objects of the type that had these `LABELS`, such as app=web")
+	flags.StringVar(&o.since, "since", "", "bring back all that was deleted from this `TIME` or revision on: 5m, 14:03")
+	flags.StringVar(&o.until, "until", "", "leave out what was deleted after this `TIME` or revision")
+	flags.StringArrayVar(&o.manifests, "manifest", nil, "bring back the objects in this `FILE` or folder; - reads the standard input")
+	flags.BoolVar(&o.all, "all", false, "include what Kubernetes has cleaned up, such as finished Jobs")
+	flags.StringVarP(&o.labels, "selector", "l", "", "bring back the deleted objects that had these `LABELS`, such as app=web")
 	flags.BoolVarP(&o.everywhere, "all-namespaces", "A", false, "with --selector: bring back objects in all namespaces")
 	o.addObject(flags, "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
-	flags.DurationVar(&o.wait, "wait", time.Minute, "`TIME` to check that the objects stay; 0 to skip the check")
+	flags.DurationVar(&o.wait, "wait", time.Minute, "`TIME` to check that the objects stay; 0 to skip the check; without this flag, it ends once they are safe")
 	return c
 }
 
-// complete accepts one object, several names of one type, or a type with --selector.
-func (o *undeleteOptions) complete(args []string) error {
+// complete accepts one object, several names of one type, a type with --selector, or what completeSeveral accepts.
+func (o *undeleteOptions) complete(args []string) (err error) {
+	if o.labels != "" {
+		if o.selector.Labels, err = labels.Parse(o.labels); err != nil {
+			return cli.RunThis(cli.Usagef("--selector %q: %v", o.labels, err), rerun.Set("--selector", rerun.Selector))
+		}
+	}
+	if o.wantsSeveral(args) {
+		return o.completeSeveral(args)
+	}
 	kind, name, named := strings.Cut(args[0], "/")
 	if o.labels != "" {
 		if named || len(args) > 1 {
 			return cli.Usagef("--selector chooses the objects: name only their type").Hint("run this: %s", rerun.For(rerun.Type))
 		}
-		selector, err := labels.Parse(o.labels)
-		if err != nil {
-			return cli.RunThis(cli.Usagef("--selector %q: %v", o.labels, err), rerun.Set("--selector", rerun.Selector))
-		}
-		o.selector.Labels = selector
 		return o.completeType(kind)
 	}
 	if o.everywhere {
@@ -119,10 +124,7 @@ func (o *undeleteOptions) complete(args []string) error {
 	}
 	for _, arg := range args[1:] {
 		if named {
-			var ofKind string
-			if ofKind, arg, _ = strings.Cut(arg, "/"); ofKind != kind {
-				return cli.AgainWithout(cli.Usagef("%q and %q: name objects of one type at a time", args[0], ofKind), args[1:]...)
-			}
+			_, arg, _ = strings.Cut(arg, "/")
 		}
 		o.selector.Names = append(o.selector.Names, arg)
 	}
@@ -136,6 +138,8 @@ func (o *undeleteOptions) complete(args []string) error {
 type undeletion struct {
 	Plan    *undelete.Plan    `json:"plan"`
 	Outcome *undelete.Outcome `json:"outcome,omitempty"`
+	// DeletedAgain were written, and are missing at the end of the check.
+	DeletedAgain []undelete.Object `json:"deletedAgain,omitempty"`
 }
 
 func (o *undeleteOptions) run(ctx context.Context) (err error) {
@@ -153,18 +157,29 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	mode, err := o.checkAPI(ctx, cluster, client, target)
-	if err != nil {
-		return err
+	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target}
+	if !o.lists {
+		if err := u.checkAPI(ctx); err != nil {
+			return err
+		}
 	}
-	u := &undeleter{undeleteOptions: o, cluster: cluster, client: client, target: target, mode: mode}
 	defer func() { err = errors.Join(err, u.close()) }()
-	defer u.nameRetained()
+	defer u.nameChanges()
+	if o.several {
+		return u.runSeveral(ctx)
+	}
 	plan, err := u.findPlan(ctx)
 	if err != nil {
-		return o.explainPlan(err, target)
+		return o.explainPlan(u.withNearest(ctx, err), target)
 	}
-	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)
+	return u.carryOut(ctx, plan)
+}
+
+// carryOut shows a plan, asks, and brings the objects back.
+func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
+	o := u.undeleteOptions
+	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
+	err := bringback.Admit(ctx, plan, u.mode, o.rehearse)
 	if refused, ok := errors.AsType[*bringback.RefusedError](err); ok {
 		return cli.WithHint(fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", nameOfTarget(plan.Target), refused.Reason),
 			"remove the cause, then run this again: %s", cli.SameAgain)
@@ -173,7 +188,10 @@ func (o *undeleteOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	plan.Say = func(text string) { o.Noticef("%s", text) }
-	if o.dryRun || len(plan.Objects)+len(plan.NewUID) == 0 {
+	if o.dryRun && u.waited != nil {
+		o.NoticeWrapped("note: %s is still being deleted; without --dry-run, the command waits for that, and offers to end it if it is blocked", u.nameOfGoing())
+	}
+	if o.dryRun || !u.planned {
 		err := o.print(undeletion{Plan: plan})
 		if o.dryRun {
 			return err
@@ -195,43 +213,13 @@ func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) ([]
 	return api.Rehearse(ctx, plan)
 }
 
-// stillDeleted is an error if something that the user named did not come back.
+// stillDeleted is an error if something did not come back.
 func stillDeleted(plan *undelete.Plan, done undelete.Outcome) error {
 	left := plan.StillDeleted(done)
 	if len(left) == 0 {
 		return nil
 	}
 	return cli.WithHint(fmt.Errorf("still deleted: %s: %s", nameSome(objectsOf(left)), left[0].Reason), "remove the cause, then run this again: %s", cli.SameAgain)
-}
-
-// checkAPI returns how the objects come back. If that is without the API server, it says why, and takes the server out of
-// cluster.
-func (o *undeleteOptions) checkAPI(ctx context.Context, cluster *connect.Cluster, client undelete.Etcd, target undelete.Target) (bringback.Mode, error) {
-	if cluster.Kubernetes == nil {
-		return bringback.EtcdOnly, nil
-	}
-	wanted := bringback.Direct
-	if o.throughAPI {
-		wanted = bringback.ThroughAPI
-	}
-	api, err := o.api()
-	if err != nil {
-		return wanted, err
-	}
-	owns := api.Owns(ctx, client, target, 0)
-	mode, err := bringback.ModeFor(wanted, owns)
-	switch other := errors.Is(owns, undelete.ErrOtherCluster); {
-	case err != nil && other:
-		return mode, cli.WithHint(err, "run this: %s", rerun.Without("--through-api"))
-	case mode == wanted:
-		return mode, err
-	case other:
-		o.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
-	default:
-		o.NoticeWrapped("note: the objects are written to etcd, and the API server is not used: %v; nothing to do", owns)
-	}
-	cluster.Kubernetes = nil
-	return mode, nil
 }
 
 // sinceWhen adds the time at which the history begins to an error that may be due to the history
@@ -255,6 +243,10 @@ func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
 	return fmt.Errorf("%w (the history has all changes since %s)", cause, render.Time(since))
 }
 
+// keepHistory is for a command that ends without having brought back what etcd still remembers.
+var keepHistory = command.Textf("etcd forgets what was deleted after 5 to 10 minutes; a snapshot keeps it for --from-file, so take one now: %s",
+	command.New(command.Cluster, "backup"))
+
 func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	what, was := nameOfTarget(target), "was"
 	if target.Name == "" {
@@ -270,7 +262,11 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	case errors.Is(err, past.ErrForgotten):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for an older state in your backups: %s", cli.SeeBackups)
 	case errors.Is(err, undelete.ErrTerminating):
-		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "see what it waits for: kubectl get %s %s -o yaml", command.Quote(target.Resource), command.Quote(target.Name))
+		get := []string{"kubectl", "get", target.ResourceName() + "/" + target.Name, "-o", "yaml"}
+		if target.Namespace != "" {
+			get = append(get, "-n", target.Namespace)
+		}
+		return cli.WithHints(fmt.Errorf("%s: %w", what, err), keepHistory, command.Textf("see what it waits for: %s", command.Join(get)))
 	}
 	return err
 }

@@ -1,23 +1,76 @@
 package pastcmd
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// servers returns the API servers of the cluster. With --endpoints and --on-node there are none.
+// checkAPI sets how the objects come back. However etcd is reached, the kubeconfig's API server is used if it is that of
+// this etcd. If not, a note says why.
+func (u *undeleter) checkAPI(ctx context.Context) error {
+	wanted, found := bringback.Direct, u.cluster.Kubernetes != nil
+	if u.throughAPI {
+		wanted = bringback.ThroughAPI
+	}
+	api, owns := u.api()
+	if owns != nil && !found {
+		return nil //nolint:nilerr // there is no kubeconfig, and none is needed
+	}
+	if owns == nil {
+		asking, cancel := context.WithTimeout(ctx, connect.APITimeout)
+		defer cancel()
+		owns = bringback.Owns(asking, api, u.client, u.target, found)
+	}
+	mode, err := bringback.ModeFor(wanted, owns)
+	switch other := errors.Is(owns, undelete.ErrOtherCluster); {
+	case err != nil && other:
+		return cli.WithHint(err, "run this: %s", rerun.Without("--through-api"))
+	case err != nil && found:
+		return err
+	case err == nil && mode == wanted:
+		u.mode = mode
+		u.core, err = u.coreAPI()
+		return err
+	case other:
+		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
+	default:
+		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used: %s; nothing to do", etcd.Shorten(owns))
+	}
+	u.cluster.Kubernetes = nil
+	return ctx.Err()
+}
+
+// coreAPI returns a client for volumes, ConfigMaps and Events.
+func (o *objectOptions) coreAPI() (coreclient.CoreV1Interface, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.QPS, config.Timeout = -1, cmp.Or(config.Timeout, connect.APITimeout)
+	return coreclient.NewForConfig(config)
+}
+
+// servers returns the API servers of the cluster. k is nil if etcd was not found through them.
 func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error) {
-	if k == nil {
+	if k == nil { // the kubeconfig leads to only one of them, so there is a pause instead
 		return nil, nil
 	}
 	config, err := o.RESTConfig()
@@ -69,6 +122,7 @@ func (o *objectOptions) metadataAPI() (metadata.Interface, meta.RESTMapper, erro
 	if err != nil {
 		return nil, nil, err
 	}
+	config.QPS = -1
 	client, err := metadata.NewForConfig(config)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make Kubernetes client: %w", err)

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -20,12 +23,22 @@ import (
 type undeleter struct {
 	*undeleteOptions
 	cluster  *connect.Cluster
-	client   undelete.Etcd
+	client   member
+	core     coreclient.CoreV1Interface // nil without an API server
 	target   undelete.Target
 	mode     bringback.Mode
 	then     past.Source // shows the target before its deletion, at revision
 	revision int64
 	waited   *undelete.Waited // set if the target was still being deleted
+
+	// For objects of several types:
+	deletions *accident.Log
+	running   bool // they were read from the running etcd
+	choice    *accident.Choice
+
+	planned bool // there is something to bring back
+	waiting bool // the user was asked whether to wait for that
+	written bool
 
 	closeThen func() error // nil until the source in the then field is opened
 }
@@ -38,36 +51,7 @@ func (u *undeleter) close() error {
 }
 
 func (u *undeleter) planner() bringback.Planner {
-	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, Waited: u.waited}
-}
-
-// firstPlan makes the plan. If a namespace is still being deleted, it asks whether to wait until that is gone.
-func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
-	var waiting *bringback.Waiting
-	if !u.dryRun {
-		question := fmt.Sprintf("Namespace %s is still being deleted. Protect its volumes, wait until it is gone, and then bring it back?", u.target.Name)
-		waiting = &bringback.Waiting{
-			Agree: func() error { return u.Agreed(ctx, question, u.yes) },
-			Say:   func(text string) { u.Noticef("%s", text) },
-		}
-		if k := u.cluster.Kubernetes; k != nil {
-			waiting.Volumes = k.Client.CoreV1().PersistentVolumes()
-		}
-	}
-	planner := u.planner()
-	plan, err := planner.First(ctx, waiting)
-	u.waited = planner.Waited
-	return plan, err
-}
-
-// nameRetained names the volumes that the command had to protect, and could not change back.
-func (u *undeleter) nameRetained() {
-	if u.waited == nil {
-		return
-	}
-	if retained := u.waited.Retained(); len(retained) > 0 {
-		u.NoticeWrapped("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
-	}
+	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, Choice: u.choice, Waited: u.waited}
 }
 
 // ask shows the plan, and asks for confirmation.
@@ -77,7 +61,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if err := screen.Flush(); err != nil {
 		return err
 	}
-	if plan.Checked > 0 && u.cluster.Kubernetes == nil {
+	if plan.Checked > 0 && u.mode == bringback.EtcdOnly {
 		u.Noticef("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", etcd.Count(plan.Checked, "object"))
 	}
 	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
@@ -94,10 +78,7 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 
 // bringBack writes the objects, shows the result, and checks that they stay.
 func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err error) {
-	run := &bringback.Run{Planner: u.planner(), Plan: plan, Mode: u.mode, API: u.api, Report: u.report, Log: u.Log}
-	if u.mode == bringback.Direct {
-		run.Core = u.cluster.Kubernetes.Client.CoreV1()
-	}
+	run := &bringback.Run{Planner: u.planner(), Plan: plan, Mode: u.mode, Core: u.core, API: u.api, Early: u.early, Report: u.report, Log: u.Log}
 	if run.Servers, err = u.servers(u.cluster.Kubernetes); err != nil {
 		return err
 	}
@@ -108,31 +89,45 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	if err != nil {
 		return err
 	}
-	if err := u.print(undeletion{Plan: plan, Outcome: &outcome}); err != nil {
-		return err
-	}
+	u.written = true
+	planned := *plan // the check changes its objects
+	done := undeletion{Plan: &planned, Outcome: &outcome}
 	err = run.Check(ctx, u.wait, u.metadataAPI)
+	planned.Left = plan.Left
 	if deleted, ok := errors.AsType[*bringback.DeletedError](err); ok {
-		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "bring them back through the API server: %s", cli.UndeleteThroughAPI)
+		done.DeletedAgain = deleted.Objects
+		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, cli.SameAgain)
+	} else if err != nil {
+		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", cli.SameAgain)
 	}
-	return errors.Join(err, stillDeleted(plan, outcome))
+	return errors.Join(u.print(done), err, stillDeleted(plan, outcome))
 }
+
+const restartCollector = "restart the leading kube-controller-manager: see which one leads with kubectl get lease kube-controller-manager -n kube-system, and on that node run crictl stop $(crictl ps -q --name kube-controller-manager)"
 
 // report prints what happens while the objects come back.
 func (u *undeleter) report(e bringback.Event) {
 	switch e.Kind {
 	case bringback.Forgetting:
-		u.Noticef("waiting until Kubernetes' garbage collector has forgotten the deleted owners; this takes about 15 seconds")
+		u.NoticeWrapped("waiting until Kubernetes' garbage collector has forgotten the deleted owners; this takes about 15 seconds")
+	case bringback.NotForgotten:
+		u.Noticef("note: that has failed (%v); the objects are written anyway, and again if the garbage collector deletes them", e.Err)
 	case bringback.CollectorUnsafe:
 		u.Noticef("note: restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", e.Err)
 	case bringback.Checking:
-		u.Noticef("checking for %s that they stay; Ctrl-C ends only this check", render.Duration(u.wait))
+		long := "for " + render.Duration(u.wait) + " "
+		if u.early {
+			long = ""
+		}
+		u.NoticeWrapped("the objects are written; checking %sthat they stay; Ctrl-C ends only this check", long)
 	case bringback.CollectorBusy:
 		u.Noticef("this takes longer, because Kubernetes' garbage collector is still busy")
 	case bringback.Collected:
 		u.Noticef("nothing to do: the garbage collector deleted %s again, and this command has undone that: %s", etcd.Count(len(e.Objects), "object"), nameSome(e.Objects))
+	case bringback.CheckedInEtcd:
+		u.Noticef("note: the check looks into etcd, because the API server can't show the objects: %v", e.Err)
 	case bringback.Unchecked:
-		u.Noticef("note: this can't check that they stay: %v; in a minute, look for them with kubectl get", e.Err)
+		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
 	case bringback.Stayed:
 		u.Noticef("done: all %d objects are still there", len(e.Objects))
 	}

@@ -40,8 +40,8 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		answer, want string
 	}{
 		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: all 1 objects are still there\n"},
-		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: bring them back through the API server"},
-		{http.StatusForbidden, "{}", "note: this can't check that they stay: list namespaces"},
+		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: unless they were deleted on purpose"},
+		{http.StatusForbidden, "{}", "the check looks into etcd, because the API server can't show the objects: list namespaces"},
 	} {
 		answers := map[string]string{
 			"/api": `{"versions":["v1"]}`, "/apis": "{}", "/api/v1/namespaces": test.answer,
@@ -66,14 +66,14 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
 		u := &undeleter{
 			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
-			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target, mode: bringback.Direct,
+			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target, mode: bringback.Direct, core: client.CoreV1(),
 		}
 		plan, err := u.firstPlan(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, failure := clitest.RunError(t.Context(), u.bringBack(t.Context(), plan))
-		if !strings.Contains(out.String(), "namespace shop is back") || !strings.Contains(errOut.String()+failure, test.want) {
+		if strings.Contains(out.String(), "namespace shop is back") == strings.HasPrefix(test.want, "error") || !strings.Contains(errOut.String()+failure, test.want) {
 			t.Errorf("want %q:\n%s%s%s", test.want, out, errOut, failure)
 		}
 	}
@@ -111,10 +111,14 @@ func TestUndeleteLeavesTheHostAlone(t *testing.T) {
 		defer server.Close()
 		s, _, _ := clitest.NewSession(nil)
 		s.Kube.APIServer = &server.URL
-		o, cluster := &undeleteOptions{objectOptions: newObjectOptions(s)}, &connect.Cluster{Kubernetes: &connect.Kubernetes{}}
-		_, err := o.checkAPI(t.Context(), cluster, live, undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
-		if err != nil || (cluster.Kubernetes != nil) != used {
-			t.Errorf("the %s's API server is used: %t, %v", uid, cluster.Kubernetes != nil, err)
+		for _, k := range []*connect.Kubernetes{{}, nil} { // nil with --endpoints
+			u := &undeleter{
+				undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, cluster: &connect.Cluster{Kubernetes: k}, client: live,
+				target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}),
+			}
+			if err := u.checkAPI(t.Context()); err != nil || (u.mode == bringback.Direct) != used || (u.core != nil) != used {
+				t.Errorf("the %s's API server, found by %v: mode %d, %v", uid, k, u.mode, err)
+			}
 		}
 	}
 }

@@ -54,7 +54,7 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 		is = "are"
 	}
 	state, back := s.State("ok", render.Good), nameOfTarget(done.Plan.Target)+" "+is+" back"
-	if len(done.Plan.StillDeleted(*done.Outcome)) > 0 {
+	if len(done.Plan.StillDeleted(*done.Outcome))+len(done.DeletedAgain) > 0 {
 		state, back = s.State("incomplete", render.Bad), "brought back"
 	}
 	s.Say(2, state, render.Cell{Text: fmt.Sprintf(": %s: %s in %s", back, etcd.Count(done.Outcome.Written, "object"), render.Duration(done.Outcome.Took)), Tone: render.Strong})
@@ -65,6 +65,9 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 
 // nameOfTarget returns for example "namespace shop", "deployment shop/web", or "deployments with app=web in shop".
 func nameOfTarget(target undelete.Target) string {
+	if target.Resource == "" {
+		return "the deleted objects"
+	}
 	if target.Name == "" {
 		name := target.Resource + " " + target.Selector.String()
 		if target.Selector.Labels != nil {
@@ -93,6 +96,13 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	if len(plan.Objects) > 0 {
 		row("comes back", countKinds(plan.Objects))
 	}
+	if s.Wide {
+		for _, o := range plan.Objects {
+			row("", o.String())
+		}
+	} else if chosen := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return !plan.Target.Is(o.Object) }); plan.Target.Resource == "" && len(chosen) > 0 {
+		row("among them", nameSome(chosen)+"; -o wide names all")
+	}
 	if plan.Checked > 0 {
 		row("waits first", fmt.Sprintf("15 seconds, or Kubernetes' garbage collector would delete %s again", etcd.Count(plan.Checked, "object")))
 	}
@@ -111,7 +121,7 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 		row("stays deleted", left.String()+": "+left.Reason)
 	}
 	for _, note := range plan.Notes {
-		row("note", nameSome(note.Objects)+": "+note.Text)
+		row("note", strings.TrimPrefix(nameSome(note.Objects)+": "+note.Text, ": "))
 	}
 }
 
@@ -128,7 +138,7 @@ func countKinds(objects []undelete.Object) string {
 	counts, singular := map[string]int{}, map[string]string{}
 	for _, o := range objects {
 		counts[o.Resource]++
-		singular[o.Resource] = strings.ToLower(cmp.Or(o.Kind, o.Resource))
+		singular[o.Resource] = strings.ToLower(cmp.Or(o.Kind, strings.TrimSuffix(o.Resource, "s")))
 	}
 	kinds := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))

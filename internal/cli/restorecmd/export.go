@@ -51,7 +51,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 			if o.file == "" {
 				return cli.RunThis(cli.Usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
 			}
-			moment, err := o.parseMoment(o.now())
+			moment, err := o.parseMoment(o.Session, o.now())
 			if err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,6 +25,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
@@ -45,12 +48,18 @@ If the command is interrupted, run it again. kubectl etcd help recovery explains
 
 // recoverOptions are the options of "kubectl etcd recover".
 type recoverOptions struct {
+	warned []string // about the backup
+
 	*cli.Session
 	recover.Options
 	source restoreOptions // what is restored
 	onNode bool
 	yes    bool
 	dryRun bool
+
+	onlyLooks bool // this is recover status
+	overrule  []string
+	overruled []recover.ObstacleKind // overrule, parsed
 
 	ssh     []string
 	image   string
@@ -120,12 +129,18 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
+	c.Flags().StringSliceVar(&o.overrule, "overrule", nil, "go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 
 func (o *recoverOptions) run(ctx context.Context) error {
 	if err := o.RefuseNamespace("recover", nil); err != nil {
 		return err
+	}
+	for _, name := range o.overrule {
+		if o.overruled = append(o.overruled, recover.ObstacleKind(name)); !slices.Contains(recover.Uncertain(), recover.ObstacleKind(name)) {
+			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, recover.Uncertain()), rerun.Set("--overrule", rerun.Choice))
+		}
 	}
 	switch {
 	case !o.onNode:
@@ -140,6 +155,11 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	if o.Back && journal == nil {
 		o.Noticef("there is nothing to undo: this node has taken part in no recovery")
 		return nil
+	}
+	if !journal.UnderWay() { // otherwise the other nodes wait for this one
+		if err := recovery.Refuse(node.Obstacles(), o.overruled); err != nil {
+			return err
+		}
 	}
 	o.Node = node
 	o.source.outDir = filepath.Join(o.Node.DataDir, "restored") // only temporary files, on this disk
@@ -222,8 +242,33 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 	if from.File == nil {
 		return o.source.printArchivePlan(from)
 	}
+	o.warnOf(from.File.Warnings)
 	o.Noticef("the backup is intact, up to revision %d", from.File.Contents.Revision)
+	if o.Snapshot == "" { // the review needs a plain file; this one has no name, and is beside etcd's own data
+		plain, err := tmpfile.Create(restore.WorkDir(o.Node.DataDir))
+		if err != nil {
+			return err
+		}
+		defer tmpfile.Close(plain) //nolint:errcheck // a temporary file
+		if err := o.Node.CheckFree(from.File.Size); err != nil {
+			return fmt.Errorf("%w: %w", recover.ErrRefused, err)
+		}
+		if err := from.File.Copy(ctx, plain); err != nil {
+			return err
+		}
+		o.Snapshot = fmt.Sprintf("/proc/self/fd/%d", plain.Fd())
+	}
 	return o.review(ctx)
+}
+
+// warnOf prints what is wrong with a backup that can still be restored.
+func (o *recoverOptions) warnOf(warnings []string) {
+	for _, warning := range warnings {
+		if !slices.Contains(o.warned, warning) {
+			o.warned = append(o.warned, warning)
+			o.NoticeWrapped("warning: %s", warning)
+		}
+	}
 }
 
 // review warns about what this node's snapshot contains, or refuses it.
@@ -235,6 +280,7 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
+	o.warnOf(review.Warnings)
 	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
 	for _, warning := range recovery.WarningsOnNode(left.Revision, review) {
 		o.warn(warning, review)
@@ -259,6 +305,7 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
+	o.warnOf(from.File.Warnings)
 	if err := o.Node.CheckFree(from.File.Size); err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
@@ -346,42 +393,4 @@ func newRecoverUndoCommand(s *cli.Session) *cobra.Command {
 	o.addFlags(c)
 	o.addRunFlags(c)
 	return c
-}
-
-// newRecoverStatusCommand builds the command that shows a node's journal.
-func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
-	o := &recoverOptions{Session: s}
-	c := &cobra.Command{
-		Use: "status", Short: "Show what is left on the nodes, and a recovery's progress", Args: cobra.NoArgs,
-		Example: "  # All nodes\n  kubectl etcd recover status --ssh root@node0,root@node1,root@node2\n\n" +
-			"  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
-		RunE: func(c *cobra.Command, _ []string) error {
-			if !o.onNode {
-				return o.onAllNodes(c.Context(), o.statusAll)
-			}
-			return o.status()
-		},
-	}
-	o.addFlags(c)
-	return c
-}
-
-func (o *recoverOptions) status() error {
-	journal, err := recover.ReadJournal(recover.Kubernetes)
-	if err != nil {
-		return err
-	}
-	if journal == nil || journal.State.Plan == nil {
-		return errors.New("this node has not taken part in a recovery")
-	}
-	plan := journal.State.Plan
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Recovery", Name: plan.ID, Value: journal})
-	}
-	screen := o.Screen()
-	screen.Line(render.Cell{Text: fmt.Sprintf("%s: %s; recovery to revision %d, from %s", journal.State.Member, journal.State.Phase, plan.Revision, plan.From), Tone: render.Strong})
-	for _, event := range journal.Events {
-		screen.Line(render.Cell{Text: event.Time.Format(time.RFC3339) + "  " + strings.TrimSpace(event.Phase.String()+" "+string(event.Vote))})
-	}
-	return screen.Flush()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // recoverPlan is what a recovery of all nodes is going to do.
@@ -23,6 +24,8 @@ type recoverPlan struct {
 	Nodes   []*remote.Node  `json:"nodes"`
 	Sources []recoverSource `json:"sources,omitempty"`
 	Backup  *recover.Review `json:"backup,omitempty"`
+	// Undone is what a snapshot or the old data changes, by resource.
+	Undone *restore.LossReport `json:"undone,omitempty"`
 
 	archive *source.Plan
 }
@@ -47,6 +50,11 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		return o.resume(ctx, earlier)
 	}
 
+	for _, n := range nodes {
+		if n.Apart && !o.source.hasSource() && !o.Back {
+			o.NoticeWrapped("warning: %s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, take a snapshot there, and recover from that file", n.Member)
+		}
+	}
 	shown := &recoverPlan{Nodes: nodes}
 	var archive *recovery.Archive
 	if o.source.spec.NamesArchive() {
@@ -68,9 +76,16 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		}
 	}()
 	if err != nil {
+		o.warnOfObstacles(nodes)
 		return o.explainRefusal(err)
 	}
-	shown.Backup = plan.Backup
+	o.Noticef("checking the nodes, and the connections between them")
+	if err := plan.Examine(ctx, o.overruled); errors.Is(err, errors.ErrUnsupported) {
+		o.NoticeWrapped("warning: the program on the nodes is too old to check them in advance; use --program with a build of this release")
+	} else if err != nil {
+		return err
+	}
+	shown.Backup, shown.Undone = plan.Backup, plan.Loss(ctx)
 	for _, source := range plan.Sources {
 		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})
 	}
@@ -81,7 +96,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		return err
 	}
 	o.allLost = !plan.CanUndo()
-	return o.finish(plan.Run(ctx, o.tell))
+	return o.finish(plan.Run(ctx, o.progress()))
 }
 
 // request returns what the flags ask for.
@@ -103,7 +118,7 @@ func (o *recoverOptions) request() recovery.Request {
 func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) error {
 	if !earlier.UnderWay {
 		o.Noticef("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
-		return o.finish(earlier.Finish(ctx, o.tell))
+		return o.finish(earlier.Finish(ctx, o.progress()))
 	}
 	o.Noticef("a recovery to revision %d is under way", earlier.Revision)
 	if o.dryRun {
@@ -112,7 +127,7 @@ func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) 
 	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == recovery.NoQuestion); err != nil {
 		return err
 	}
-	return o.finish(earlier.Finish(ctx, o.tell))
+	return o.finish(earlier.Finish(ctx, o.progress()))
 }
 
 // sourceName returns what the plan and the question call a source.
@@ -197,6 +212,14 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	screen := o.PlanScreen()
 	viewSources(screen, plan.Sources)
 	screen.Line()
+	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
+		views.Fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
+	} else if plan.Undone != nil {
+		views.Fact(screen, "undone", "all later changes")
+	}
+	if plan.Undone != nil {
+		viewLostResources(screen, plan.Undone)
+	}
 	if plan.Backup != nil {
 		if a := plan.archive; a != nil {
 			loss, _ := a.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
@@ -207,9 +230,6 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 		if remote.Quorum(plan.Nodes) {
 			screen.Line(render.Cell{Text: undeleteInstead.With(o.HintFlags).String()})
 		}
-	}
-	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
-		views.Fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
 	}
 	if o.dryRun {
 		screen.Line(render.Cell{Text: "nothing was changed; run the command again without --dry-run to do it", Tone: render.Dim})
@@ -237,7 +257,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 
 // sameWay returns a recover command that reaches the nodes the same way as this one.
 func (o *recoverOptions) sameWay(args ...string) command.Command {
-	sameWay := slices.Concat([]string{"recover"}, args, kubeFlags(o.Session))
+	sameWay := slices.Concat([]string{"recover"}, args, o.KubeFlags())
 	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--image", o.image}, {"--program", o.program}} {
 		if flag[1] != "" {
 			sameWay = append(sameWay, flag...)
@@ -247,17 +267,4 @@ func (o *recoverOptions) sameWay(args ...string) command.Command {
 		sameWay = append(sameWay, "--port", fmt.Sprint(o.Port))
 	}
 	return command.New(command.Nothing, sameWay...)
-}
-
-func (o *recoverOptions) statusAll(_ context.Context, nodes []*remote.Node) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}})
-	}
-	screen := o.Screen()
-	viewNodes(screen, nodes)
-	if busy := remote.UnderWay(nodes); busy != nil {
-		screen.Line()
-		screen.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
-	}
-	return screen.Flush()
 }

@@ -31,9 +31,18 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "serve REQUEST", Short: "Answer a request of a recovery, on a node", Args: cobra.ExactArgs(1), Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
-			return ownersWay(remote.Serve(c.Context(), args[0], o.In, o.Out, o.work))
+			err := remote.Serve(c.Context(), args[0], o.In, o.Out, o.work)
+			if refuses(err) { // the caller adds the hints, with its own command line
+				return errors.New(err.Error())
+			}
+			return ownersWay(err)
 		},
 	}
+}
+
+// refuses reports whether a node has answered, but can't take part.
+func refuses(err error) bool {
+	return errors.Is(err, recover.ErrRefused) || errors.Is(err, recover.ErrUnsupported)
 }
 
 // onAllNodes reaches the control plane nodes by SSH or through pods, and calls do with those that answer.
@@ -43,6 +52,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 			return err
 		}
 		defer o.file.Close() //nolint:errcheck // only read
+		o.warnOf(o.file.File.Warnings)
 		if o.file.File.Contents.Partial {
 			return recover.ErrPartial
 		}
@@ -77,7 +87,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, remote.ErrProgram):
+	case errors.Is(err, remote.ErrProgram), refuses(err) && (len(nodes) == 0 || !o.onlyLooks && remote.UnderWay(nodes) == nil):
 		return err
 	case len(nodes) == 0 && len(o.ssh) > 0:
 		return cli.WithHint(err, "check that you can log in and become root: ssh %s sudo -n true", command.Quote(targets[0].Name))
@@ -96,6 +106,20 @@ func (o *recoverOptions) tell(text string) {
 	o.telling.Lock()
 	defer o.telling.Unlock()
 	o.Noticef("%s", text)
+}
+
+// progress returns the func that shows what the nodes report. A step that all take is shown once, unless with -o wide.
+func (o *recoverOptions) progress() func(string) {
+	var shown sync.Map
+	wide := o.Screen().Wide
+	return func(text string) {
+		_, step, _ := strings.Cut(text, ": ") // after the node's name
+		if wide || !recover.IsStep(step) {
+			o.tell(text)
+		} else if _, again := shown.LoadOrStore(step, true); !again {
+			o.tell(step)
+		}
+	}
 }
 
 // findMain returns the main etcd of the kubeconfig's cluster.

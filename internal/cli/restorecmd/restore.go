@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,6 +57,8 @@ const restoreLong = `Creates etcd data directories from a snapshot or an archive
 The running cluster is not touched, and no existing file is overwritten. Snapshots are verified first,
 and a state from an archive is compared with the newest hash that the members reported, if there is one.
 
+A snapshot may be compressed or packed (gzip, zstd, xz, bzip2, zip, tar), or come from a pipe.
+
 To restore a kubeadm cluster in place, with one command, use kubectl etcd recover instead.
 To bring back a single object or namespace, use kubectl etcd undelete.
 
@@ -70,6 +72,8 @@ type restoreOptions struct {
 	momentFlags
 	fromFile       string
 	fromDataDir    string
+	fromLogDir     string
+	skipHashCheck  bool
 	dataDir        string
 	member         string
 	outDir         string
@@ -216,7 +220,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		return o.printArchivePlan(from)
 	}
 	options := o.planOptions()
-	options.HighestKnown = from.Highest()
+	options.HighestKnown, options.Consume = from.Highest(), from.Temporary()
 	var found running
 	if o.live {
 		if found, err = o.askRunning(ctx); err != nil {
@@ -270,7 +274,7 @@ func (o *restoreOptions) printPlan(plan *restore.Plan) error {
 func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
-		Others: o.others(&report.Plan), Next: o.steps(&report.Plan, found), OwnersWay: found.cluster.Owner.Restore,
+		Others: o.others(&report.Plan, o.sourceArgs(from, absolute)), Next: o.steps(&report.Plan, found), OwnersWay: found.cluster.Owner.Restore,
 	}
 	if from.Plan != nil {
 		done.Newest = int64(from.Plan.Newest)
@@ -294,10 +298,13 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
 	case owned, !contents.Kubernetes, contents.Partial && layout == nil:
 		return nil
+	case facts.LogsApart(found.cluster) && (layout == nil || layout.LogDir == ""):
+		o.NoticeWrapped("warning: no steps are shown, because it is not clear where the nodes keep etcd's --wal-dir; replace the log there with member/wal, too")
+		return nil
 	case layout == nil:
 		layout = &restore.StepOptions{}
 	}
-	way := kubeFlags(o.Session)
+	way := o.KubeFlags()
 	layout.Kubectl = command.Join(append([]string{"kubectl"}, way...))
 	if o.Name != "" {
 		way = append(way, "--etcd", o.Name)
@@ -310,18 +317,14 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 // inPlace returns the command that restores the same state on the control plane nodes, without data
 // directories and steps.
 func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
-	inPlace := append([]string{"recover"}, kubeFlags(o.Session)...)
-	switch {
-	case o.fromFile != "":
-		inPlace = append(inPlace, o.fromFile)
-	case o.fromDataDir != "":
-		inPlace = append(inPlace, "--on-node", "--from-data-dir", o.fromDataDir)
-	default:
-		inPlace = append(inPlace, cli.ArchiveArgs(o.spec.Archive)...)
+	way, args := o.KubeFlags(), o.sourceArgs(from, func(path string) string { return path })
+	if o.fromFile != "" {
+		args = args[1:] // the file is recover's argument
 	}
-	if from.Revision > 0 {
-		inPlace = append(inPlace, "--to-revision", strconv.FormatInt(from.Revision, 10))
+	if o.spec.NamesDataDir() {
+		way = append(way, "--on-node")
 	}
+	inPlace := slices.Concat([]string{"recover"}, way, args)
 	return command.New(command.Nothing, inPlace...)
 }
 
@@ -338,15 +341,4 @@ type restored struct {
 	InPlace   command.Command `json:"-"`                   // does the same as the steps; empty without steps
 	ByHand    string          `json:"-"`                   // the command that prints the steps
 	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
-}
-
-// kubeFlags returns the given flags that choose the Kubernetes cluster.
-func kubeFlags(s *cli.Session) (argv []string) {
-	if path := *s.Kube.KubeConfig; path != "" {
-		argv = append(argv, "--kubeconfig", path)
-	}
-	if name := *s.Kube.Context; name != "" {
-		argv = append(argv, "--context", name)
-	}
-	return argv
 }

@@ -41,7 +41,7 @@ func (f *momentFlags) given() int {
 }
 
 // parseMoment returns the moment that the flags name, or the zero Moment.
-func (f *momentFlags) parseMoment(now time.Time) (source.Moment, error) {
+func (f *momentFlags) parseMoment(s *cli.Session, now time.Time) (source.Moment, error) {
 	const several = "--latest, --to-time and --to-revision can't be combined: keep only one of them"
 	switch {
 	case f.given() > 1 && f.toTime != "":
@@ -55,7 +55,7 @@ func (f *momentFlags) parseMoment(now time.Time) (source.Moment, error) {
 	case f.latest:
 		return source.Latest(), nil
 	}
-	m, err := cli.MomentFlag("--to-time", f.toTime, now)
+	m, err := s.MomentFlag("--to-time", f.toTime, now)
 	if m.Revision() > 0 { // more likely a forgotten unit, and revision 15 is far from 15 minutes ago
 		return source.Moment{}, cli.Usagef("--to-time %s has no unit", f.toTime).Hints(
 			command.Textf("for a time: %s", rerun.Set("--to-time", rerun.Moment)),
@@ -86,6 +86,11 @@ func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Re
 	if l.Last < int64(newest) {
 		views.Fact(s, "", "also everything after %d up to %d; the archive has no list of these changes", l.Last, newest)
 	}
+	viewLostResources(s, l)
+}
+
+// viewLostResources shows what a restore does to each resource, and to objects that have something outside the cluster.
+func viewLostResources(s *render.Screen, l *restore.LossReport) {
 	for _, r := range l.Resources {
 		views.Fact(s, "", "%-24s %d removed, %d changed back, %d brought back", r.Resource, r.Created, r.Changed, r.Deleted)
 	}

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -18,27 +22,45 @@ type found struct {
 	Error    string         `json:"error,omitempty"`
 }
 
+// backupName matches how other programs name their snapshots.
+var backupName = regexp.MustCompile(`(?i)^[^.].*\.db\.|^[^.]*(etcd|snap|backup)`)
+
 // list shows the snapshots in this folder. The exit code is that of a usage error, because nothing was restored.
 func (o *restoreOptions) list(ctx context.Context) error {
-	paths, err := filepath.Glob("*.db")
+	paths, err := filepath.Glob("*")
 	if err != nil {
-		return fmt.Errorf("look for *.db: %w", err)
+		return fmt.Errorf("look for snapshots: %w", err)
 	}
 	var files []found
 	for _, path := range paths {
+		named := strings.HasSuffix(path, ".db")
+		if info, err := os.Stat(path); !named && (err != nil || !info.Mode().IsRegular() || !backupName.MatchString(path)) {
+			continue
+		}
 		file := found{Path: path}
-		if file.Snapshot, err = snapshot.Open(ctx, path); err != nil {
+		if file.Snapshot, err = inspect(ctx, path); err != nil {
 			file.Snapshot, file.Error = nil, err.Error()
 		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		files = append(files, file)
+		if named || !errors.Is(err, snapshot.ErrNotSnapshot) {
+			files = append(files, file)
+		}
 	}
 	if err := o.printList(files); err != nil {
 		return err
 	}
 	return cli.ExitWith(cli.ExitUsage)
+}
+
+// inspect verifies a file as a restore would.
+func inspect(ctx context.Context, path string) (*snapshot.File, error) {
+	from, err := source.ForNode(ctx, source.Spec{Path: path}, source.Moment{})
+	if err != nil {
+		return nil, err
+	}
+	return from.File, from.Close()
 }
 
 func (o *restoreOptions) printList(files []found) error {

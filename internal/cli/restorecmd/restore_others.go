@@ -16,7 +16,7 @@ type other struct {
 
 // others returns the commands that build the other members. There are none if the plan was given its token,
 // because then it is itself run by one of those commands.
-func (o *restoreOptions) others(plan *restore.Plan) []other {
+func (o *restoreOptions) others(plan *restore.Plan, sourceArgs []string) []other {
 	if plan.Complete() || o.token != "" {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (o *restoreOptions) others(plan *restore.Plan) []other {
 	var others []other
 	for _, target := range plan.Members {
 		if !made[target.Name] {
-			others = append(others, other{target.Name, o.commandFor(plan, target.Name)})
+			others = append(others, other{target.Name, o.commandFor(plan, sourceArgs, target.Name)})
 		}
 	}
 	return others
@@ -35,8 +35,8 @@ func (o *restoreOptions) others(plan *restore.Plan) []other {
 
 // commandFor pins every value that another run could determine differently: the running cluster changes
 // meanwhile, so --live becomes the values that it returned.
-func (o *restoreOptions) commandFor(plan *restore.Plan, name string) []string {
-	argv := []string{"kubectl", "etcd", "restore", "--from-file", absolute(plan.Snapshot.Path)}
+func (o *restoreOptions) commandFor(plan *restore.Plan, sourceArgs []string, name string) []string {
+	argv := append([]string{"kubectl", "etcd", "restore"}, sourceArgs...)
 	if o.outDir != "" {
 		argv = append(argv, "--out-dir", absolute(o.outDir))
 	} else {

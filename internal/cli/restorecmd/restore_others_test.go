@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -29,7 +30,7 @@ func TestCommandForAnotherMember(t *testing.T) {
 			"--data-dir /d/a-node1 " + pinned + " --initial-cluster node0=https://10.0.0.10:2380,node1=https://10.0.0.11:2380 --bump-revision 1000000000 --target-version 3.5 --clear-alarms",
 		},
 	} {
-		got := test.o.others(&plan)
+		got := test.o.others(&plan, fromFile(plan))
 		if len(got) != 1 || got[0].Name != "node1" {
 			t.Fatalf("%s: others are %+v, want node1", test.name, got)
 		}
@@ -40,11 +41,11 @@ func TestCommandForAnotherMember(t *testing.T) {
 	}
 	plan.Bump, plan.NewRevision = 0, plan.Snapshot.Contents.Revision
 	o := restoreOptions{dataDir: "/d/a"}
-	if got := command.Join(o.commandFor(&plan, "a/../b")); !strings.Contains(got, "--data-dir /d/a-a_.._b ") || !strings.HasSuffix(got, " --bump-revision 0") {
+	if got := command.Join(o.commandFor(&plan, fromFile(plan), "a/../b")); !strings.Contains(got, "--data-dir /d/a-a_.._b ") || !strings.HasSuffix(got, " --bump-revision 0") {
 		t.Errorf("got %s", got)
 	}
 	o.token = "of the first"
-	if got := o.others(&plan); got != nil {
+	if got := o.others(&plan, fromFile(plan)); got != nil {
 		t.Errorf("a plan that is one of the others has others: %+v", got)
 	}
 }
@@ -53,7 +54,7 @@ func TestOneMemberIsNotTheWholeWay(t *testing.T) {
 	plan := clitest.KubeadmPlan()
 	plan.Build = plan.Build[:1]
 	o := restoreOptions{dataDir: "/d", member: "node0"}
-	done := restored{Report: restore.Report{Plan: plan, Proven: true, Built: []restore.Built{{Target: plan.Build[0], Command: []string{"etcd"}}}}, Others: o.others(&plan)}
+	done := restored{Report: restore.Report{Plan: plan, Proven: true, Built: []restore.Built{{Target: plan.Build[0], Command: []string{"etcd"}}}}, Others: o.others(&plan, fromFile(plan))}
 	done.Next = restore.NextSteps(&plan, restore.StepOptions{})
 	got := drawRestore(t, func(s *render.Screen) { viewRestore(s, done) })
 	if !strings.Contains(got, "\n  "+command.Join(done.Others[0].Command)+"\n") || !strings.Contains(got, "--out-dir DIR, without --member") {
@@ -67,6 +68,10 @@ func TestOneMemberIsNotTheWholeWay(t *testing.T) {
 func TestCommandForAnotherMemberHoldsValuesAsWords(t *testing.T) {
 	for _, value := range commandtest.Hostile() {
 		plan, o := clitest.KubeadmPlan(), restoreOptions{outDir: value}
-		commandtest.Check(t, value, render.Clean(command.Join(o.commandFor(&plan, value))))
+		commandtest.Check(t, value, render.Clean(command.Join(o.commandFor(&plan, fromFile(plan), value))))
 	}
+}
+
+func fromFile(plan restore.Plan) []string {
+	return (&restoreOptions{fromFile: plan.Snapshot.Path}).sourceArgs(&source.Restorable{}, absolute)
 }

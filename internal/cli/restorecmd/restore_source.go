@@ -3,7 +3,7 @@ package restorecmd
 import (
 	"context"
 	"fmt"
-	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -17,8 +17,10 @@ import (
 
 // addSource adds the flags that choose what is restored.
 func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
-	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE`, or data directory, to restore from")
+	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE` or data directory; - is standard input")
 	flags.StringVar(&o.fromDataDir, "from-data-dir", "", "data `DIR` of a stopped member to restore from")
+	flags.StringVar(&o.fromLogDir, "from-wal-dir", "", "`DIR` with the write-ahead log of that data directory, if etcd ran with --wal-dir")
+	flags.BoolVar(&o.skipHashCheck, "skip-hash-check", false, "accept a copy of member/snap/db, which has no checksum; its pages are still checked")
 	o.AddReader(flags)
 	o.addMoment(flags)
 }
@@ -41,12 +43,15 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	case o.fromFile != "" && o.Location != "":
 		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file", o.fromFile)
 	}
-	if o.moment, err = o.parseMoment(o.now()); err != nil {
+	if o.moment, err = o.parseMoment(o.Session, o.now()); err != nil {
 		return err
 	}
 	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
 	o.spec.Path, o.spec.DataDir = o.fromFile, o.fromDataDir
+	o.spec.LogDir, o.spec.SkipHashCheck = o.fromLogDir, o.skipHashCheck
 	switch o.spec = o.spec.For(o.moment); {
+	case o.fromLogDir != "" && !o.spec.NamesDataDir():
+		return cli.AgainWithout(cli.Usagef("leave out --from-wal-dir: it works only with a data directory"), "--from-wal-dir")
 	case !o.hasSource() && !o.moment.IsZero():
 		return cli.RunThis(cli.Usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE"), rerun.Set("--archive", rerun.Location))
 	case o.spec.NamesArchive() && o.moment.IsZero():
@@ -57,11 +62,35 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 
 // open builds the snapshot to restore, on the target's disk. With --dry-run, an archive is only planned.
 func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
-	dir := filepath.Dir(o.outDir + o.dataDir) // one of them is empty
+	dir := restore.WorkDir(o.outDir + o.dataDir) // one of them is empty
 	if o.dryRun {
 		return source.Preview(ctx, o.spec, o.moment, dir)
 	}
 	return source.Snapshot(ctx, o.spec, o.moment, dir)
+}
+
+// sourceArgs returns the flags that make another command restore the same state. place may change each path.
+func (o *restoreOptions) sourceArgs(from *source.Restorable, place func(string) string) (argv []string) {
+	switch {
+	case o.fromFile == "-":
+		argv = []string{"--from-file", "-"}
+	case o.fromFile != "":
+		argv = []string{"--from-file", place(o.fromFile)}
+	case o.fromDataDir != "":
+		argv = []string{"--from-data-dir", place(o.fromDataDir)}
+	default:
+		argv = cli.ArchiveArgs(o.spec.Archive)
+	}
+	if o.fromLogDir != "" {
+		argv = append(argv, "--from-wal-dir", place(o.fromLogDir))
+	}
+	if o.skipHashCheck {
+		argv = append(argv, "--skip-hash-check")
+	}
+	if from.Revision > 0 {
+		argv = append(argv, "--to-revision", strconv.FormatInt(from.Revision, 10))
+	}
+	return argv
 }
 
 // archivePlan is the output of --dry-run for an archive.

@@ -130,11 +130,11 @@ func TestStepsCanBeCopied(t *testing.T) {
 func TestKubectlForTheSteps(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
 	o := restoreOptions{Target: cli.NewTarget(s)}
-	if got := kubeFlags(o.Session); len(got) > 0 {
+	if got := o.KubeFlags(); len(got) > 0 {
 		t.Errorf("got %q", got)
 	}
 	*s.Kube.Context, *s.Kube.KubeConfig = "my context", "/etc/k"
-	if got, want := strings.Join(kubeFlags(o.Session), " "), "--kubeconfig /etc/k --context my context"; got != want {
+	if got, want := strings.Join(o.KubeFlags(), " "), "--kubeconfig /etc/k --context my context"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

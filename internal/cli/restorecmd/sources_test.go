@@ -147,6 +147,9 @@ func (f *pastFixture) row(t *testing.T, c pastCommand, from pastSource) string {
 	names := map[string][]string{}
 	for _, moment := range moments {
 		args := slices.Concat(c.args, from.flags, slices.DeleteFunc(slices.Clone(moment[1:]), func(word string) bool { return word == "" }))
+		if c.endless && c.timeFlag == "--from" && from.flags == nil && from.variable == "" { // or it would follow the running etcd
+			args = append(args, "--to", "9")
+		}
 		result := f.run(t, c, from, args)
 		if strings.Contains(result, "unknown flag") {
 			return ""

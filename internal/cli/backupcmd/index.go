@@ -1,0 +1,103 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const indexExample = `  # Index the changes that have no index yet
+  kubectl etcd index --archive archive --identity archive-key.txt`
+
+const indexLong = `Stores which keys changed where in an archive, so that history and undelete read only those changes.
+
+The agent and backup --follow write this index themselves. Run the command for an archive from an
+earlier version, or if these searches have become slow. It only adds small files, and is safe to
+interrupt and repeat. Without an index the answers are the same.
+
+The index is encrypted for the keys in --identity, and for those in --recipient. A signed archive
+needs --sign-key: then only signed changes are indexed.`
+
+// indexOptions are the options of "kubectl etcd index".
+type indexOptions struct {
+	*cli.Session
+	cli.ArchiveFlags
+	etcd string
+}
+
+// NewIndexCommand builds "kubectl etcd index".
+func NewIndexCommand(s *cli.Session) *cobra.Command {
+	o := &indexOptions{Session: s}
+	c := &cobra.Command{
+		Use: "index", Short: "Speed up history and undelete in an older archive",
+		Long: indexLong, Example: indexExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
+	}
+	o.AddReader(c.Flags())
+	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "also encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
+	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign the index with this private key `FILE` (or "+cli.SignKeyEnv+")")
+	return c
+}
+
+func (o *indexOptions) run(ctx context.Context) error {
+	o.Take(o.Getenv)
+	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	recipients, err := store.ParseRecipients(o.Recipients)
+	if err != nil {
+		return cli.BadRecipient(err)
+	}
+	writer := store.Keys{Recipients: recipients}
+	if o.SignKey != "" {
+		if writer.Signer, err = store.ReadSignerWith(o.SignKey, spec.Archive.Passphrase); err != nil {
+			return err
+		}
+	}
+	list, err := source.Index(ctx, spec, writer)
+	if errors.Is(err, source.ErrNoSigner) {
+		return cli.RunThis(cli.Usagef("%w: add --sign-key FILE", err), rerun.Set("--sign-key", rerun.File))
+	}
+	if len(list) == 0 && err != nil {
+		return err
+	}
+	if err := errors.Join(o.print(list), err); err != nil {
+		return err
+	}
+	for _, done := range list {
+		if done.Unusable > 0 {
+			o.Noticef("hint: see what is damaged: %s", cli.SeeDamage.With(o.HintFlags))
+			return cli.ExitWith(cli.ExitDamaged)
+		}
+	}
+	return nil
+}
+
+func (o *indexOptions) print(list []source.Indexed) error {
+	if o.Format.Structured() {
+		items := render.List{Kind: "ArchiveIndexList"}
+		for _, done := range list {
+			items.Items = append(items.Items, render.Object{Kind: "ArchiveIndex", Name: string(done.Timeline), Value: done})
+		}
+		return o.Format.Print(o.Out, items)
+	}
+	s := o.Screen()
+	for _, done := range list {
+		state, text := s.State("ok", render.Good), fmt.Sprintf(": timeline %s is indexed", done.Timeline)
+		if done.Unusable > 0 {
+			state, text = s.State("incomplete", render.Bad), fmt.Sprintf(": %s of timeline %s can't be indexed: damaged, or not signed by a trusted writer", etcd.Count(done.Unusable, "segment"), done.Timeline)
+		}
+		s.Say(2, state, render.Cell{Text: text, Tone: render.Strong})
+		views.Fact(s, "added", "%d of %s, in %s of %s", done.Added, etcd.Count(done.Segments, "segment"), etcd.Count(done.Objects, "file"), render.Bytes(done.Bytes))
+	}
+	return s.Flush()
+}

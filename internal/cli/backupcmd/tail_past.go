@@ -1,0 +1,104 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// errShown ends the stream after --to.
+var errShown = errors.New("all changes were shown")
+
+// replay is the part of the running etcd's changes that --from and --to name. etcd stores no times, so those of old changes
+// are taken from the Lease that is renewed among them.
+type replay struct {
+	after, last segment.Revision // last is 0 without --to
+	head        segment.Revision // later changes are seen as they happen
+	clock       string           // the Lease's key, or ""
+	renewed     time.Time
+}
+
+// findReplay finds --from and --to in the running etcd.
+func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head segment.Revision) (*replay, error) {
+	r := &replay{after: head, head: head}
+	if o.first.IsZero() && o.last.IsZero() {
+		return r, nil
+	}
+	client := c.Reader(ctx, o.Timeout)
+	if client == nil {
+		return nil, cli.Unread(ctx, c, o.Timeout)
+	}
+	live := past.Live{Client: client}
+	spec := source.Spec{Etcd: &source.Etcd{Source: live}, Prefix: "/registry/", Notice: o.spec.Notice} // a revision needs no Kubernetes
+	if len(o.prefixes) > 0 {
+		spec.Prefix = o.prefixes[0]
+	}
+	stretch, err := source.OpenStretch(ctx, spec, o.first, o.last, func(*source.Stretch) error { return nil })
+	if _, ok := errors.AsType[*source.OrderError](err); ok {
+		return nil, cli.RunThis(cli.Usagef("--from must be before --to: %w", err), rerun.Set("--from", rerun.Moment))
+	}
+	if errors.Is(err, past.ErrForgotten) {
+		return nil, cli.WithHints(err, command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location)))
+	}
+	if err != nil {
+		return nil, err
+	}
+	floor, _, err := live.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.after, r.last = min(segment.Revision(max(stretch.First-1, floor)), head), segment.Revision(stretch.Last)
+	if behind := head - r.after; behind > capture.MaxBehind {
+		return nil, cli.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, capture.MaxBehind),
+			command.Textf("start at revision %d or later: %s", head-capture.MaxBehind/2, rerun.Set("--from", rerun.Revision)),
+			command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
+	}
+	if clock, err := past.FindClock(ctx, live, spec.Prefix); err == nil {
+		r.clock = clock.Key
+		r.renewed, _ = clock.TimeOf(ctx, int64(r.after)) // zero until the Lease is created
+	}
+	return r, nil
+}
+
+// pass returns show for the records of the replay.
+func (r *replay) pass(show func(segment.Record) error) func(segment.Record) error {
+	return func(record segment.Record) error {
+		change, ok := record.(segment.Change)
+		if !ok {
+			return nil
+		}
+		if change.Revision <= r.head {
+			r.see(change)
+			change.Lower, change.Upper = r.renewed, r.renewed
+		}
+		if err := show(change); err != nil || r.last == 0 || change.Revision < r.last {
+			return err
+		}
+		return errShown
+	}
+}
+
+func (r *replay) see(change segment.Change) {
+	for _, e := range change.Events {
+		var kv mvccpb.KeyValue
+		if proto.Unmarshal(e.Record, &kv) != nil || string(kv.Key) != r.clock {
+			continue
+		}
+		if at, ok := past.RenewedAt(kv.Value); ok {
+			r.renewed = at
+		}
+	}
+}

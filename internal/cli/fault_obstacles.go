@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"crypto/x509"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// obstacleHints is the rule for what a command has found on the nodes in advance.
+func obstacleHints(f Failure) (hints []command.Text) {
+	err, ok := errors.AsType[*recover.ObstacleError](f.Err)
+	if !ok {
+		return nil
+	}
+	for _, fix := range err.Fixes() {
+		for line := range strings.SplitSeq(fix, "\n") {
+			hints = append(hints, command.Textf("%s", line))
+		}
+	}
+	hints = append(hints, command.Textf("then run this again: %s", SameAgain))
+	var kinds []string
+	for _, o := range err.Obstacles {
+		if !slices.Contains(kinds, string(o.Kind)) {
+			kinds = append(kinds, string(o.Kind))
+		}
+	}
+	if slices.Contains(kinds, string(recover.ClosedPort)) || slices.Contains(kinds, string(recover.BusyPort)) {
+		hints = append(hints, command.Textf("or use a port that is open and free: %s", rerun.Set("--port", rerun.Port)))
+	}
+	certain := slices.ContainsFunc(err.Obstacles, func(o recover.Obstacle) bool { return !slices.Contains(recover.Uncertain(), o.Kind) })
+	if !certain && strings.Contains(f.path, " recover") {
+		hints = append(hints, command.Textf("only if you know that the check is wrong: %s", rerun.Set("--overrule", rerun.List(rerun.Each(kinds)...))))
+	}
+	return hints
+}
+
+// expiredAPIServer is the rule for an expired certificate that is neither etcd's nor a store's.
+func expiredAPIServer(f Failure) []command.Text {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](f.Err); !ok || invalid.Reason != x509.Expired || f.is(etcd.ErrExpired, store.ErrExpired) {
+		return nil
+	}
+	return []command.Text{
+		command.Textf("the API server's certificate has expired, unless this machine's clock is wrong; on each control plane node, renew all: kubeadm certs renew all"),
+		command.Textf("then restart the control plane's pods, and copy /etc/kubernetes/admin.conf again"),
+	}
+}

@@ -1,0 +1,309 @@
+package inspectcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// applyFlags are the flags of "kubectl etcd tune --apply".
+type applyFlags struct {
+	apply, dryRun, force bool
+	set                  []string
+	giveUpAfter          time.Duration
+
+	waitGiven bool
+	given     rollout.Flags // set, parsed
+}
+
+func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.apply, "apply", false, "set the suggested values, or those of --set, on all members")
+	flags.StringArrayVar(&f.set, "set", nil, "with --apply: `FLAG=VALUE` to set instead of the suggested ones; repeat it for several")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "with --apply: show the changes, but restart nothing")
+	flags.BoolVar(&f.force, "force", false, "with --apply: restart the only member, although Kubernetes' API is down meanwhile")
+	flags.DurationVar(&f.giveUpAfter, "give-up-after", 3*time.Minute, "with --apply: `TIME` after which a member that is not back gets its old manifest")
+}
+
+// NewRolloutCommand builds the command that tune --apply runs on the nodes.
+func NewRolloutCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use: rollout.ServeCommand, Short: "Answer a request of tune --apply, on a node", Hidden: true,
+		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{rollout.WorkArgument},
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return rollout.Work(c.Context())
+			}
+			return rollout.Serve(c.Context(), s.In, s.Out)
+		},
+	}
+}
+
+// shortestWait is the time that the kubelet may need to notice a manifest, and to stop the old etcd.
+const shortestWait = 30 * time.Second
+
+func (o *tuneOptions) completeApply() error {
+	switch {
+	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.waitGiven):
+		return cli.RunThis(cli.Usagef("--set, --dry-run, --force and --give-up-after work only with --apply"), rerun.Add("--apply").Without("--yes"))
+	case !o.apply:
+		return nil
+	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":
+		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--dry-run", "--force", "--give-up-after")
+	case len(o.Endpoints) > 0 || o.OnNode:
+		return cli.AgainWithout(cli.Usagef("--apply reaches the nodes through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--all-members", "--on-node", "--node-root", "--yes")
+	case o.giveUpAfter < shortestWait:
+		return cli.RunThis(cli.Usagef("--give-up-after must be at least %s", shortestWait), rerun.Set("--give-up-after", rerun.Duration))
+	}
+	o.given = rollout.Flags{}
+	for _, text := range o.set {
+		if err := o.given.Set(text); err != nil {
+			return cli.RunThis(cli.Usagef("--set %.80q: %w", text, err), rerun.Set("--set", rerun.Flag).Without(strayValue(text, o.Name)...))
+		}
+	}
+	if o.Name == "" {
+		o.Name = "main"
+	}
+	return nil
+}
+
+// strayValue returns the argument if it was meant as the value in --set FLAG VALUE.
+func strayValue(set, argument string) []string {
+	if strings.Contains(set, "=") || argument == "" {
+		return nil
+	}
+	return []string{argument}
+}
+
+// canApply returns why --apply can't change a cluster.
+func canApply(c discover.Cluster) error {
+	switch {
+	case c.Owner.Managed:
+		return cli.WithHint(cli.ManagedBy(c, "configure"), "give it the values; this prints the suggested ones: %s", printPatch)
+	case c.Distro != "kubeadm" || c.Name != "main":
+		return cli.WithHint(fmt.Errorf("etcd %q (%s) is not the main etcd of kubeadm, so --apply can't change it", c.Name, c.Distro), "make the change by hand, one member at a time; this prints the suggested ones: %s", printPatch)
+	}
+	return nil
+}
+
+var printPatch = command.New(command.Cluster, "tune", "--suggest", "-o", "patch")
+
+// applied is the plan or the result of --apply.
+type applied struct {
+	Flags   rollout.Flags  `json:"flags"`
+	Steps   []rollout.Step `json:"restarts"`
+	Kubeadm bool           `json:"clusterConfiguration"` // it changes too
+	DryRun  bool           `json:"dryRun,omitempty"`
+
+	members int
+}
+
+func (o *tuneOptions) runApply(ctx context.Context) error {
+	k, err := o.Find(ctx)
+	if err != nil {
+		return err
+	}
+	main, err := k.One()
+	if err != nil {
+		return err
+	}
+	if err := canApply(main); err != nil {
+		return err
+	}
+	program, err := nodeprogram.Load(o.NodeProgram(o.Program))
+	if err != nil {
+		return err
+	}
+	shells, closeShells, err := o.nodeShells(ctx, k, main)
+	if err != nil {
+		return err
+	}
+	defer closeShells()
+	var telling sync.Mutex
+	nodes, err := rollout.Open(ctx, shells, program, func(text string) {
+		telling.Lock()
+		defer telling.Unlock()
+		o.Noticef("%s", text)
+	})
+	if err != nil {
+		return err
+	}
+	plan, err := o.planApply(ctx, k, nodes)
+	if err != nil {
+		return err
+	}
+	screen := o.PlanScreen()
+	viewApplyPlan(screen, plan)
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if !o.dryRun {
+		if err := o.carryOut(ctx, k, nodes, &plan); err != nil {
+			return err
+		}
+	}
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Rollout", Name: main.Name, Value: plan})
+	}
+	screen = o.Screen()
+	viewApplied(screen, plan)
+	return screen.Flush()
+}
+
+// nodeShells returns a shell for each node of a cluster, if the user allows their pods.
+func (o *tuneOptions) nodeShells(ctx context.Context, k *connect.Kubernetes, c discover.Cluster) (shells map[string]nodeprogram.Shell, closeAll func(), err error) {
+	var (
+		all           []*relay.Shell
+		names, images []string
+	)
+	shells = map[string]nodeprogram.Shell{}
+	for _, pod := range c.Pods {
+		if !pod.NodeReady {
+			return nil, nil, fmt.Errorf("%w: node %s is not ready", rollout.ErrUnhealthy, pod.Node)
+		}
+		shell, err := k.Shell(ctx, pod, o.HelperImage)
+		if err != nil {
+			return nil, nil, err
+		}
+		all, names, shells[pod.Node] = append(all, shell), append(names, pod.Node), shell.Run
+		if !slices.Contains(images, shell.Image) {
+			images = append(images, shell.Image)
+		}
+	}
+	if !o.yes {
+		o.NoticeWrapped("Reading and changing etcd's manifests needs a temporary privileged pod on each of %s (image %s).", strings.Join(names, ", "), strings.Join(images, ", "))
+		if !o.AtTerminal() {
+			return nil, nil, cli.Usagef("these pods need confirmation, and there is no terminal to ask").Hint("to allow them, and all that the command does: %s", rerun.Add("--yes"))
+		}
+	}
+	return shells, func() {
+		failed := make([]error, len(all))
+		var closing sync.WaitGroup
+		for i, shell := range all {
+			closing.Go(func() { failed[i] = shell.Close(ctx) })
+		}
+		if closing.Wait(); errors.Join(failed...) != nil {
+			o.NoticeWrapped("note: a temporary pod could not be deleted, and ends within an hour: %v", errors.Join(failed...))
+		}
+	}, o.Agreed(ctx, "Start these pods? That restarts nothing.", o.yes)
+}
+
+// planApply chooses the flags, and refuses what can't work.
+func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout) (plan applied, err error) {
+	plan = applied{Flags: rollout.Flags{}, DryRun: o.dryRun, members: len(nodes.Nodes)}
+	if err := nodes.Failure(); err != nil { // of a run that was interrupted
+		if !o.dryRun {
+			err = errors.Join(err, nodes.Forget(ctx))
+		}
+		return plan, errors.Join(errors.New("an earlier run has failed"), err)
+	}
+	members, err := o.listMembers(ctx)
+	if err != nil {
+		return plan, err
+	}
+	if err := rollout.Admit(nodes.Nodes, members, o.force); err != nil {
+		return plan, err
+	}
+	switch unfinished := nodes.Unfinished(); {
+	case unfinished != nil && (len(o.given) == 0 || maps.Equal(unfinished, o.given)):
+		o.NoticeWrapped("going on with an interrupted run, which sets %s", strings.Join(unfinished.Args(), " "))
+		plan.Flags = unfinished
+	case unfinished != nil:
+		o.NoticeWrapped("warning: an interrupted run is given up, so only some members may have %s", strings.Join(unfinished.Args(), " "))
+		plan.Flags = o.given
+	case len(o.given) > 0:
+		plan.Flags = o.given
+	default:
+		if plan.Flags, err = o.suggested(ctx); err != nil || len(plan.Flags) == 0 {
+			return plan, err
+		}
+	}
+	if err := errors.Join(rollout.CheckLimits(plan.Flags, members), nodes.Check(ctx, plan.Flags)); err != nil {
+		return plan, err
+	}
+	if plan.Steps, err = rollout.NewPlan(nodes.Nodes, plan.Flags); err != nil {
+		return plan, err
+	}
+	if len(o.given) > 0 && rollout.ShortensTimeout(nodes.Nodes, plan.Flags) {
+		o.NoticeWrapped("warning: this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders")
+	}
+	plan.Kubeadm, err = rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, true)
+	return plan, err
+}
+
+// listMembers returns etcd's members. A member that has just restarted may not answer yet: the nodes say who is healthy.
+func (o *tuneOptions) listMembers(ctx context.Context) (members []etcd.MemberView, err error) {
+	clusters, err := o.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, connect.Close(clusters)) }()
+	overview, err := clusters[0].Observe(ctx, o.Timeout)
+	return overview.Members, err
+}
+
+// suggested measures the cluster, and returns what --suggest would set.
+func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
+	var r tuneReport
+	err := o.advise(ctx, true, func(reports []tuneReport) error { r = reports[0]; return nil })
+	if err != nil {
+		return nil, err
+	}
+	flags := rollout.Flags{}
+	screen := o.PlanScreen()
+	viewAdvice(screen, r)
+	viewUnmeasured(screen, r, o.HintFlags)
+	for _, change := range r.Changes() {
+		if rollout.Shared(change.Flag) {
+			flags[change.Flag] = change.Value
+		} else {
+			screen.Text(0, fmt.Sprintf("note: set --%s=%s by hand, in each manifest", change.Flag, change.Value), render.Dim)
+		}
+	}
+	screen.Line()
+	if r.Timing == nil {
+		err = cli.WithHint(errors.New("nothing was changed, because there is no advice on the timeouts"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
+	}
+	return flags, errors.Join(screen.Flush(), err)
+}
+
+// carryOut asks, restarts the members, and updates kubeadm's configuration. plan then has the restarts that were done.
+func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout, plan *applied) (err error) {
+	if len(plan.Steps) > 0 || plan.Kubeadm {
+		question := "Restart etcd's members with these changes, one at a time?"
+		if len(plan.Steps) == 0 {
+			question = "Update kubeadm's ClusterConfiguration?"
+		}
+		if err := o.Agreed(ctx, question, o.yes); err != nil {
+			return err
+		}
+		if plan.Steps, err = nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
+			if ctx.Err() != nil {
+				o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
+			}
+			return err
+		}
+		if _, err := rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, false); err != nil {
+			return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; run this again: %s", cli.SameAgain)
+		}
+	}
+	return nodes.Forget(ctx)
+}

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+)
+
+// ConnectToMeasure is [Target.Connect] through relays, which can measure the network between the nodes. It asks first,
+// unless allowed is set. Without them, it connects as the flags say; declined then reports whether the user could
+// have allowed them.
+func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters []*connect.Cluster, declined bool, err error) {
+	options, err := t.ConnectOptions()
+	if err != nil {
+		return nil, false, err
+	}
+	options.ReadOnly = true
+	if options.Kubernetes != nil && !t.relay {
+		k, err := t.Find(ctx)
+		if err != nil {
+			return nil, false, err
+		}
+		nodes := relayNodes(k.Clusters)
+		if len(nodes) > 1 && !allowed && t.AtTerminal() {
+			if allowed, err = t.askToMeasure(ctx, nodes); err != nil {
+				return nil, false, err
+			}
+		}
+		if declined = len(nodes) > 1 && !allowed; len(nodes) > 1 && allowed {
+			relayed := options
+			relayed.Transport, relayed.Files, relayed.Secret, relayed.Notice = connect.Relay, connect.Files{}, "", t.onlyNotes
+			t.Noticef("starting temporary pods on %s", strings.Join(nodes, ", "))
+			if clusters, err = connect.Open(ctx, relayed); err == nil || ctx.Err() != nil {
+				return clusters, false, err
+			}
+			t.NoticeWrapped("warning: not every round trip can be measured, because the pods don't start: %v", err)
+		}
+	}
+	clusters, err = connect.Open(ctx, options)
+	return clusters, declined, err
+}
+
+// onlyNotes shows a notice of package connect, unless it announces a pod that the user has just allowed.
+func (t *Target) onlyNotes(text string) {
+	if strings.HasPrefix(text, "note: ") {
+		t.Noticef("%s", text)
+	}
+}
+
+// relayNodes returns the nodes of the clusters, or nil unless a relay could run for each of their members.
+func relayNodes(clusters []discover.Cluster) (nodes []string) {
+	for _, c := range clusters {
+		for _, pod := range c.Pods {
+			if pod.NodeFiles == nil || !pod.TLS {
+				return nil
+			}
+			nodes = append(nodes, pod.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+func (t *Target) askToMeasure(ctx context.Context, nodes []string) (bool, error) {
+	how := "They use the image " + t.relayImage + "."
+	if t.relayImage == "" {
+		how = "First a privileged pod puts this program into " + nodeprogram.Home + " there."
+	}
+	t.NoticeWrapped("Measuring every round trip needs a temporary pod on each of %s. %s They reach etcd with the nodes' certificates, and change nothing in it.", strings.Join(nodes, ", "), how)
+	return t.Confirm(ctx, "Start these pods?")
+}

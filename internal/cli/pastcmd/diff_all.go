@@ -1,0 +1,81 @@
+package pastcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// differenceList is the result of diff without an object.
+type differenceList struct {
+	Revision    int64                 `json:"revision"` // of the earlier state
+	Differences []accident.Difference `json:"differences"`
+	StatusOnly  int                   `json:"statusOnly"` // how many more objects differ only in their status
+}
+
+// runAll lists all objects that are not as they were.
+func (o *revertOptions) runAll(ctx context.Context) (err error) {
+	cluster, err := o.connectToRead(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	if o.spec.Prefix, err = o.prefixOf(ctx, cluster); err != nil {
+		return err
+	}
+	live, err := o.etcd(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	o.AddEtcd(&o.spec, cluster, live)
+	var list differenceList
+	state, err := source.Open(ctx, o.spec, o.moment, func(state *source.State) (err error) {
+		list.Revision = state.Revision
+		list.Differences, err = accident.Differences(ctx, state.Source, live, state.Revision, state.Prefix, o.namespace)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, state.Close()) }()
+	all := len(list.Differences)
+	list.Differences = slices.DeleteFunc(list.Differences, func(d accident.Difference) bool { return d.StatusOnly })
+	if list.StatusOnly = all - len(list.Differences); o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Differences", Value: list})
+	}
+	screen := o.Screen()
+	viewDifferences(screen, list)
+	return screen.Flush()
+}
+
+func viewDifferences(s *render.Screen, list differenceList) {
+	const some = 3
+	for _, d := range list.Differences {
+		fields := strings.Join(d.Fields[:min(len(d.Fields), some)], ", ")
+		if len(d.Fields) > some {
+			fields += fmt.Sprintf(", %d more", len(d.Fields)-some)
+		}
+		if d.Encrypted {
+			fields = "(its value is encrypted)"
+		}
+		tone := map[accident.Action]render.Tone{accident.Created: render.Good, accident.Deleted: render.Bad, accident.Deleting: render.Bad, accident.Replaced: render.Warn}[d.Action]
+		cells := []render.Cell{{Text: fmt.Sprintf("%-8s  ", d.Action), Tone: tone}, {Text: d.String()}}
+		if fields != "" {
+			cells = append(cells, render.Cell{Text: "  " + fields, Tone: render.Dim})
+		}
+		s.Say(10, cells...)
+	}
+	if len(list.Differences) == 0 {
+		s.Text(0, fmt.Sprintf("no object was created, changed or deleted since revision %d", list.Revision), render.Strong)
+	}
+	if list.StatusOnly > 0 {
+		s.Text(0, "not shown: "+etcd.Count(list.StatusOnly, "object")+" with only another status", render.Dim)
+	}
+}

@@ -1,0 +1,189 @@
+package pastcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// deletionList is the result of undelete without arguments.
+type deletionList struct {
+	From  int64     `json:"from"` // the oldest revision that was looked at
+	To    int64     `json:"to"`
+	Begin time.Time `json:"begin,omitzero"` // the time of From
+	accident.Listing
+
+	now time.Time // by the cluster's clock; zero for a backup
+}
+
+func (u *undeleter) listing(found accident.Listing) deletionList {
+	list := deletionList{From: max(u.deletions.From, u.filter.Since), To: u.deletions.To, Listing: found}
+	if list.Begin = u.deletions.TimeOf(list.From); u.running {
+		list.now = u.deletions.Now
+	}
+	return list
+}
+
+// list shows what was deleted. At a terminal, it returns the plan for the newest accident if the user wants it.
+func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
+	list := u.listing(u.deletions.Accidents(u.filter))
+	if u.Format.Structured() {
+		return nil, u.Format.Print(u.Out, render.Object{Kind: "Deletions", Value: list})
+	}
+	screen := u.Screen()
+	viewDeletions(screen, list)
+	if err := screen.Flush(); err != nil {
+		return nil, err
+	}
+	if len(list.Accidents) == 0 {
+		if u.running {
+			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", cli.SeeBackups).With(u.HintFlags))
+		}
+		return nil, nil
+	}
+	newest := list.Accidents[0]
+	if u.running && u.at == "" { // or the log doesn't show the last compaction
+		u.Noticef("%s", command.Textf("note: %s; a snapshot keeps them for --from-file: %s",
+			forgetting(u.deletions.TimeOf(u.deletions.From), list.Accidents[len(list.Accidents)-1].At, list.now), command.New(command.Cluster, "backup")).With(u.HintFlags))
+	}
+	u.Noticef("%s", command.Textf("hint: bring back the newest: %s", u.bringBackCommand(newest)).With(u.HintFlags))
+	if !u.AtTerminal() || u.dryRun {
+		return nil, nil
+	}
+	if wanted, err := u.Confirm(ctx, "Show the plan for the newest now?"); !wanted || err != nil {
+		return nil, err
+	}
+	if err := u.checkAPI(ctx); err != nil {
+		return nil, err
+	}
+	u.filter.Since, u.filter.Until = newest.Since, newest.Until
+	return u.planChoice(ctx)
+}
+
+func (u *undeleter) bringBackCommand(a accident.Accident) command.Command {
+	args := []string{"--since", strconv.FormatInt(a.Since, 10), "--until", strconv.FormatInt(a.Until, 10)}
+	if u.namespace != "" {
+		args = append(args, "-n", u.namespace)
+	}
+	if u.labels != "" {
+		args = append(args, "-l", u.labels)
+	}
+	if u.all {
+		args = append(args, "--all")
+	}
+	return u.again(args...)
+}
+
+// forgetting says when etcd forgets a deletion. Each compaction goes up to the time of the one before it, and floor is
+// where the last one went.
+func forgetting(floor, deleted, now time.Time) string {
+	next := floor.Add(2 * cli.CompactionInterval)
+	if deleted.After(floor.Add(cli.CompactionInterval)) {
+		next = next.Add(cli.CompactionInterval)
+	}
+	switch left := next.Sub(now); {
+	case now.IsZero() || left < -time.Minute: // the API servers compact at another interval, or not at all
+		return "etcd usually forgets these after 5 to 10 minutes"
+	case left < 2*time.Minute:
+		return "etcd forgets the oldest of these in less than 2 minutes"
+	default:
+		return fmt.Sprintf("etcd forgets the oldest of these in about %d minutes", int(left.Minutes()))
+	}
+}
+
+func viewDeletions(s *render.Screen, list deletionList) {
+	if len(list.Accidents) > 0 {
+		viewAccidents(s, list)
+	} else if list.Begin.IsZero() {
+		s.Text(0, fmt.Sprintf("nothing is missing that was deleted since revision %d", list.From), render.Strong)
+	} else {
+		s.Text(0, "nothing is missing that was deleted since "+render.Time(list.Begin), render.Strong)
+	}
+	if len(list.Replaced) > 0 {
+		s.Text(0, "was deleted, but exists again and is left alone: "+summarize(list.Replaced), render.Plain)
+	}
+	if list.Sealed > 0 {
+		s.Text(0, "not shown: "+etcd.Count(list.Sealed, "object")+" with encrypted labels; --encryption-config reads them", render.Warn)
+	}
+	if list.Housekeeping > 0 {
+		s.Text(0, "not shown: "+etcd.Count(list.Housekeeping, "object")+" that Kubernetes has cleaned up; --all shows them", render.Dim)
+	}
+}
+
+func viewAccidents(s *render.Screen, list deletionList) {
+	table := render.Table{Columns: []render.Column{
+		{Title: "DELETED"}, {Title: "SINCE", Right: true}, {Title: "UNTIL", Right: true}, {Title: "OBJECTS", Right: true}, {Title: "WHAT", Below: true},
+	}}
+	for _, a := range list.Accidents {
+		when := render.Time(a.At)
+		switch {
+		case a.Later:
+			when = "after the backup"
+		case a.At.IsZero():
+			when = "time not recorded"
+		case !list.now.IsZero():
+			when = views.Ago(list.now.Sub(a.At))
+		}
+		table.Rows = append(table.Rows, []render.Cell{
+			{Text: when}, {Text: strconv.FormatInt(a.Since, 10), Tone: render.Dim}, {Text: strconv.FormatInt(a.Until, 10), Tone: render.Dim},
+			{Text: strconv.Itoa(a.Objects)}, {Text: summarize(a.Roots), Tone: render.Strong},
+		})
+	}
+	s.Table(table)
+	for _, a := range list.Accidents {
+		if s.Wide {
+			s.Line()
+			s.Line(render.Cell{Text: fmt.Sprintf("since %d:", a.Since), Tone: render.Strong})
+			for _, root := range a.Roots {
+				s.Item(root.String(), render.Plain)
+			}
+		}
+	}
+}
+
+// summarize returns for example "namespace shop, 11 CRDs, 7 clusterroles, 3 more". What holds other objects comes first.
+func summarize(objects []accident.Object) string {
+	const some = 3
+	var kinds [][]accident.Object
+	for _, o := range objects {
+		i := slices.IndexFunc(kinds, func(kind []accident.Object) bool { return kind[0].ResourceName() == o.ResourceName() })
+		if i < 0 {
+			i, kinds = len(kinds), append(kinds, nil)
+		}
+		kinds[i] = append(kinds[i], o)
+	}
+	weight := func(kind []accident.Object) int {
+		return map[string]int{"namespaces": 4, "customresourcedefinitions": 3, "statefulsets": 2, "deployments": 2, "daemonsets": 2, "persistentvolumeclaims": 1}[kind[0].Resource]
+	}
+	slices.SortStableFunc(kinds, func(a, b []accident.Object) int { return cmp.Or(weight(b)-weight(a), len(b)-len(a)) })
+	var parts []string
+	more := len(objects)
+	for _, kind := range kinds[:min(len(kinds), some)] {
+		o := kind[0]
+		one, many := strings.ToLower(cmp.Or(o.Kind, strings.TrimSuffix(o.Resource, "s"))), o.Resource
+		if many == "customresourcedefinitions" {
+			one, many = "CRD", "CRDs"
+		}
+		if more -= len(kind); len(kind) == 1 {
+			parts = append(parts, one+" "+strings.TrimPrefix(o.Namespace+"/"+o.Name, "/"))
+		} else {
+			parts = append(parts, fmt.Sprintf("%d %s", len(kind), many))
+		}
+	}
+	if more > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,163 @@
+package pastcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// runSeveral lists what was deleted, or brings back objects of any types.
+func (u *undeleter) runSeveral(ctx context.Context) (err error) {
+	if u.filter.Names, err = u.resolveNames(ctx, u.target.Prefix(), u.filter.Names); err != nil {
+		return err
+	}
+	u.spec.Prefix, u.spec.WritesBack = u.target.Prefix(), true
+	u.AddEtcd(&u.spec, u.cluster, u.client)
+	var plan *undelete.Plan
+	stretch, err := source.OpenStretch(ctx, u.spec, u.first, u.last, func(stretch *source.Stretch) (err error) {
+		if err := u.readLog(ctx, stretch); err != nil || u.lists {
+			return err
+		}
+		if plan, err = u.planChoice(ctx); u.waiting {
+			stretch.Pin()
+		}
+		return err
+	})
+	if err != nil {
+		return u.explainSeveral(ctx, err)
+	}
+	u.closeThen = stretch.Close
+	if u.lists {
+		if plan, err = u.list(ctx); plan == nil {
+			return err
+		}
+	} else if all := u.deletions.Accidents(u.filter); len(all.Accidents) > 1 && u.filter.Names == nil {
+		screen := u.PlanScreen()
+		viewAccidents(screen, u.listing(all))
+		if err := screen.Flush(); err != nil {
+			return err
+		}
+		u.NoticeWrapped("note: these are %d separate accidents; for one of them, pass its --since and --until", len(all.Accidents))
+	}
+	if len(plan.StillDeleted(undelete.Outcome{})) > 0 && (u.filter.Namespace != "" || u.filter.Labels != nil) {
+		u.NoticeWrapped("note: some objects stay deleted; they may need others that -n or -l leaves out")
+	}
+	return u.carryOut(ctx, plan)
+}
+
+// readLog reads the deletions. With --at, objects that the user has named count as deleted at that moment.
+func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
+	u.running = stretch.Running
+	if u.at != "" && !u.lists {
+		u.deletions, err = accident.Compare(ctx, stretch.Source, u.client, max(u.first.Revision(), stretch.First-1), stretch.Prefix)
+		return err
+	}
+	u.filter.Since, u.filter.Until = stretch.First, stretch.Last
+	u.deletions, err = accident.Read(ctx, stretch.Source, u.client, !stretch.Running, stretch.Prefix, stretch.First)
+	return err
+}
+
+// planChoice plans for what the filter selects.
+func (u *undeleter) planChoice(ctx context.Context) (_ *undelete.Plan, err error) {
+	if u.choice, err = u.deletions.Choose(u.filter); err != nil {
+		return nil, err
+	}
+	if len(u.choice.Unknown) > 0 && len(u.manifests) == 0 {
+		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, u.deletions.From, u.deletions.To)
+	}
+	if err := u.leaveUnknown(ctx); err != nil {
+		return nil, err
+	}
+	u.target = u.choice.Target()
+	return u.firstPlan(ctx)
+}
+
+// leaveUnknown lets the plan name those objects of a manifest that neither exist nor have a deletion.
+func (u *undeleter) leaveUnknown(ctx context.Context) error {
+	var keys []string
+	for _, name := range u.choice.Unknown {
+		if name.Key != "" {
+			keys = append(keys, name.Key)
+		}
+	}
+	now, err := u.client.Newest(ctx, keys)
+	for _, name := range u.choice.Unknown {
+		if _, exists := now[name.Key]; !exists {
+			u.choice.Leave(registry.Object{Group: name.Type.Group, Resource: name.Type.Resource, Namespace: name.Namespace, Name: name.Name},
+				"it doesn't exist, and no deletion of it was found")
+		}
+	}
+	return err
+}
+
+func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
+	older := command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", cli.SeeBackups)
+	if u.spec.NamesArchive() {
+		older = command.Textf("an archive is read for its last hour; look further back: %s", rerun.Set("--since", rerun.Moment))
+	}
+	if _, ok := errors.AsType[*source.OrderError](err); ok {
+		return cli.RunThis(cli.Usagef("--since is too late: %w", err), rerun.Set("--since", rerun.Moment))
+	}
+	switch {
+	case errors.Is(err, past.ErrForgotten):
+		if floor, _, failed := u.client.Bounds(ctx); failed == nil && u.since != "" && !u.spec.NamesBackup() {
+			return cli.WithHints(err, command.Textf("begin where etcd's history does: %s", rerun.Set("--since", rerun.From(&floor))), older)
+		}
+		return cli.WithHints(err, command.Textf("see what is left: %s", u.again()), older)
+	case !errors.Is(err, past.ErrNotDeleted):
+		return err
+	case len(u.manifests) > 0:
+		err = fmt.Errorf("the objects of %s: %w", strings.Join(u.manifests, ", "), err)
+	case len(u.filter.Names) > 0:
+		name := u.filter.Names[0]
+		if u.choice != nil && len(u.choice.Unknown) > 0 {
+			name = u.choice.Unknown[0]
+		}
+		err = fmt.Errorf("%s: %w%s", name, err, didYouMean(u.deletions, name.Name))
+	}
+	return cli.WithHints(err, command.Textf("see what was deleted: %s", u.again()), older)
+}
+
+// didYouMean returns the end of an error's text: the deleted objects with a name like this one, if there are any.
+func didYouMean(deletions *accident.Log, name string) string {
+	var names []string
+	for _, o := range deletions.Nearest(name) {
+		names = append(names, o.String())
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; these were deleted: " + strings.Join(names, ", ")
+}
+
+// withNearest adds similar names to the error for one object that the running etcd has no deletion of.
+func (u *undeleter) withNearest(ctx context.Context, cause error) error {
+	if !errors.Is(cause, past.ErrNotDeleted) || u.named == "" || u.spec.NamesBackup() {
+		return cause
+	}
+	deletions, err := accident.Read(ctx, u.client, u.client, false, u.target.Prefix(), 0)
+	if err != nil {
+		return cause
+	}
+	return fmt.Errorf("%w%s", cause, didYouMean(deletions, u.named))
+}
+
+// again returns an undelete that reads the same source.
+func (o *undeleteOptions) again(args ...string) command.Command {
+	bringBack := slices.Concat([]string{"undelete"}, args, o.sourceFlags())
+	if o.prefix != "" {
+		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
+	}
+	return command.New(command.Cluster, bringBack...)
+}

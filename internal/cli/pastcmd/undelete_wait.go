@@ -1,0 +1,87 @@
+package pastcmd
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// firstPlan makes the plan. If a namespace or a CRD is still being deleted, it asks whether to wait until that is gone.
+func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
+	question := "Its volumes can't be protected without its API server. Wait until it is gone, and then bring it back?"
+	wait := undelete.Wait{
+		Agree: func() error {
+			u.waiting = true
+			return u.Agreed(ctx, "The "+u.nameOfGoing()+" is still being deleted. "+question, u.yes)
+		},
+		Say:         func(text string) { u.Noticef("%s", text) },
+		Unprotected: u.nameUnprotected,
+		Blocked:     func(blockers []undelete.Blocker) bool { return u.mayRemove(ctx, blockers) },
+		Remove:      u.client.Remove,
+	}
+	if u.core != nil {
+		question, wait.Volumes = "Protect its volumes, wait until it is gone, and then bring it back?", u.core.PersistentVolumes()
+	}
+	planner := u.planner()
+	plan, err := planner.First(ctx, &bringback.Waiting{Wait: wait, DryRun: u.dryRun})
+	u.waited = planner.Waited
+	return plan, err
+}
+
+// nameOfGoing names what is still being deleted.
+func (u *undeleter) nameOfGoing() string {
+	if u.choice == nil {
+		return nameOfTarget(u.target)
+	}
+	return nameOfTarget(undelete.Target{Object: u.choice.FirstGoing()})
+}
+
+func (u *undeleter) nameUnprotected(volumes []string) {
+	u.NoticeWrapped("warning: these volumes are not protected, so Kubernetes will delete their disks; to keep them, run this now:")
+	for _, name := range volumes {
+		u.Noticef("  %s", command.Join([]string{"kubectl", "patch", "pv/" + name, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`}))
+	}
+}
+
+// mayRemove names what blocks the deletion, and asks whether to remove it.
+func (u *undeleter) mayRemove(ctx context.Context, blockers []undelete.Blocker) bool {
+	const some = 10
+	u.NoticeWrapped("the deletion makes no progress, and may never end by itself. It waits for:")
+	for _, b := range blockers[:min(len(blockers), some)] {
+		why := "it doesn't answer"
+		if b.Finalizers != nil {
+			why = "nothing removes the finalizer " + strings.Join(b.Finalizers, ", ")
+		}
+		u.Noticef("  %s: %s", b.String(), why)
+	}
+	if len(blockers) > some {
+		u.Noticef("  and %d more", len(blockers)-some)
+	}
+	if u.Agreed(ctx, "Remove them from etcd now, and bring them back with the rest?", u.yes) != nil {
+		return false
+	}
+	u.Noticef("removing them; they come back with the rest")
+	return true
+}
+
+// nameChanges names what the command has changed while it waited, and has not changed back.
+func (u *undeleter) nameChanges() {
+	if (u.waiting || u.waited != nil || u.planned && !u.dryRun) && !u.written && !u.spec.NamesBackup() {
+		u.Noticef("%s", command.Textf("note: %s", keepHistory).With(u.HintFlags))
+	}
+	if u.waited == nil {
+		return
+	}
+	if retained := u.waited.Retained(); len(retained) > 0 {
+		u.NoticeWrapped("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
+	}
+	for _, o := range u.waited.Removed {
+		if !u.written {
+			u.Noticef("%s", command.Textf("note: %s was removed; bring it back: %s", o.String(), cli.UndeleteCommand(o)).With(u.HintFlags))
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package restorecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// newRecoverStatusCommand builds the command that shows a node's journal.
+func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
+	o := &recoverOptions{Session: s, onlyLooks: true}
+	c := &cobra.Command{
+		Use: "status", Short: "Show what is left on the nodes, and a recovery's progress", Args: cobra.NoArgs,
+		Example: "  # All nodes\n  kubectl etcd recover status --ssh root@node0,root@node1,root@node2\n\n" +
+			"  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
+		RunE: func(c *cobra.Command, _ []string) error {
+			if !o.onNode {
+				return o.onAllNodes(c.Context(), o.statusAll)
+			}
+			return o.status()
+		},
+	}
+	o.addFlags(c)
+	return c
+}
+
+func (o *recoverOptions) status() error {
+	journal, err := recover.ReadJournal(recover.Kubernetes)
+	if err != nil {
+		return err
+	}
+	if journal == nil || journal.State.Plan == nil {
+		return errors.New("this node has not taken part in a recovery")
+	}
+	plan := journal.State.Plan
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "Recovery", Name: plan.ID, Value: journal})
+	}
+	screen := o.Screen()
+	screen.Line(render.Cell{Text: fmt.Sprintf("%s: %s; recovery to revision %d, from %s", journal.State.Member, journal.State.Phase, plan.Revision, plan.From), Tone: render.Strong})
+	for _, event := range journal.Events {
+		screen.Line(render.Cell{Text: event.Time.Format(time.RFC3339) + "  " + strings.TrimSpace(event.Phase.String()+" "+string(event.Vote))})
+	}
+	return screen.Flush()
+}
+
+func (o *recoverOptions) statusAll(_ context.Context, nodes []*remote.Node) error {
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}})
+	}
+	screen := o.Screen()
+	viewNodes(screen, nodes)
+	if busy := remote.UnderWay(nodes); busy != nil {
+		screen.Line()
+		screen.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
+	}
+	defer o.warnOfObstacles(nodes)
+	return screen.Flush()
+}
+
+// warnOfObstacles names what would make any recovery fail. That may also be why etcd doesn't work.
+func (o *recoverOptions) warnOfObstacles(nodes []*remote.Node) {
+	var all recover.ObstacleError
+	for _, n := range nodes {
+		all.Obstacles = append(all.Obstacles, n.Obstacles...)
+	}
+	for _, problem := range all.Problems() {
+		o.NoticeWrapped("warning: %s", problem)
+	}
+	for _, fix := range all.Fixes() {
+		o.Noticef("hint: %s", fix)
+	}
+}

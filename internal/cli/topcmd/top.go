@@ -1,0 +1,189 @@
+// Package topcmd has the command top, which shows what fills etcd.
+package topcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+const topExample = `  # What fills etcd?
+  kubectl etcd top
+
+  # Which objects in a snapshot are the largest?
+  kubectl etcd top snapshot.db --by object
+
+  # What grew in the last twelve hours?
+  kubectl etcd top --archive archive --identity archive-key.txt --from 12h`
+
+const topLong = `Shows what fills etcd: the largest cause with its remedy, how much of the database is live data, history
+and free pages, and a table by resource, namespace, object or client.
+
+It reads the running etcd, a snapshot FILE, a data directory or an archive. For an archive, it shows what
+grew between --from and --to.
+
+Writes are counted in the history that etcd already has. A client is the field manager of an object.
+Keys that are not Kubernetes' objects are listed by their prefix. Encrypted values count by their size.
+
+Of a running etcd, it reads one follower, in small pages. That also works while etcd is read-only.`
+
+// options are the options of "kubectl etcd top".
+type options struct {
+	cli.Target
+	cli.ArchiveFlags
+	file, by, from, to string
+	limit              int
+
+	spec        source.Spec
+	first, last source.Moment // of --from and --to
+}
+
+// result is what top prints.
+type result struct {
+	Source string `json:"source"` // the member, the file or the archive that was read
+	*space.Report
+}
+
+// NewTopCommand builds "kubectl etcd top".
+func NewTopCommand(s *cli.Session) *cobra.Command {
+	o := &options{Target: cli.NewTarget(s)}
+	c := &cobra.Command{
+		Use: "top [CLUSTER | FILE]", Short: "Show what fills etcd",
+		Long: topLong, Example: topExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args, time.Now()); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	flags := c.Flags()
+	flags.StringVar(&o.by, "by", string(space.ByResource), "one row for each `KIND`: resource, namespace, object or client")
+	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
+	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
+	flags.StringVar(&o.to, "to", "", "with --archive: end at this `TIME` or revision (default the archive's end)")
+	o.AddReader(flags)
+	o.AddScratch(flags)
+	o.AddFlags(flags)
+	return c
+}
+
+func (o *options) complete(args []string, now time.Time) (err error) {
+	if !slices.Contains([]space.By{space.ByResource, space.ByNamespace, space.ByObject, space.ByClient}, space.By(o.by)) {
+		return cli.RunThis(cli.Usagef("--by %q is not one of resource, namespace, object, client", o.by), rerun.Set("--by", rerun.Choice))
+	}
+	if o.limit < 0 {
+		return cli.RunThis(cli.Usagef("--limit must be 0 or more"), rerun.Set("--limit", rerun.Number))
+	}
+	if o.first, err = o.EarlierFlag("--from", o.from, now); err != nil {
+		return err
+	}
+	if o.last, err = o.EarlierFlag("--to", o.to, now); err != nil {
+		return err
+	}
+	if args, err = o.takePlace(args); err != nil {
+		return err
+	}
+	name := o.Name
+	if len(args) > 0 {
+		name = cmp.Or(name, args[0])
+	}
+	o.spec = o.SourceSpec(o.ArchiveFlags, name)
+	o.spec.Path = o.file
+	o.spec = o.spec.For(o.first, o.last)
+	switch {
+	case o.file != "" && o.spec.NamesArchive():
+		return cli.AgainWithout(cli.Usagef("both %s and --archive are given: leave out one", o.file), "--archive")
+	case o.file != "" && o.from+o.to != "":
+		return cli.AgainWithout(cli.Usagef("--from and --to work only with --archive: leave them out"), "--from", "--to")
+	case o.spec.NamesBackup() && *o.Kube.Namespace != "":
+		return cli.RunThis(cli.Usagef("top counts all namespaces: leave out -n"), rerun.Without("--namespace"))
+	case o.spec.NamesBackup():
+		return nil
+	case o.from+o.to != "":
+		return cli.RunThis(cli.Usagef("--from and --to work only with --archive: add --archive LOCATION, or leave them out"), rerun.Set("--archive", rerun.Location))
+	}
+	return o.Complete(args)
+}
+
+// takePlace moves an argument that is a file, a data directory or an archive into its option. What exists on the disk
+// counts as one of them even if it looks like an etcd's name.
+func (o *options) takePlace(args []string) (rest []string, err error) {
+	if len(args) == 0 || args[0] == "main" || args[0] == "events" {
+		return args, nil
+	}
+	info, err := os.Stat(args[0])
+	if err != nil {
+		return cli.TakePlace(args, &o.file, &o.Location)
+	}
+	if _, err := os.Stat(filepath.Join(args[0], "member")); info.IsDir() && errors.Is(err, fs.ErrNotExist) && o.Location == "" {
+		o.Location = args[0]
+	} else {
+		o.file = args[0]
+	}
+	return nil, nil
+}
+
+func (o *options) run(ctx context.Context) (err error) {
+	var r result
+	rows := space.Options{By: space.By(o.by), Limit: o.limit}
+	switch {
+	case o.file != "":
+		r.Source = o.file
+		err = source.ReadDatabase(ctx, o.spec, func(db *snapshot.Database) (err error) {
+			r.Report, err = space.File(ctx, db, rows)
+			return err
+		})
+	case o.spec.NamesArchive():
+		r.Source = cli.WithoutPassword(o.spec.Archive.Location)
+		err = source.ReadPeriod(ctx, o.spec, o.first, o.last, func(p *source.Period) (err error) {
+			r.Report, err = space.Growth(ctx, p, rows)
+			return err
+		})
+	default:
+		r, err = o.live(ctx, rows)
+	}
+	if err != nil {
+		return withHints(err)
+	}
+	return o.print(r)
+}
+
+// withHints replaces those hints of package cli that name the flags of a restore.
+func withHints(err error) error {
+	if _, ok := errors.AsType[*source.OrderError](err); ok {
+		return cli.RunThis(cli.Usagef("--from must be before --to: %w", err), rerun.Set("--from", rerun.Moment))
+	}
+	if errors.Is(err, restore.ErrAfterLatest) || errors.Is(err, restore.ErrClocks) || errors.Is(err, restore.ErrNotCaptured) {
+		return cli.WithHint(err, "choose times or revisions for --from and --to from this list: %s", cli.SeeBackups)
+	}
+	return err
+}
+
+func (o *options) print(r result) error {
+	for i, f := range r.Findings {
+		r.Findings[i].Remedy = f.Remedy.With(o.HintFlags)
+	}
+	if o.Format.Structured() {
+		return o.Format.Print(o.Out, render.Object{Kind: "SpaceReport", Name: r.Source, Value: r})
+	}
+	screen := o.Screen()
+	view(screen, r, o.HintFlags)
+	return screen.Flush()
+}

@@ -1,0 +1,100 @@
+package topcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// pageTimeout is the least time to wait for a page: it may have some megabytes, and come through a tunnel.
+const pageTimeout = time.Minute
+
+// live reports on the running etcd.
+func (o *options) live(ctx context.Context, rows space.Options) (result, error) {
+	c, err := o.ConnectOne(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	defer c.Close() //nolint:errcheck // the connections are only read from
+	m, reader := o.chooseMember(ctx, c)
+	if m == nil {
+		return result{}, cli.Unread(ctx, c, o.Timeout)
+	}
+	rows.Prefixes = facts.Prefixes(ctx, c, o.Timeout)
+	if prefix := facts.KeyPrefix(c); len(rows.Prefixes) == 0 && prefix != "" {
+		rows.Prefixes = registry.Prefixes{input.KeyPrefix(prefix)}
+	}
+	status, err := o.statusOf(ctx, m)
+	if err != nil {
+		return result{}, fmt.Errorf("%w: %w", cli.ErrLive, err)
+	}
+	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
+	report, err := space.Live(ctx, space.Member{
+		Reader: reader, Status: status, Quota: o.quotaOf(ctx, m, status), Timeout: max(o.Timeout, pageTimeout),
+		Progress: func(bytes int64) { progress.Set(bytes, 0) },
+	}, rows)
+	progress.Done()
+	switch {
+	case errors.Is(err, past.ErrForgotten):
+		return result{}, cli.WithHints(err, command.Textf("etcd was compacted while it was read; %s", throughSnapshot))
+	case err != nil:
+		return result{}, fmt.Errorf("%w: %s: %w", cli.ErrLive, m.Name, err)
+	}
+	return result{m.Name, report}, nil
+}
+
+// chooseMember returns a member that most others agree with, a follower if there is one, or else nil.
+func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connect.Member, space.Reader) {
+	if client := c.Reader(ctx, o.Timeout); client != nil {
+		return c.Members[slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client == client })], space.GRPC{Client: client}
+	}
+	var chosen *connect.Member
+	for i, m := range c.Members {
+		if m.Etcdctl == nil {
+			continue
+		}
+		if status, err := o.statusOf(ctx, m); err == nil && !status.Learner && c.CheckMember(ctx, i, o.Timeout) == nil {
+			if chosen = m; status.Leader != status.MemberID {
+				break
+			}
+		}
+	}
+	if chosen == nil {
+		return nil, nil
+	}
+	return chosen, space.Etcdctl{Source: past.Exec{Run: chosen.Etcdctl}}
+}
+
+func (o *options) statusOf(ctx context.Context, m *connect.Member) (etcd.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	return m.Reader.Status(ctx)
+}
+
+// quotaOf returns a member's quota, or 0 if it is not known. The status has it only since etcd 3.6.
+func (o *options) quotaOf(ctx context.Context, m *connect.Member, status etcd.Status) int64 {
+	if status.DBSizeQuota != 0 {
+		return status.DBSizeQuota
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	if metrics, err := m.Metrics(ctx); err == nil {
+		if quota, ok := metrics.Value("etcd_server_quota_backend_bytes"); ok {
+			return int64(quota)
+		}
+	}
+	return m.Quota
+}
