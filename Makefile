@@ -49,7 +49,7 @@ soak: ## archive random work on real etcds, restore it and compare (SEEDS=200)
 	SEEDS=$(SEEDS) go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
 
 lint: ## run golangci-lint, pinned in test/lint (NEW_SINCE=COMMIT reports only newer code)
-	go tool -modfile=test/lint/go.mod golangci-lint run --build-tags e2e,azurite,release,stores $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
+	go tool -modfile=test/lint/go.mod golangci-lint run --build-tags e2e,azurite,release,stores,older $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
 
 bench: build test-cluster-tool ## measure the binary's size and speed, and compare it with kubectl port-forward and etcdctl
 	go run ./test/bench

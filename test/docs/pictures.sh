@@ -80,7 +80,7 @@ picture restore "kubectl etcd restore --archive archive --identity archive-key.t
 
 # One line is 130 ms long.
 testcluster line node0 node2 --rtt 130ms
-picture tune "kubectl etcd tune"
+picture tune "kubectl etcd tune --suggest --yes"
 testcluster line node0 node2
 
 # Much comes and goes.

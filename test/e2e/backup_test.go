@@ -113,7 +113,7 @@ func TestBackupNamesItsFile(t *testing.T) {
 		t.Fatalf("want one file etcd-main-<time>.db: %v, %v", names, err)
 	}
 	got.wantStderr(t, names[0])
-	got.wantStdout(t, "kubectl etcd restore --from-file")
+	got.wantStdout(t, "kubectl etcd recover etcd-main-")
 }
 
 func waitReady(t *testing.T) {

@@ -24,20 +24,7 @@ const eventKey = "/registry/events/default/e2e-marker"
 // separately, never mixed with the main one, and a command that needs a single cluster asks
 // which one.
 func TestEventsCluster(t *testing.T) {
-	own, err := cluster.Up(t.Context(), cluster.Options{Name: "e2e-events", Nodes: 1, Events: true, Log: os.Stderr})
-	if err != nil {
-		t.Fatal(err)
-	}
-	before := shared
-	shared = own
-	t.Cleanup(func() {
-		shared = before
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-		defer cancel()
-		if err := own.Down(ctx); err != nil {
-			t.Error(err)
-		}
-	})
+	useOwnCluster(t, cluster.Options{Name: "e2e-events", Nodes: 1, Events: true, Log: os.Stderr})
 	markEvent(t)
 
 	t.Run("past", pastOfTwo) // first, because etcd forgets the event

@@ -54,11 +54,13 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'":      {says: "ok"},
 	"kubectl etcd health --check H02,H08 --set learner-age=5m --fail-on warning -o json": {says: `"level": "ok"`},
 	"kubectl etcd health --deep -o wide --fail-on never":                                 {env: certificatesInEnv, says: "H40"},
-	"kubectl etcd tune":                                                {env: certificatesInEnv, says: "CONFIDENCE"},
-	"kubectl etcd tune --suggest":                                      {env: certificatesInEnv, says: "heartbeat-interval"},
-	"kubectl etcd tune --suggest -o patch":                             {env: certificatesInEnv, says: "CompactHashCheck"},
-	"kubectl etcd tune --simulate rtt=130ms,fsync=8ms,members=5":       {says: "election-timeout=1430"},
-	"kubectl etcd tune --simulate rtt=2ms,fsync=6ms,members=3 -o wide": {says: "etcd-io/etcd#9333"},
+	"kubectl etcd tune":                                          {env: certificatesInEnv, says: "CONFIDENCE"},
+	"kubectl etcd tune --suggest":                                {env: certificatesInEnv, says: "heartbeat-interval"},
+	"kubectl etcd tune --suggest -o patch":                       {env: certificatesInEnv, says: "CompactHashCheck"},
+	"kubectl etcd tune --simulate rtt=130ms,fsync=8ms,members=5": {says: "election-timeout=1430"},
+	// Without a terminal, these stop at the question. TestTuneApply goes on.
+	"kubectl etcd tune --apply --dry-run":                                {exit: 2},
+	"kubectl etcd tune --apply --set quota-backend-bytes=8GiB --dry-run": {exit: 2},
 	"kubectl etcd backup -f snapshot.db": {
 		env: certificatesInEnv, without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd backup --cacert ca.crt --cert client.crt --key client.key": {
@@ -153,9 +155,12 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd diff deployment/web -n shop --at 2m":                                              {exit: 1, age: 4 * time.Minute},
 	"kubectl etcd revert configmap/settings -n shop --at 2m":                                        {exit: 1, age: 4 * time.Minute},
 	"kubectl etcd undelete namespace/shop":                                                          {exit: 1},
-	"kubectl etcd undelete namespace/shop --dry-run":                                                {exit: 1},
-	"kubectl etcd undelete crd/widgets.example.com":                                                 {exit: 1},
-	"kubectl etcd undelete deployment/web -n shop":                                                  {exit: 1},
+	"kubectl etcd undelete crd/widgets.example.com deployment/web -n shop":                          {exit: 1},
+	"kubectl etcd undelete":                                                                         {},
+	"kubectl etcd undelete --manifest app.yaml":                                                     {exit: 2},                       // no such file
+	"kubectl etcd undelete --since 2m":                                                              {exit: 1, age: 4 * time.Minute}, // nothing was deleted
+	"kubectl etcd diff --at 2m":                                                                     {age: 4 * time.Minute},
+	"kubectl etcd tail --from 2m --deletes":                                                         {env: certificatesInEnv, goesOn: true, age: 4 * time.Minute},
 	"kubectl etcd undelete deployments -l app=web -n shop":                                          {exit: 1},
 	"kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt":             {exit: 1},
 	"kubectl etcd undelete namespace/shop --from-file snapshot.db":                                  {exit: 1},
@@ -163,6 +168,10 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd at 14:03":                                                                         {exit: 1}, // the history is compacted, or there is no terminal
 	"kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A": {exit: 1}, // the archive doesn't go back that far
 	"kubectl etcd at 2m --serve":                                                                    {goesOn: true, says: "kubectl-etcd-at-", age: 4 * time.Minute},
+	// Only with a kubeconfig, so top reads through etcdctl.
+	"kubectl etcd top":                         {env: certificatesInEnv, says: "free pages"},
+	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
+	"kubectl etcd top --archive archive --identity archive-key.txt --from 12h": {says: "GROWTH"},
 	// Commands from the documentation.
 	"kubectl etcd version": {says: "etcd server"},
 	"kubectl etcd health":  {},

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -65,6 +66,9 @@ func runAll(m *testing.M) int {
 	// The race detector sleeps a second before a program ends, in case a goroutine is left.
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=20"); err != nil {
 		return fail(err)
+	}
+	if slices.Contains([]string{"^TestAccident$", "^TestTuneApply.*$"}, flag.Lookup("test.run").Value.String()) { // they have clusters of their own
+		return m.Run()
 	}
 	shared, err = cluster.Up(ctx, sharedOptions())
 	if err != nil {
@@ -118,6 +122,25 @@ func programEnv(t *testing.T) []string {
 
 func sharedOptions() cluster.Options {
 	return cluster.Options{Name: cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), Nodes: 3, Log: os.Stderr}
+}
+
+// useOwnCluster replaces the shared cluster with a new one, until the test ends.
+func useOwnCluster(t *testing.T, options cluster.Options) {
+	t.Helper()
+	own, err := cluster.Up(t.Context(), options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := shared
+	shared = own
+	t.Cleanup(func() {
+		shared = before
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+		defer cancel()
+		if err := own.Down(ctx); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func fail(err error) int {

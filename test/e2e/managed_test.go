@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -145,6 +146,9 @@ func writeFile(t *testing.T, path, content string) {
 	}
 }
 
+// givenPorts are those of freePort. Their servers may not listen yet.
+var givenPorts sync.Map
+
 func freePort(t *testing.T) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -152,7 +156,11 @@ func freePort(t *testing.T) int {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	port := l.Addr().(*net.TCPAddr).Port
+	if _, taken := givenPorts.LoadOrStore(port, true); taken {
+		return freePort(t)
+	}
+	return port
 }
 
 // eventually tries check every half second until it succeeds or limit is over.

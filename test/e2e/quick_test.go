@@ -16,7 +16,10 @@ func TestQuickUndelete(t *testing.T) {
 		kubectl(t, "wait", "--for=delete", "namespace/"+ns, "--timeout=2m", "--request-timeout=0")
 	}
 	podRuns := func() {
-		kubectl(t, "wait", "-n", ns, "--for=condition=Ready", "pod/till", "--timeout=2m", "--request-timeout=0")
+		t.Helper()
+		if _, err := tryKubectl("wait", "-n", ns, "--for=condition=Ready", "pod/till", "--timeout=2m", "--request-timeout=0"); err != nil {
+			t.Fatalf("%v\n%s", err, kubectl(t, "describe", "-n", ns, "pod/till"))
+		}
 	}
 	objects := func() string {
 		return kubectl(t, "get", "-n", ns, "namespace/"+ns, "secret/password", "service/till", "pod/till",

@@ -159,10 +159,16 @@ func TestRecoverInterrupted(t *testing.T) {
 			wantConfigMap(t, "after", true)
 		})
 	}
-	t.Run("the time passes", func(t *testing.T) {
-		must(t, victim.Stop(t.Context(), cluster.Kubelet)) // so its control plane can't be stopped
-		recoverWith(t, args+" --give-up-after 30s", 7).wantStderr(t, "the old data is back")
+	t.Run("a kubelet doesn't run", func(t *testing.T) {
+		must(t, victim.Stop(t.Context(), cluster.Kubelet))
+		recoverWith(t, args, 7).wantStderr(t, "nothing was changed: node1: the kubelet doesn't run", "systemctl start kubelet")
 		must(t, victim.Start(t.Context(), cluster.Kubelet))
+		waitReady(t)
+	})
+	t.Run("the time passes", func(t *testing.T) {
+		must(t, victim.Freeze(t.Context(), cluster.Kubelet)) // so its control plane can't be stopped
+		recoverWith(t, args+" --give-up-after 30s", 7).wantStderr(t, "the old data is back")
+		must(t, victim.Thaw(t.Context(), cluster.Kubelet))
 		waitReady(t)
 		wantConfigMap(t, "after", true)
 		w.in(t).want(original)

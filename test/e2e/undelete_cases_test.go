@@ -158,6 +158,15 @@ func (s *scene) undelete(object string, flags ...string) string {
 	return got.stdout + got.stderr
 }
 
+// undeleteInPart is undelete for the namespace, if some of its objects can't come back.
+func (s *scene) undeleteInPart() string {
+	s.Helper()
+	got := runWithCerts(s.T, "undelete", "namespace/"+s.ns, "--yes", "--wait", "0")
+	got.wantExit(s.T, 1)
+	got.wantStdout(s.T, "incomplete")
+	return got.stdout + got.stderr
+}
+
 // undeleteBlocked brings back the namespace while something blocks its deletion. It calls release when the command has
 // named the cause.
 func (s *scene) undeleteBlocked(cause string, release func() error, flags ...string) {
@@ -390,7 +399,7 @@ metadata:
 	s.apply(made)
 	s.until("deployment/web", ".status.readyReplicas", "1")
 	again := s.uids()
-	said := s.undelete("namespace/" + s.ns)
+	said := s.undeleteInPart()
 	s.says(said, "it exists again", "its ServiceAccount robot is another one now", "its owner, Deployment web, no longer exists")
 	now := s.uids()
 	for name, uid := range again {
@@ -472,8 +481,9 @@ spec: {accessModes: [ReadWriteOnce], storageClassName: "", resources: {requests:
 	s.remove("namespace/" + s.ns)
 	s.remove("pv/" + s.ns + "-lost")
 	kubectl(s.T, "patch", "pv", s.ns+"-given", "-p", `{"spec": {"claimRef": {"namespace": "default", "name": "another", "uid": "another"}}}`)
-	said := s.undelete("namespace/" + s.ns)
-	s.says(said, "its volume "+s.ns+"-lost no longer exists", "its volume "+s.ns+"-given belongs to another claim now")
+	got := runWithCerts(s.T, "undelete", "namespace/"+s.ns, "--yes", "--wait", "0")
+	got.wantExit(s.T, 1)
+	s.says(got.stdout, "incomplete", "its volume "+s.ns+"-lost no longer exists", "its volume "+s.ns+"-given belongs to another claim now")
 	s.until("pvc/kept", ".status.phase", "Bound")
 	if now := s.uids(); now["PersistentVolumeClaim lost"]+now["PersistentVolumeClaim given"] != "" {
 		s.Errorf("got %v", now)
@@ -538,7 +548,7 @@ func undeleteWithoutType(s *scene) {
 	uid := s.get(widget, ".metadata.uid")
 	s.remove("namespace/" + s.ns)
 	s.remove("crd/" + definition)
-	s.says(s.undelete("namespace/"+s.ns), "its definition, CRD "+definition+", does not exist")
+	s.says(s.undeleteInPart(), "its definition, CRD "+definition+", does not exist")
 	s.undelete("crd/" + definition)
 	s.undelete("namespace/" + s.ns)
 	s.until(widget, ".metadata.uid", uid)

@@ -19,6 +19,8 @@ const (
 	matrix   = "^TestRecoverInterrupted$"
 	agents   = "^TestAgent(Changes|TakesOver|InAFolder|Failover|Alerts)$"
 	long     = "^(TestExamples|TestEventsCluster)$"
+	accident = "^TestAccident$"
+	tuning   = "^TestTuneApply.*$"
 )
 
 // unsteady returns the tests on a cluster that are repeated once if they fail, each with its reason. A test belongs here
@@ -50,16 +52,21 @@ func steps() []step {
 			{flags: []string{"-vet=all", "-race", "-parallel=8"}, packages: []string{"./..."}, servers: true},
 		}},
 		{"agent", "the journeys of the agent", 30 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+agents)}},
+		{"accident", "whole accidents on a busy cluster", 12 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+accident)}},
 		{"others", "the other journeys", 29 * time.Minute, []call{
-			e2e("-vet=all", "-skip="+strings.Join([]string{journeys, agents, past, recovery, matrix, long}, "|")),
+			e2e("-vet=all", "-skip="+strings.Join([]string{journeys, agents, past, recovery, matrix, long, accident, tuning}, "|")),
 		}},
 		{"recover", "the journeys of recover", 30 * time.Minute, []call{e2e("-vet=all", "-run="+recovery)}},
+		{"tune", "tune --apply, with failures and interruptions", 12 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+tuning)}},
 		{"long", "the longest journeys", 14 * time.Minute, []call{e2e("-vet=all", "-run="+long)}},
 		{"versions", "every version of etcd", 4 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=e2e"}, packages: []string{"./test/e2e/versions"}, cluster: true},
 		}},
 		{"stores", "the store's contract on MinIO and SeaweedFS", 3 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=stores", "-run=^TestContractOf(MinIO|SeaweedFS)$"}, packages: []string{"./pkg/store"}},
+		}},
+		{"older", "undelete, history, diff and at on older versions of Kubernetes and etcd", 6 * time.Minute, []call{
+			{flags: []string{"-vet=all", "-tags=older"}, packages: []string{"./test/older"}},
 		}},
 		{"memory", "the memory of at", 4 * time.Minute, []call{{flags: []string{"-run=^TestMemory$"}, packages: []string{"./pkg/past/serve"}}}},
 		{"image", "the image and the k9s plugins", time.Minute, []call{

@@ -39,6 +39,14 @@ const (
 	// Etcd35 and Etcd36 have etcd and etcdutl of older releases.
 	Etcd35 Set = "etcd-3.5.35"
 	Etcd36 Set = "etcd-3.6.16"
+	// Etcd3512 has etcd and etcdctl of the release that kubeadm 1.29.4 installs.
+	Etcd3512 Set = "etcd-3.5.12"
+	// Server129 and Server133 have bin/kube-apiserver and bin/kube-controller-manager of older releases, and
+	// Client129 and Client133 have bin/kubectl. They need micromamba.
+	Server129 Set = "kubernetes-server-1.29.4"
+	Client129 Set = "kubernetes-client-1.29.4"
+	Server133 Set = "kubernetes-server-1.33.4"
+	Client133 Set = "kubernetes-client-1.33.4"
 	// VersityGW has versitygw, an S3 server that stores its objects in a folder.
 	VersityGW Set = "versitygw-1.8.0"
 	// FakeGCS has fake-gcs-server, an emulator of Google Cloud Storage.

@@ -4,11 +4,13 @@ package binaries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -30,13 +32,15 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return func(ctx context.Context, log io.Writer, dir string) error {
 			return buildEtcd(ctx, log, "etcd-3.6", dir)
 		}, nil
+	case Etcd3512:
+		return buildEtcd3512, nil
 	case VersityGW:
 		return buildServer(VersityGW, "versitygw", "github.com/versity/versitygw/cmd/versitygw"), nil
 	case FakeGCS:
 		return buildServer(FakeGCS, "fake-gcs-server", "github.com/fsouza/fake-gcs-server"), nil
 	case Azurite:
 		return installAzurite, nil
-	case MinIO, SeaweedFS:
+	case MinIO, SeaweedFS, Server129, Client129, Server133, Client133:
 		return installConda(set), nil
 	case Debian:
 		return unpackDebian, nil
@@ -83,6 +87,15 @@ func buildEtcd(ctx context.Context, log io.Writer, sub, dir string) error {
 	return goBuild(ctx, sub, "-s -w", filepath.Join(dir, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
 }
 
+// buildEtcd3512 builds etcd and etcdctl from their modules: conda-forge and Debian 12 have no etcd 3.5.
+func buildEtcd3512(ctx context.Context, log io.Writer, dir string) error {
+	_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", Etcd3512)
+	if err := goBuild(ctx, string(Etcd3512), "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
+		return err
+	}
+	return goBuild(ctx, string(Etcd3512), "-s -w", filepath.Join(dir, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
+}
+
 // buildServer builds a storage server from the module in test/cluster/tools/sub.
 func buildServer(set Set, sub, program string) func(ctx context.Context, log io.Writer, dir string) error {
 	return func(ctx context.Context, log io.Writer, dir string) error {
@@ -114,8 +127,16 @@ func goBuild(ctx context.Context, sub, ldflags, output string, packages ...strin
 	cmd := exec.CommandContext(ctx, "nice", args...)
 	cmd.Dir = filepath.Join(root, "test", "cluster", "tools", sub)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=")
-	return run(cmd)
+	if err = run(cmd); err != nil && notServed.MatchString(err.Error()) {
+		return fmt.Errorf("%w: %w", ErrNotServed, err)
+	}
+	return err
 }
+
+// ErrNotServed means that this machine's module proxy doesn't have a module that a program is built from.
+var ErrNotServed = errors.New("the module proxy doesn't serve its source")
+
+var notServed = regexp.MustCompile(`reading \S+/@v/\S+: (403|404|410) `)
 
 // ModuleDir returns the root of this project. The tool modules below it are not part of any binary,
 // so callers must run in the source tree, as tests and make do.

@@ -1,0 +1,212 @@
+//go:build linux
+
+// Package controlplane runs a real etcd, API server and controller manager of an older Kubernetes for a test.
+//
+// They listen on loopback, and need no root. There is no kubelet and no scheduler, so no Pod runs, and the plugin
+// reaches etcd with --endpoints. Kubernetes comes from conda-forge, which needs micromamba.
+package controlplane
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/client-go/util/cert"
+	"k8s.io/client-go/util/keyutil"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
+	"github.com/kubectl-etcd/kubectl-etcd/test/process"
+)
+
+// Release names the programs of one version of Kubernetes.
+type Release struct{ server, client binaries.Set }
+
+// Oldest returns the oldest release that the plugin supports.
+func Oldest() Release { return Release{binaries.Server129, binaries.Client129} }
+
+// Middle returns a release between the oldest and that of the test cluster.
+func Middle() Release { return Release{binaries.Server133, binaries.Client133} }
+
+// String returns the version, for example "1.29.4".
+func (r Release) String() string { return strings.TrimPrefix(string(r.server), "kubernetes-server-") }
+
+// ControlPlane runs until its test ends.
+type ControlPlane struct {
+	Endpoint   string // etcd's URL, which needs no certificate
+	Kubeconfig string // path of an administrator's kubeconfig
+	Client     kubernetes.Interface
+
+	dir     string
+	kubectl string // its folder
+}
+
+// Start starts a control plane, and waits until its controllers work. The API server also gets apiServerFlags, which
+// override its other flags.
+func Start(t testing.TB, release Release, apiServerFlags ...string) *ControlPlane {
+	t.Helper()
+	servers := filepath.Join(programs(t, release.server), "bin")
+	c := &ControlPlane{dir: t.TempDir(), kubectl: filepath.Join(programs(t, release.client), "bin"), Endpoint: StartEtcd(t)}
+	address := process.FreeAddress(t)
+	c.writeCredentials(t, address)
+	host, port, _ := net.SplitHostPort(address)
+	api := start(t, filepath.Join(servers, "kube-apiserver"), append([]string{
+		"--etcd-servers=" + c.Endpoint, "--bind-address=" + host, "--secure-port=" + port,
+		"--advertise-address=" + host, "--endpoint-reconciler-type=none", // an endpoint can't be on loopback
+		"--tls-cert-file=" + c.file("server.crt"), "--tls-private-key-file=" + c.file("server.key"),
+		"--token-auth-file=" + c.file("tokens.csv"), "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/12",
+		"--service-account-key-file=" + c.file("accounts.key"), "--service-account-signing-key-file=" + c.file("accounts.key"),
+		"--service-account-issuer=https://kubernetes.default.svc",
+	}, apiServerFlags...)...)
+	await(t, api, func(ctx context.Context) error {
+		return c.Client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
+	})
+	manager := start(t, filepath.Join(servers, "kube-controller-manager"), "--kubeconfig="+c.Kubeconfig, "--secure-port=0",
+		"--root-ca-file="+c.file("server.crt"), "--service-account-private-key-file="+c.file("accounts.key"),
+		"--flex-volume-plugin-dir="+c.file("flex"), "--kube-api-qps=200", "--kube-api-burst=200")
+	await(t, manager, func(ctx context.Context) error {
+		_, err := c.Client.CoreV1().ServiceAccounts(metav1.NamespaceDefault).Get(ctx, "default", metav1.GetOptions{})
+		return err
+	})
+	return c
+}
+
+// Etcd is the programs of a control plane's etcd.
+type Etcd struct {
+	Server, Ctl string
+	// Substitute means that the module proxy doesn't serve [binaries.Etcd3512], so they are of newer releases.
+	Substitute bool
+}
+
+var notServed atomic.Bool // so that the proxy is asked once
+
+// EtcdPrograms returns those of [binaries.Etcd3512], if they can be built here.
+func EtcdPrograms(t testing.TB) Etcd {
+	t.Helper()
+	if !notServed.Load() {
+		dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Etcd3512)
+		if !errors.Is(err, binaries.ErrNotServed) {
+			must(t, err)
+			return Etcd{Server: filepath.Join(dir, "etcd"), Ctl: filepath.Join(dir, "etcdctl")}
+		}
+		notServed.Store(true)
+	}
+	return Etcd{Server: filepath.Join(programs(t, binaries.Etcd35), "etcd"), Ctl: filepath.Join(programs(t, binaries.Kubernetes), "etcdctl"), Substitute: true}
+}
+
+// StartEtcd starts only the etcd of a control plane, and returns its URL.
+func StartEtcd(t testing.TB) string {
+	t.Helper()
+	program := EtcdPrograms(t).Server
+	return "http://" + process.Serve(t, func(address string) *exec.Cmd {
+		client, peer := "http://"+address, "http://"+process.FreeAddress(t)
+		return server(program, "--name=node0", "--data-dir="+t.TempDir(), "--unsafe-no-fsync",
+			"--listen-client-urls="+client, "--advertise-client-urls="+client,
+			"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer, "--initial-cluster=node0="+peer)
+	}, func(ctx context.Context, address string) error {
+		return process.Answers(ctx, "http://"+address+"/health")
+	})
+}
+
+// Command returns a command whose environment has only this control plane: its kubeconfig, its kubectl in $PATH, and
+// an empty home. It is killed when ctx ends.
+func (c *ControlPlane) Command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = []string{"KUBECONFIG=" + c.Kubeconfig, "HOME=" + c.dir, "PATH=" + c.kubectl, "AWS_EC2_METADATA_DISABLED=true"}
+	cmd.WaitDelay = time.Second
+	return cmd
+}
+
+// Kubectl runs kubectl with input, and returns its standard output. The test fails if kubectl does.
+func (c *ControlPlane) Kubectl(t testing.TB, input string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var stderr strings.Builder
+	cmd := c.Command(ctx, filepath.Join(c.kubectl, "kubectl"), args...)
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, &stderr)
+	}
+	return string(out)
+}
+
+func (c *ControlPlane) file(name string) string { return filepath.Join(c.dir, name) }
+
+// writeCredentials writes the API server's keys and the kubeconfig, and makes the client.
+func (c *ControlPlane) writeCredentials(t testing.TB, address string) {
+	t.Helper()
+	certificate, key, err := cert.GenerateSelfSignedCertKey("127.0.0.1", nil, nil)
+	must(t, err)
+	accounts, err := keyutil.MakeEllipticPrivateKeyPEM()
+	must(t, err)
+	token := rand.Text()
+	for name, content := range map[string][]byte{
+		"server.crt": certificate, "server.key": key, "accounts.key": accounts, "tokens.csv": []byte(token + ",admin,admin,system:masters\n"),
+	} {
+		must(t, os.WriteFile(c.file(name), content, 0o600))
+	}
+	c.Kubeconfig = c.file("kubeconfig")
+	must(t, clientcmd.WriteToFile(clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{"test": {Server: "https://" + address, CertificateAuthorityData: certificate}},
+		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"test": {Token: token}},
+		Contexts:       map[string]*clientcmdapi.Context{"test": {Cluster: "test", AuthInfo: "test"}},
+		CurrentContext: "test",
+	}, c.Kubeconfig))
+	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
+	must(t, err)
+	config.QPS = -1
+	c.Client, err = kubernetes.NewForConfig(config)
+	must(t, err)
+}
+
+func programs(t testing.TB, set binaries.Set) string {
+	t.Helper()
+	dir, err := binaries.Ensure(t.Context(), t.Output(), set)
+	must(t, err)
+	return dir
+}
+
+// server returns a command that also ends if the test's process is killed.
+func server(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...) //nolint:noctx // process.Start ends it
+	cmd.Env, cmd.SysProcAttr = []string{}, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return cmd
+}
+
+func start(t testing.TB, program string, args ...string) *process.Process {
+	t.Helper()
+	return process.Start(t, server(program, args...))
+}
+
+// await waits for up to two minutes, because Kubernetes starts slowly on a busy machine.
+func await(t testing.TB, p *process.Process, ready func(context.Context) error) {
+	t.Helper()
+	var err error
+	for range 4 {
+		if err = p.Until(t.Context(), ready); err == nil {
+			return
+		}
+	}
+	t.Fatal(err)
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

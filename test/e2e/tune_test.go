@@ -1,0 +1,165 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
+)
+
+const etcdManifest = "/etc/kubernetes/manifests/etcd.yaml"
+
+func tuneWith(t *testing.T, args string, code int) result {
+	t.Helper()
+	got := runWith(t, append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig()), strings.Fields("tune "+args)...)
+	t.Logf("tune %s, %s:\n%s%s", args, got.took.Round(time.Second), got.stderr, got.stdout[:min(len(got.stdout), 1500)])
+	got.wantExit(t, code)
+	return got
+}
+
+// TestTuneAfterAnOutage: etcd's own averages are then far too high.
+func TestTuneAfterAnOutage(t *testing.T) {
+	off := node(t, "node2")
+	if err := off.Unplug(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(45 * time.Second) // etcd probes every 30 seconds
+	if err := off.Mend(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	waitReady(t)
+	t.Cleanup(func() { setDistances(t, triangle{}) })
+	for _, delay := range []time.Duration{0, 150 * time.Millisecond} {
+		setDistances(t, triangle{delay, delay, delay})
+		var list advice
+		tuneWith(t, "--suggest --yes -o json", 0).decode(t, &list)
+		pairs := 0
+		for _, rtt := range list.Items[0].Facts.RTTs {
+			if rtt.Method != "connect" {
+				continue
+			}
+			if pairs++; rtt.P50.Value == nil || (time.Duration(*rtt.P50.Value*1e9)-delay).Abs() > max(delay/10, 2*time.Millisecond) {
+				t.Errorf("with %s: %+v", delay, rtt)
+			}
+		}
+		if pairs != 6 {
+			t.Errorf("with %s, %d directions were measured", delay, pairs)
+		}
+	}
+	shown := tuneWith(t, "--suggest --yes", 0)
+	shown.wantStdout(t, "set heartbeat-interval=160", "kubectl etcd tune --apply")
+	helped := tuneWith(t, "--suggest --helper --sample 0", 0)
+	helped.wantStdout(t, "it can be measured only on one of their nodes", "--yes")
+	if strings.Contains(helped.stdout, "metric") {
+		t.Error("an average is shown")
+	}
+}
+
+// manifests returns etcd's manifests on all nodes.
+func manifests(t *testing.T) (all []string) {
+	t.Helper()
+	for _, n := range shared.Nodes() {
+		text, err := os.ReadFile(n.Path(etcdManifest))
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, string(text))
+	}
+	return all
+}
+
+// watchQuorum fails the test whenever fewer than two members run.
+func watchQuorum(t *testing.T) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			down := 0
+			for _, n := range shared.Nodes() {
+				if !n.Running(cluster.Etcd) {
+					down++
+				}
+			}
+			if down > 1 {
+				t.Errorf("%d members are down at once", down)
+				return
+			}
+		}
+	})
+	return func() { cancel(); watching.Wait() }
+}
+
+// TestTuneApply changes the settings of its cluster, so it has its own.
+func TestTuneApply(t *testing.T) {
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-tune", Nodes: 3, Log: os.Stderr})
+	defer watchQuorum(t)()
+	before := strings.Join(manifests(t), "")
+
+	tuneWith(t, "--apply --set quota-backend-bytes=8GiB", 2).wantStderr(t, "privileged", "--yes")
+	tuneWith(t, "--apply --yes --set no-such-flag=1", 1).wantStderr(t, "flag provided but not defined: -no-such-flag")
+	tuneWith(t, "--apply --yes --set quota-backend-bytes=8GiB --dry-run", 0).wantStdout(t, "+ --quota-backend-bytes=8589934592", "(leader)", "ClusterConfiguration")
+	tuneWith(t, "--apply --yes --set tls-min-version=TLS9 --give-up-after 40s", 1).wantStderr(t, "did not start", "TLS9", "it has its old manifest again")
+	if strings.Join(manifests(t), "") != before {
+		t.Fatal("the manifests were changed")
+	}
+	waitReady(t)
+
+	// The command is killed whenever a member has begun to restart. The runs after the first don't repeat the value.
+	const quota = "--quota-backend-bytes=8589934592"
+	args := []string{"tune", "--apply", "--yes", "--set", "quota-backend-bytes=8GiB"}
+	for changed := 1; changed <= 3; changed++ {
+		caller := pluginCommand(append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig()), args...)
+		wait := begin(t, caller, args)
+		for deadline := time.Now().Add(4 * time.Minute); strings.Count(strings.Join(manifests(t), ""), quota) < changed; time.Sleep(100 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				_ = caller.Process.Kill()
+				t.Fatalf("member %d doesn't restart:\n%s", changed, wait().stderr)
+			}
+		}
+		_ = caller.Process.Kill()
+		t.Log(wait().stderr)
+		args = args[:3]
+	}
+	tuneWith(t, "--apply --yes", 0).wantStdout(t, "3 of 3 members and kubeadm's configuration have "+quota)
+	waitReady(t)
+
+	setDistances(t, triangle{150 * time.Millisecond, 0, 0})
+	stop := underLoad(t)
+	tuneWith(t, "--apply --yes", 0).wantStdout(t, "+ --heartbeat-interval=160", "ok: 3 of 3 members")
+	stop()
+	waitReady(t)
+	config := kubectl(t, "get", "configmap", "-n", "kube-system", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}")
+	for _, want := range []string{"8589934592", "heartbeat-interval", "election-timeout", "CompactHashCheck=true"} {
+		if !strings.Contains(config, want) {
+			t.Errorf("kubeadm's configuration lacks %s:\n%s", want, config)
+		}
+	}
+	eventually(t, 2*time.Minute, "Kubernetes shows the new pods", func() error {
+		if level, summary := readHealth(t, "--sample", "0", "--check", "H44").finding(t, "H44"); level != "ok" {
+			return fmt.Errorf("H44: %s: %s", level, summary)
+		}
+		return nil
+	})
+	tuneWith(t, "--suggest --yes", 0).wantStdout(t, "there is nothing to change")
+}
+
+// TestTuneApplyToTheOnlyMember: a member that doesn't start takes the only API server with it.
+func TestTuneApplyToTheOnlyMember(t *testing.T) {
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-alone", Nodes: 1, Log: os.Stderr})
+	before := manifests(t)[0]
+	const broken = "--apply --yes --set tls-min-version=TLS9 --give-up-after 40s"
+	tuneWith(t, broken, 1).wantStderr(t, "it has only one", "--force")
+	tuneWith(t, broken+" --force", 1).wantStderr(t, "did not start", "it has its old manifest again")
+	if manifests(t)[0] != before {
+		t.Error("the manifest was changed")
+	}
+	waitReady(t)
+	tuneWith(t, "--apply --yes --force --set snapshot-count=5000", 0).wantStdout(t, "- --snapshot-count=10000", "+ --snapshot-count=5000", "ok: 1 of 1 members")
+}
