@@ -45,18 +45,10 @@ type archiveBench struct {
 }
 
 func benchArchive(ctx context.Context, b *archiveBench) (err error) {
-	dir, err := os.MkdirTemp("", "kubectl-etcd-bench-")
-	if err != nil {
+	if err := b.makeDir(); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	b.dir, b.archive = dir, filepath.Join(dir, "archive")
-	if b.identity, err = age.GenerateX25519Identity(); err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(dir, "key.txt"), []byte(b.identity.String()+"\n"), 0o600); err != nil {
-		return err
-	}
+	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	stop, err := b.startEtcd(ctx)
 	if err != nil {
 		return err
@@ -69,6 +61,20 @@ func benchArchive(ctx context.Context, b *archiveBench) (err error) {
 	}
 	return nil
 }
+
+// makeDir makes the folder for all files, and the archive's key. The caller removes it.
+func (b *archiveBench) makeDir() (err error) {
+	if b.identity, err = age.GenerateX25519Identity(); err != nil {
+		return err
+	}
+	if b.dir, err = os.MkdirTemp("", "kubectl-etcd-bench-"); err != nil {
+		return err
+	}
+	b.archive = filepath.Join(b.dir, "archive")
+	return os.WriteFile(b.keyFile(), []byte(b.identity.String()+"\n"), 0o600)
+}
+
+func (b *archiveBench) keyFile() string { return filepath.Join(b.dir, "key.txt") }
 
 func (b *archiveBench) startEtcd(ctx context.Context) (func(), error) {
 	bin, err := binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion)

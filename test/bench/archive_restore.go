@@ -64,7 +64,7 @@ func (b *archiveBench) sizes(ctx context.Context) error {
 // restore compares our restore, in a separate process, with a client that replays the events.
 func (b *archiveBench) restore(ctx context.Context) error {
 	out := filepath.Join(b.dir, "out.db")
-	c := exec.CommandContext(ctx, b.plugin, "export", "--archive", b.archive, "--identity", filepath.Join(b.dir, "key.txt"), "--latest", "-f", out, "-o", "json")
+	c := exec.CommandContext(ctx, b.plugin, "export", "--archive", b.archive, "--identity", b.keyFile(), "--latest", "-f", out, "-o", "json")
 	c.Stderr = io.Discard
 	began := time.Now()
 	if err := c.Start(); err != nil {

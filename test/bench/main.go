@@ -25,65 +25,54 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, growth, look, relay, snapshot, archive, past, recover or agent")
+	only := flag.String("only", "", "one part: fitness, growth, look, restore, archive, past, history, top, recover, agent, relay or snapshot")
+	restoreSize := flag.Int("restore-mb", 0, "restore: size of the database, MB; by default 1200 and then 8000")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
 	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
 	objects := flag.Int("objects", 200_000, "past: objects that are not deleted")
-	segments := flag.Int("segments", daySegments, "past: segments of 10 seconds that history reads")
+	days := flag.Int("days", 14, "history: length of the archive")
+	topSize := flag.Int("top-mib", 2048, "top: size of the database, MiB")
 	earlier := flag.String("earlier", "", "agent: a build of the commit to compare status with; by default it is built")
 	flag.Parse()
-	if *only == "" || *only == "fitness" {
-		if err := benchFitness(ctx, *plugin); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: fitness:", err)
-			os.Exit(1)
+	parts := []struct {
+		name string
+		run  func() error
+	}{
+		{"fitness", func() error { return benchFitness(ctx, *plugin) }},
+		{"growth", func() error { return benchGrowth(ctx) }},
+		{"look", func() error { return benchLook(ctx, *plugin, *rounds) }},
+		{"restore", func() error { return benchRestore(ctx, *plugin, *restoreSize, *rounds) }},
+		{"archive", func() error {
+			return benchArchive(ctx, &archiveBench{plugin: *plugin, keys: *keys, events: *events, profile: *profile})
+		}},
+		{"past", func() error {
+			return benchPast(ctx, &pastBench{archiveBench: archiveBench{plugin: *plugin}, objects: *objects, rounds: *rounds})
+		}},
+		{"history", func() error { return benchHistory(ctx, *plugin, *days, *rounds) }},
+		{"top", func() error { return benchTop(ctx, *plugin, *topSize, *rounds) }},
+		{"recover", func() error { return benchRecover(ctx, *plugin) }},
+		{"agent", func() error { return benchAgent(ctx, *plugin, *earlier, *rounds) }},
+		{"relay", func() error { return run(ctx, "relay", *plugin, *size, *rounds) }},
+		{"snapshot", func() error { return run(ctx, "snapshot", *plugin, *size, *rounds) }},
+	}
+	err := fmt.Errorf("there is no part %q; -help lists them", *only)
+	for _, part := range parts {
+		if *only != "" && *only != part.name {
+			continue
+		}
+		if err = part.run(); err != nil {
+			err = fmt.Errorf("%s: %w", part.name, err)
+			break
 		}
 	}
-	if *only == "" || *only == "growth" {
-		if err := benchGrowth(ctx); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: growth:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "" || *only == "look" {
-		if err := benchLook(ctx, *plugin, *rounds); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: look:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "" || *only == "archive" {
-		if err := benchArchive(ctx, &archiveBench{plugin: *plugin, keys: *keys, events: *events, profile: *profile}); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: archive:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "" || *only == "past" {
-		if err := benchPast(ctx, &pastBench{archiveBench: archiveBench{plugin: *plugin}, objects: *objects, segments: *segments, rounds: *rounds}); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: past:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "" || *only == "recover" {
-		if err := benchRecover(ctx, *plugin); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: recover:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "" || *only == "agent" {
-		if err := benchAgent(ctx, *plugin, *earlier, *rounds); err != nil {
-			fmt.Fprintln(os.Stderr, "bench: agent:", err)
-			os.Exit(1)
-		}
-	}
-	if *only == "agent" || *only == "recover" || *only == "archive" || *only == "look" || *only == "fitness" || *only == "past" || *only == "growth" {
-		return
-	}
-	if err := run(ctx, *only, *plugin, *size, *rounds); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
+// run runs a part on a control plane of one node.
 func run(ctx context.Context, only, plugin string, mib, rounds int) (err error) {
 	c, err := cluster.Up(ctx, cluster.Options{Name: "bench", Nodes: 1, Log: os.Stderr})
 	if err != nil {
@@ -96,14 +85,8 @@ func run(ctx context.Context, only, plugin string, mib, rounds int) (err error) 
 			err = e
 		}
 	}()
-	// The relay comes first: the other benchmark writes random data, which doesn't compress like Kubernetes' objects.
-	if only != "snapshot" {
-		if err := benchRelay(ctx, c, plugin, min(mib, 200), rounds); err != nil {
-			return fmt.Errorf("relay: %w", err)
-		}
-	}
 	if only == "relay" {
-		return nil
+		return benchRelay(ctx, c, plugin, min(mib, 200), rounds)
 	}
 	return benchSnapshot(ctx, c, plugin, mib, rounds)
 }

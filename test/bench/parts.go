@@ -40,20 +40,15 @@ func (b *archiveBench) parts(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, stop()) }()
 
 	var base *snapshot.File
-	var moment *restore.Moment
 	return errors.Join(
 		timed("download, decrypt and verify the base", func() (err error) {
 			base, err = restore.FetchBase(ctx, a, contents.Timeline.ID, chain.Base, file)
 			return err
 		}),
-		timed("read the segments and write their records", func() (err error) {
+		timed("write the changes, and verify and hash the result", func() error {
 			reading := restore.ReadChain(ctx, a, contents.Timeline.ID, chain)
-			moment, err = restore.SnapshotAtInPlace(ctx, base, int64(last), reading.Next)
+			_, err := restore.Advance(ctx, base, int64(last), reading.Next, 1)
 			return errors.Join(err, reading.Close())
-		}),
-		timed("read all back and compare the hash", func() error {
-			_, err := restore.Prove(ctx, file, moment.Attestations, 1)
-			return err
 		}),
 	)
 }

@@ -5,34 +5,24 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"filippo.io/age"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
-	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
-// The day of archived changes that history reads: a segment every 10 seconds, each with as many
+// A day of archived changes: a segment every 10 seconds, each with as many
 // changes as a cluster of 100 nodes makes in that time, most of them Leases.
 const (
 	daySegments    = 24 * 60 * 6
@@ -40,12 +30,11 @@ const (
 )
 
 // pastBench looks into the past of one etcd: it brings back namespaces of different sizes among other
-// objects, and reads the history of one object out of a day of changes.
+// objects.
 type pastBench struct {
 	archiveBench
-	objects  int // objects that are not deleted
-	segments int // segments that history reads
-	rounds   int
+	objects int // objects that are not deleted
+	rounds  int
 }
 
 func benchPast(ctx context.Context, b *pastBench) (err error) {
@@ -58,7 +47,7 @@ func benchPast(ctx context.Context, b *pastBench) (err error) {
 		return err
 	}
 	defer stop()
-	if err := b.fillNamespace(ctx, "other", b.objects); err != nil {
+	if err := errors.Join(b.fillNamespace(ctx, "kube-system", 1), b.fillNamespace(ctx, "other", b.objects)); err != nil {
 		return err
 	}
 	for _, n := range []int{10, 1000, 10_000} {
@@ -66,7 +55,10 @@ func benchPast(ctx context.Context, b *pastBench) (err error) {
 			return fmt.Errorf("undelete %d objects: %w", n, err)
 		}
 	}
-	return b.history(ctx)
+	if err := b.accident(ctx); err != nil {
+		return fmt.Errorf("undo an accident: %w", err)
+	}
+	return nil
 }
 
 // stored is an object as the API server stores it.
@@ -178,141 +170,4 @@ func (b *pastBench) run(ctx context.Context, environment []string, args ...strin
 		err = fmt.Errorf("%s: %w: %.2000s", strings.Join(args, " "), err, output.String())
 	}
 	return took, memory, err
-}
-
-// history reads what happened to one object in a day, from a folder and from an S3 server on this machine.
-func (b *pastBench) history(ctx context.Context) (err error) {
-	if b.identity, err = age.GenerateX25519Identity(); err != nil {
-		return err
-	}
-	key, root := filepath.Join(b.dir, "key.txt"), filepath.Join(b.dir, "s3")
-	b.archive = filepath.Join(root, "bucket")
-	if err := errors.Join(os.WriteFile(key, []byte(b.identity.String()+"\n"), 0o600), os.MkdirAll(b.archive, 0o700)); err != nil {
-		return err
-	}
-	if _, _, err := b.run(ctx, nil, "backup", "--endpoints", b.endpoint, "--archive", b.archive, "--archive-name", "bench", "--recipient", b.identity.Recipient().String()); err != nil {
-		return err
-	}
-	size, err := b.makeDay(ctx)
-	if err != nil {
-		return err
-	}
-	look := func(name, location string, login []string) error {
-		took, memory, err := b.run(ctx, login, "history", "namespace/shop-10", "--endpoints", b.endpoint, "--archive", location, "--identity", key)
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(os.Stdout, "history of one object (%d segments, %d changes, %.0f MB) from %s: %s, %.0f MB of anonymous memory\n",
-			b.segments, b.segments*segmentChanges, float64(size)/1e6, name, took.Round(10*time.Millisecond), memory)
-		return err
-	}
-	if err := look("a folder", b.archive, nil); err != nil {
-		return err
-	}
-	location, login, stop, err := serveS3(ctx, root)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	return look("an S3 server on loopback", location, login)
-}
-
-// makeDay continues the archive's base with a day of changes, and returns their size in the archive.
-func (b *pastBench) makeDay(ctx context.Context) (int64, error) {
-	bucket, err := store.OpenBucket(ctx, b.archive, false)
-	if err != nil {
-		return 0, err
-	}
-	defer bucket.Close() //nolint:errcheck // every object is on the disk
-	a, err := store.NewArchive(bucket, store.ArchiveID{Name: "bench", Etcd: "main"}, store.Keys{Recipients: []age.Recipient{b.identity.Recipient()}})
-	if err != nil {
-		return 0, err
-	}
-	timelines, err := a.Timelines(ctx)
-	if err != nil {
-		return 0, err
-	}
-	contents, err := a.Contents(ctx, timelines[0])
-	if err != nil {
-		return 0, err
-	}
-	first, begin := contents.Bases[0].Info.Last+1, time.Now().Add(-24*time.Hour)
-	group, all := errgroup.WithContext(ctx)
-	group.SetLimit(8)
-	for i := range b.segments {
-		group.Go(func() error {
-			return putChanges(all, a, timelines[0], first+segment.Revision(i*segmentChanges), begin.Add(time.Duration(i)*10*time.Second))
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return 0, err
-	}
-	after, err := a.Contents(ctx, timelines[0])
-	if err != nil {
-		return 0, err
-	}
-	return after.Bytes - contents.Bytes, nil
-}
-
-// putChanges puts a segment of 10 seconds into the archive.
-func putChanges(ctx context.Context, a *store.Archive, timeline store.Timeline, first segment.Revision, at time.Time) error {
-	var body bytes.Buffer
-	sealed, err := a.SealBody(&body)
-	if err != nil {
-		return err
-	}
-	encoder := segment.NewEncoder(sealed)
-	for i := range segmentChanges {
-		key, text := fmt.Sprintf("/registry/leases/kube-node-lease/node-%03d", i%100), value(400)
-		switch {
-		case i%5 == 0:
-			key, text = fmt.Sprintf("/registry/pods/other/web-%04d", i), value(4000)
-		case i == 1 && int64(first)%(1000*segmentChanges) < segmentChanges: // the object being looked up, which changes 8 or 9 times
-			changed := namespace("shop-10")
-			changed.Labels = map[string]string{"revision": first.String()}
-			key, text = "/registry/namespaces/shop-10", stored(changed)
-		}
-		revision := first + segment.Revision(i)
-		record, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: []byte(text), CreateRevision: 1, ModRevision: int64(revision), Version: 2})
-		if err != nil {
-			return err
-		}
-		seen := at.Add(time.Duration(i) * 10 * time.Second / segmentChanges)
-		if err := encoder.Encode(segment.Change{Revision: revision, Lower: seen, Upper: seen, Events: []segment.Event{{Record: record}}}); err != nil {
-			return err
-		}
-	}
-	summary, err := encoder.Close()
-	if err := errors.Join(err, sealed.Close()); err != nil {
-		return err
-	}
-	return a.PutSegment(ctx, timeline.ID, &segment.Envelope{
-		Identity: timeline.Identity.Segment(), Timeline: string(timeline.ID), Writer: 1, Summary: summary,
-		Body: segment.Body{Size: int64(body.Len()), SHA256: sha256.Sum256(body.Bytes())},
-	}, &body)
-}
-
-// serveS3 serves the folders in root as buckets, and returns the location of the one that is called bucket.
-func serveS3(ctx context.Context, root string) (location string, login []string, stop func(), err error) {
-	bin, err := binaries.Ensure(ctx, os.Stderr, binaries.VersityGW)
-	if err != nil {
-		return "", nil, nil, err
-	}
-	address := strings.TrimPrefix(freeURL(), "http://")
-	c := exec.CommandContext(ctx, filepath.Join(bin, "versitygw"), "--port", address, "--health", "/health", "--quiet", "posix", root)
-	c.Env = append(os.Environ(), "ROOT_ACCESS_KEY=test", "ROOT_SECRET_KEY=test")
-	c.Stderr = os.Stderr
-	if err := c.Start(); err != nil {
-		return "", nil, nil, err
-	}
-	stop = func() { _ = c.Process.Kill(); _ = c.Wait() }
-	for range 100 {
-		if err = process.Answers(ctx, "http://"+address+"/health"); err == nil {
-			location = "s3://bucket?region=us-east-1&use_path_style=true&endpoint=http://" + address
-			return location, []string{"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test"}, stop, nil
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	stop()
-	return "", nil, nil, err
 }

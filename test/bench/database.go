@@ -1,0 +1,86 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+
+	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// writeDatabase writes keys as etcd would have, one in each revision from 2 on. A server would need minutes for that.
+func writeDatabase(path string, keys iter.Seq2[string, []byte]) (last segment.Revision, err error) {
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	next, stop := iter.Pull2(keys)
+	defer stop()
+	last = 1
+	for more := true; more && err == nil; {
+		err = db.Update(func(tx *bolt.Tx) error {
+			_, metaErr := tx.CreateBucketIfNotExists(schema.Meta.Name())
+			records, err := tx.CreateBucketIfNotExists(schema.Key.Name())
+			if err := errors.Join(metaErr, err); err != nil {
+				return err
+			}
+			records.FillPercent = 0.9 // as in etcd
+			for range 1000 {
+				key, value, ok := next()
+				if more = ok; !ok {
+					return nil
+				}
+				last++
+				if err := records.Put(segment.AppendBackendKey(nil, last, 0, false), record(key, value, last, last)); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return last, err
+}
+
+// record returns a version of a key as etcd stores it.
+func record(key string, value []byte, created, revision segment.Revision) []byte {
+	version := int64(2)
+	if created == revision {
+		version = 1
+	}
+	b, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: value, CreateRevision: int64(created), ModRevision: int64(revision), Version: version})
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// markCompacted moves a database of writeDatabase to a later revision, in which nothing of the time between is left.
+func markCompacted(path string, revision segment.Revision) error {
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true})
+	if err != nil {
+		return err
+	}
+	return errors.Join(db.Update(func(tx *bolt.Tx) error {
+		meta, key := tx.Bucket(schema.Meta.Name()), segment.AppendBackendKey(nil, revision, 0, false)
+		return errors.Join(meta.Put(schema.ScheduledCompactKeyName, key), meta.Put(schema.FinishedCompactKeyName, key))
+	}), db.Close())
+}
+
+// seal makes a database a snapshot.
+func seal(ctx context.Context, path string) error {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(snapshot.Seal(ctx, file), file.Close())
+}

@@ -1,0 +1,226 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"filippo.io/age"
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const (
+	baseSegments = 180 // half an hour
+	baseObjects  = 10_000
+
+	// The archive has a namespace that changes every day, and a ConfigMap that was deleted after half a day.
+	changingKey, deletedKey = "/registry/namespaces/shop", "/registry/configmaps/default/lost"
+	deletedIn               = daySegments/2 + baseSegments/2 // its segment
+)
+
+// historyBench searches a long archive of a busy cluster.
+type historyBench struct {
+	pastBench
+	segments int
+	to       *store.Archive
+	timeline store.Timeline
+	start    time.Time
+	first    segment.Revision // of the first segment
+	values   [2][]string      // of Leases and of Pods
+}
+
+func benchHistory(ctx context.Context, plugin string, days, rounds int) (err error) {
+	b := &historyBench{pastBench: pastBench{archiveBench: archiveBench{plugin: plugin}, rounds: rounds}, segments: days * daySegments}
+	if err := b.makeDir(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
+	stop, err := b.startEtcd(ctx)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if err := errors.Join(b.fillNamespace(ctx, "kube-system", 1), b.fillNamespace(ctx, "default", 1), b.makeArchive(ctx)); err != nil {
+		return err
+	}
+	out := filepath.Join(b.dir, "out")
+	search := func(name, location string, args ...string) contestant {
+		return one(name, append(append([]string{plugin}, args...), "--endpoints", b.endpoint, "--archive", location, "--identity", b.keyFile())...)
+	}
+	if err := errors.Join(
+		race(ctx, 1, out, search("history without an index, folder", b.archive, "history", "namespace/shop")),
+		race(ctx, 1, out, one("index", plugin, "index", "--archive", b.archive, "--identity", b.keyFile())), b.printSizes(ctx),
+	); err != nil {
+		return err
+	}
+	far, stopFar, err := serveFar(b.archive, distance)
+	if err != nil {
+		return err
+	}
+	defer stopFar()
+	for _, args := range [][]string{{"history", "namespace/shop"}, {"undelete"}, {"undelete", "configmap/lost", "-n", "default", "--dry-run"}} {
+		name := fmt.Sprint(args[:min(len(args), 2)])
+		if err := race(ctx, rounds, out, search(name+", folder", b.archive, args...), search(name+", S3 50 ms away", far, args...)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *historyBench) printSizes(ctx context.Context) error {
+	_, c, err := b.open(ctx)
+	if err != nil {
+		return err
+	}
+	indexes, err := filepath.Glob(filepath.Join(b.archive, "bench/main/*/index/*"))
+	var changes, index int64
+	for _, s := range c.Segments {
+		changes += s.Size
+	}
+	for _, path := range indexes {
+		if info, err := os.Stat(path); err == nil {
+			index += info.Size()
+		}
+	}
+	_, printed := fmt.Fprintf(os.Stdout, "  %d bases, %d segments with %d changes, %.0f MB; %d indexes, %.3f %% of the segments\n",
+		len(c.Bases), len(c.Segments), len(c.Segments)*segmentChanges, float64(c.Bytes)/1e6, len(indexes), 100*float64(index)/float64(changes))
+	return errors.Join(err, printed)
+}
+
+// makeArchive writes the archive without indexes, as release 3f9c6bb did.
+func (b *historyBench) makeArchive(ctx context.Context) error {
+	bucket, err := store.OpenBucket(ctx, b.archive, true)
+	if err != nil {
+		return err
+	}
+	defer bucket.Close() //nolint:errcheck // every object is on the disk
+	if b.to, err = store.NewArchive(bucket, store.ArchiveID{Name: "bench", Etcd: "main"}, store.Keys{Recipients: []age.Recipient{b.identity.Recipient()}}); err != nil {
+		return err
+	}
+	b.start, b.first = time.Now().Add(-time.Duration(b.segments)*10*time.Second).Truncate(time.Second), 2*baseObjects
+	b.timeline = store.Timeline{
+		ID: store.NewTimelineID(b.start, 1), Opened: b.start, Reason: store.First,
+		Identity: store.NewIdentity(segment.Identity{KubeSystemUID: "kube-system", Cluster: 1, Members: []segment.ID{1}}),
+	}
+	for range 1009 { // a prime, so that segments differ
+		b.values[0], b.values[1] = append(b.values[0], value(400)), append(b.values[1], value(4000))
+	}
+	group, all := errgroup.WithContext(ctx)
+	group.SetLimit(8)
+	group.Go(func() error { return errors.Join(b.to.OpenTimeline(all, b.timeline), b.putBases(all)) })
+	for i := range b.segments {
+		group.Go(func() error { return b.putSegment(all, i) })
+	}
+	return group.Wait()
+}
+
+// begin returns the first revision of a segment, and its time.
+func (b *historyBench) begin(i int) (segment.Revision, time.Time) {
+	return b.first + segment.Revision(i*segmentChanges), b.start.Add(time.Duration(i) * 10 * time.Second)
+}
+
+// putBases puts a base before every half hour of segments. Of the objects that the segments change, they have only those
+// that are searched for, in their first version.
+func (b *historyBench) putBases(ctx context.Context) error {
+	var path string
+	for i := 0; i < b.segments; i += baseSegments {
+		if name := filepath.Join(b.dir, fmt.Sprint("base-", i > deletedIn)); name != path {
+			path = name
+			if _, err := writeDatabase(path, func(yield func(string, []byte) bool) { b.objectsOf(i, yield) }); err != nil {
+				return err
+			}
+		}
+		next, at := b.begin(i)
+		if err := errors.Join(markCompacted(path, next-1), b.putBase(ctx, path, store.Mark{Revision: next - 1, Time: at, Writer: 1})); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *historyBench) objectsOf(segment int, yield func(string, []byte) bool) {
+	for _, name := range []string{"shop", "default", "kube-system"} {
+		yield("/registry/namespaces/"+name, []byte(stored(namespace(name))))
+	}
+	for i := range baseObjects {
+		name := fmt.Sprintf("settings-%06d", i)
+		if i == 0 && segment <= deletedIn {
+			name = "lost"
+		}
+		yield("/registry/configmaps/default/"+name, []byte(stored(&corev1.ConfigMap{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, UID: types.UID(name)}, Data: map[string]string{"settings": value(900)},
+		})))
+	}
+}
+
+func (b *historyBench) putBase(ctx context.Context, path string, m store.Mark) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	h := sha256.New()
+	h.Write(data)
+	data = h.Sum(data)
+	h.Write(data[len(data)-sha256.Size:])
+	info := store.Info{Last: m.Revision, Floor: m.Revision, Size: int64(len(data)), SHA256: hex.EncodeToString(h.Sum(nil)), Identity: b.timeline.Identity}
+	info.StoredSize, info.StoredSHA256, err = b.to.PutBase(ctx, b.timeline.ID, m, func(w io.Writer) error { _, err := w.Write(data); return err })
+	if err != nil {
+		return err
+	}
+	return b.to.CommitBase(ctx, b.timeline.ID, m, info)
+}
+
+// event returns change n of a segment: mostly one of 100 Leases, or one of 5,000 Pods.
+func (b *historyBench) event(i, n int, revision segment.Revision) segment.Event {
+	key, text := fmt.Sprintf("/registry/leases/kube-node-lease/node-%03d", n%100), b.values[0][int(revision)%len(b.values[0])]
+	switch {
+	case n%5 == 0:
+		key, text = fmt.Sprintf("/registry/pods/default/web-%04d", revision*7919%5003), b.values[1][int(revision)%len(b.values[1])]
+	case n == 1 && i%daySegments == baseSegments/2:
+		changed := namespace("shop")
+		changed.Labels = map[string]string{"revision": revision.String()}
+		key, text = changingKey, stored(changed)
+	case n == 2 && i == deletedIn:
+		return segment.Event{Tombstone: true, Record: append([]byte{0x0a, byte(len(deletedKey))}, deletedKey...)}
+	}
+	return segment.Event{Record: record(key, []byte(text), 2, revision)}
+}
+
+func (b *historyBench) putSegment(ctx context.Context, i int) error {
+	var body bytes.Buffer
+	sealed, err := b.to.SealBody(&body)
+	if err != nil {
+		return err
+	}
+	encoder := segment.NewEncoder(sealed)
+	first, at := b.begin(i)
+	for n := range segmentChanges {
+		revision, seen := first+segment.Revision(n), at.Add(time.Duration(n)*10*time.Second/segmentChanges)
+		if err := encoder.Encode(segment.Change{Revision: revision, Lower: seen, Upper: seen, Events: []segment.Event{b.event(i, n, revision)}}); err != nil {
+			return err
+		}
+	}
+	summary, err := encoder.Close()
+	if err := errors.Join(err, sealed.Close()); err != nil {
+		return err
+	}
+	return b.to.PutSegment(ctx, b.timeline.ID, &segment.Envelope{
+		Identity: b.timeline.Identity.Segment(), Timeline: string(b.timeline.ID), Writer: 1, Summary: summary,
+		Body: segment.Body{Size: int64(body.Len()), SHA256: sha256.Sum256(body.Bytes())},
+	}, &body)
+}

@@ -1,0 +1,89 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// contestant is what is timed: programs that run one after the other.
+type contestant struct {
+	name  string
+	calls [][]string
+}
+
+func one(name string, call ...string) contestant { return contestant{name, [][]string{call}} }
+
+// timing is one run of a contestant.
+type timing struct {
+	wall, cpu time.Duration
+	memory    float64 // the most that was not a mapped file, in MB
+}
+
+// time runs a contestant, with no other login than that of a farStore.
+func (c contestant) time(ctx context.Context, cache string) (t timing, err error) {
+	for _, call := range c.calls {
+		var output bytes.Buffer
+		cmd := exec.CommandContext(ctx, call[0], call[1:]...)
+		cmd.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull, "XDG_CACHE_HOME="+cache,
+			"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true")
+		cmd.Stdout, cmd.Stderr = &output, &output
+		began := time.Now()
+		if err := cmd.Start(); err != nil {
+			return t, err
+		}
+		peak := watchMemory(cmd.Process.Pid)
+		err := cmd.Wait()
+		t.wall, t.memory = t.wall+time.Since(began), max(t.memory, peak())
+		if err != nil {
+			return t, fmt.Errorf("%s: %w: %.2000s", strings.Join(call, " "), err, output.String())
+		}
+		t.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	}
+	return t, nil
+}
+
+// race runs contestants in turn, and prints their medians. It compares the first with each of the others. They may write
+// to the folder out, which is empty before each run, with nothing left for the disk to write.
+func race(ctx context.Context, rounds int, out string, contestants ...contestant) error {
+	timings := make([][]timing, len(contestants))
+	for range rounds {
+		for i, c := range contestants {
+			if err := empty(out); err != nil {
+				return err
+			}
+			t, err := c.time(ctx, out)
+			if err != nil {
+				return err
+			}
+			timings[i] = append(timings[i], t)
+		}
+	}
+	wall := func(t timing) float64 { return t.wall.Seconds() }
+	var text strings.Builder
+	for i, c := range contestants {
+		fmt.Fprintf(&text, "  %-44s %6.2f s %6.2f CPU-s %5.0f MB", c.name, medianOf(timings[i], wall),
+			medianOf(timings[i], func(t timing) float64 { return t.cpu.Seconds() }), medianOf(timings[i], func(t timing) float64 { return t.memory }))
+		if i > 0 {
+			fmt.Fprintf(&text, "  ratio %.2f", medianOf(timings[0], wall)/medianOf(timings[i], wall))
+		}
+		text.WriteString("\n")
+	}
+	_, err := fmt.Fprint(os.Stdout, text.String())
+	return err
+}
+
+func empty(dir string) error {
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	syscall.Sync()
+	return os.Mkdir(dir, 0o700)
+}

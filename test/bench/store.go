@@ -1,0 +1,112 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"encoding/xml"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// distance is the round trip to a store in another region.
+const distance = 50 * time.Millisecond
+
+// window is the most that Linux has under way on one connection, by default.
+const window = 4 << 20
+
+// farStore serves a folder that no longer changes, as an S3 bucket that can only be read. A real server would work on the
+// same two cores, and read the whole folder for each page of a listing.
+type farStore struct {
+	dir     string
+	delay   time.Duration // before each answer, and after each window of it
+	objects []listed      // by key
+}
+
+type listed struct {
+	Key          string
+	Size         int64
+	LastModified time.Time
+}
+
+// serveFar returns the location of a farStore.
+func serveFar(dir string, delay time.Duration) (location string, stop func(), err error) {
+	s := &farStore{dir: dir, delay: delay}
+	err = fs.WalkDir(os.DirFS(dir), ".", func(key string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil {
+			s.objects = append(s.objects, listed{key, info.Size(), info.ModTime().UTC()})
+		}
+		return err
+	})
+	if err != nil {
+		return "", nil, err
+	}
+	slices.SortFunc(s.objects, func(a, b listed) int { return strings.Compare(a.Key, b.Key) })
+	server := httptest.NewServer(s)
+	return "s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL, server.Close, nil
+}
+
+func (s *farStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	time.Sleep(s.delay)
+	if r.URL.Query().Has("list-type") {
+		s.list(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	http.ServeFile(&windowed{ResponseWriter: w, delay: s.delay}, r, filepath.Join(s.dir, strings.TrimPrefix(r.URL.Path, "/bucket/")))
+}
+
+func (s *farStore) list(w http.ResponseWriter, r *http.Request) {
+	type folder struct{ Prefix string }
+	var page struct {
+		XMLName               xml.Name `xml:"ListBucketResult"`
+		IsTruncated           bool
+		NextContinuationToken string `xml:",omitempty"`
+		Contents              []listed
+		CommonPrefixes        []folder
+	}
+	query := r.URL.Query()
+	prefix, after := query.Get("prefix"), cmp.Or(query.Get("continuation-token"), query.Get("start-after"))
+	for {
+		i, _ := slices.BinarySearchFunc(s.objects, max(prefix, after+"\x00"), func(o listed, key string) int { return strings.Compare(o.Key, key) })
+		if i == len(s.objects) || !strings.HasPrefix(s.objects[i].Key, prefix) {
+			break
+		}
+		if len(page.Contents)+len(page.CommonPrefixes) == 1000 {
+			page.IsTruncated, page.NextContinuationToken = true, after
+			break
+		}
+		if name, _, below := strings.Cut(s.objects[i].Key[len(prefix):], "/"); below {
+			page.CommonPrefixes, after = append(page.CommonPrefixes, folder{prefix + name + "/"}), prefix+name+"/~"
+		} else {
+			page.Contents, after = append(page.Contents, s.objects[i]), s.objects[i].Key
+		}
+	}
+	w.Header().Set("Content-Type", "application/xml")
+	_ = xml.NewEncoder(w).Encode(page) // the client reports what is missing
+}
+
+// windowed waits for a round trip after each window, as TCP does.
+type windowed struct {
+	http.ResponseWriter
+	delay time.Duration
+	sent  int
+}
+
+func (w *windowed) Write(p []byte) (int, error) {
+	if w.sent += len(p); w.sent > window {
+		w.sent = len(p)
+		time.Sleep(w.delay)
+	}
+	return w.ResponseWriter.Write(p)
+}
