@@ -7,7 +7,8 @@ builds:
   - main: ./cmd/kubectl-etcd
     binary: kubectl-etcd
     env: [CGO_ENABLED=0]
-    flags: [-trimpath]
+    # Without inlining in these generated clients, which mostly wait for a server, a download is 0.6 MB smaller.
+    flags: [-trimpath, -gcflags=github.com/aws/aws-sdk-go-v2/service/...=-l, -gcflags=k8s.io/client-go/...=-l]
     ldflags: ["-s -w -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.version={{ .Env.VERSION }} -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.relayImage={{ .Env.RELAY_IMAGE }}"]
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
