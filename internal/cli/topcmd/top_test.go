@@ -137,6 +137,8 @@ func (c *cluster) storeHugeResources() {
 		c.put(fmt.Sprintf("example.com/models/ml/model-%d", i), registrytest.Stored(c.t, object))
 		c.pass(12 * time.Second)
 	}
+	// Each commit rewrites the large values that share a page. On a slow machine, that frees more pages than they fill.
+	check(c.t, c.Etcd.Server.Backend().Defrag())
 }
 
 func (c *cluster) rewriteInALoop() {
