@@ -100,20 +100,10 @@ func runAPIServer(args []string) error {
 		_, err := client.Put(ctx, leaseKeys+*v["node"], time.Now().String())
 		return err
 	}
-	go func() {
-		for {
-			pods, err := client.Get(context.Background(), podKeys, clientv3.WithPrefix(), clientv3.WithKeysOnly())
-			if err != nil {
-				continue
-			}
-			var names []string
-			for _, kv := range pods.Kvs {
-				names = append(names, strings.TrimPrefix(string(kv.Key), podKeys))
-			}
-			_, _ = client.Put(context.Background(), "/first/"+*v["node"], strings.Join(names, ","))
-			return
-		}
-	}()
+	// A real one has read the pods before it is ready. A request fails while the leader changes.
+	for notePods(client, *v["node"]) != nil {
+		time.Sleep(100 * time.Millisecond)
+	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := ready(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -123,6 +113,20 @@ func runAPIServer(args []string) error {
 	})
 	server := &http.Server{Addr: *v["listen"], Handler: handler, ReadHeaderTimeout: time.Second}
 	return server.ListenAndServeTLS(*v["cert"], *v["key"])
+}
+
+// notePods stores which pods a node's API server has found.
+func notePods(client *clientv3.Client, node string) error {
+	pods, err := client.Get(context.Background(), podKeys, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, kv := range pods.Kvs {
+		names = append(names, strings.TrimPrefix(string(kv.Key), podKeys))
+	}
+	_, err = client.Put(context.Background(), "/first/"+node, strings.Join(names, ","))
+	return err
 }
 
 // part is what a node's process is started with.
