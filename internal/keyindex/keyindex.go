@@ -18,16 +18,17 @@ import (
 const (
 	// MaxParts is the number of segments that a writer completes in half an hour, the usual time between two bases.
 	MaxParts = 225
-	// maxEntries limits a Builder's memory to 16 MB, in pairs of a key and a part.
-	maxEntries = 2 << 20
 	// MaxSize limits an encoded index.
 	MaxSize = 4 << 20
+	maxHead = 16 << 10
+	// maxEntries is how many pairs of a key and a part fit into that size, even if all keys differ.
+	maxEntries = (MaxSize - maxHead) / 6
 
 	version = 1
 )
 
-// ErrInvalid means that bytes are not an index of this version.
-var ErrInvalid = errors.New("invalid index")
+// errInvalid means that bytes are not an index of this version.
+var errInvalid = errors.New("invalid index")
 
 // Hash stands for a key.
 type Hash uint32
@@ -40,6 +41,8 @@ func HashOf(key []byte) Hash {
 
 // Part is a range of revisions, and all keys that changed in it.
 type Part struct {
+	// Writer is that of the segment. After a restore, another writer may have other changes with the same revisions.
+	Writer      segment.WriterID
 	First, Last segment.Revision
 	keys        []Hash
 }
@@ -66,12 +69,14 @@ type Head struct {
 	Timeline      string           `json:"timeline"`
 	KubeSystemUID string           `json:"kubeSystemUID,omitempty"`
 	Cluster       segment.ID       `json:"clusterID"`
+	Writer        segment.WriterID `json:"writer"`
 	First         segment.Revision `json:"first"`
 	Lengths       []int64          `json:"lengths"` // of the parts, in revisions
 }
 
 // Builder collects parts that follow one another. Its zero value is empty.
 type Builder struct {
+	writer      segment.WriterID
 	first, last segment.Revision
 	lengths     []int64
 	entries     []uint64 // the hash, and then the number of the part
@@ -80,9 +85,9 @@ type Builder struct {
 // Span returns the first and the last revision. They are 0 if b is empty.
 func (b *Builder) Span() (first, last segment.Revision) { return b.first, b.last }
 
-// Fits reports whether p can be added: b is empty, or has room and ends in or just before p.
+// Fits reports whether p can be added: b is empty, or has room and p's writer, and ends in or just before p.
 func (b *Builder) Fits(p Part) bool {
-	return b.last == 0 || p.First <= b.last+1 && p.Last > b.last && !b.Full() && len(b.entries)+len(p.keys) <= maxEntries
+	return b.last == 0 || p.Writer == b.writer && p.First <= b.last+1 && p.Last > b.last && !b.Full() && len(b.entries)+len(p.keys) <= maxEntries
 }
 
 // Full reports whether b has all its parts.
@@ -91,7 +96,7 @@ func (b *Builder) Full() bool { return len(b.lengths) == MaxParts }
 // Add adds a part that fits.
 func (b *Builder) Add(p Part) {
 	if b.last == 0 {
-		b.first, b.last = p.First, p.First-1
+		b.writer, b.first, b.last = p.Writer, p.First, p.First-1
 	}
 	for _, key := range p.keys {
 		b.entries = append(b.entries, uint64(key)<<32|uint64(len(b.lengths)))
@@ -101,7 +106,7 @@ func (b *Builder) Add(p Part) {
 
 // Encode returns the index, for the place that head names.
 func (b *Builder) Encode(head Head) ([]byte, error) {
-	head.Version, head.First, head.Lengths = version, b.first, b.lengths
+	head.Version, head.Writer, head.First, head.Lengths = version, b.writer, b.first, b.lengths
 	out, err := json.Marshal(head)
 	if err != nil {
 		return nil, err
@@ -121,6 +126,9 @@ func (b *Builder) Encode(head Head) ([]byte, error) {
 		}
 		rest = rest[count:]
 	}
+	if len(out) > MaxSize { // only a single part can be that large
+		return nil, fmt.Errorf("revisions %d to %d change more than the %d keys that an index can have", b.first, b.last, maxEntries)
+	}
 	return out, nil
 }
 
@@ -131,8 +139,8 @@ type Range struct{ First, Last segment.Revision }
 // must end at the revision last.
 func Unchanged(index []byte, last segment.Revision, key Hash) (head Head, ranges []Range, err error) {
 	line, entries, _ := bytes.Cut(index, []byte("\n"))
-	if len(line) > 16<<10 || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > MaxParts || head.First < 1 {
-		return head, nil, fmt.Errorf("%w: its first line", ErrInvalid)
+	if len(line) > maxHead || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > MaxParts || head.First < 1 {
+		return head, nil, fmt.Errorf("%w: its first line", errInvalid)
 	}
 	changed, err := partsOf(entries, key)
 	if err != nil {
@@ -141,7 +149,7 @@ func Unchanged(index []byte, last segment.Revision, key Hash) (head Head, ranges
 	end := head.First - 1
 	for part, length := range head.Lengths {
 		if length < 1 || length > int64(last-end) {
-			return head, nil, fmt.Errorf("%w: a part has %d revisions", ErrInvalid, length)
+			return head, nil, fmt.Errorf("%w: a part has %d revisions", errInvalid, length)
 		}
 		first := end + 1
 		end += segment.Revision(length)
@@ -154,7 +162,7 @@ func Unchanged(index []byte, last segment.Revision, key Hash) (head Head, ranges
 		}
 	}
 	if end != last {
-		return head, nil, fmt.Errorf("%w: it ends at revision %d", ErrInvalid, end)
+		return head, nil, fmt.Errorf("%w: it ends at revision %d", errInvalid, end)
 	}
 	return head, ranges, nil
 }
@@ -164,7 +172,7 @@ func partsOf(entries []byte, key Hash) (changed [256]bool, err error) {
 	const head = 5
 	for len(entries) > 0 {
 		if len(entries) < head || len(entries) < head+int(entries[4]) {
-			return changed, fmt.Errorf("%w: it is cut off", ErrInvalid)
+			return changed, fmt.Errorf("%w: it is cut off", errInvalid)
 		}
 		steps := entries[head : head+int(entries[4])]
 		if Hash(binary.BigEndian.Uint32(entries)) == key {

@@ -46,16 +46,19 @@ func Index(ctx context.Context, s Spec, writer store.Keys) (all []Indexed, err e
 			return all, ErrNoSigner
 		}
 		a, err := opened.ForIndex(slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed }), writer)
-		if err == nil {
-			c, err = a.WithoutPlanted(ctx, c)
-		}
 		if err != nil {
 			return all, err
 		}
-		done, err := s.indexTimeline(ctx, a, c)
+		genuine, err := opened.WithoutPlanted(ctx, c) // as a search does
 		if err != nil {
 			return all, err
 		}
+		done, err := s.indexTimeline(ctx, a, genuine)
+		if err != nil {
+			return all, err
+		}
+		skipped := len(c.Segments) - len(genuine.Segments)
+		done.Segments, done.Unusable = done.Segments+skipped, done.Unusable+skipped
 		all = append(all, done)
 	}
 	return all, damage
@@ -100,6 +103,7 @@ func keysOf(ctx context.Context, a *store.Archive, t store.Timeline, s store.Seg
 		return part, err
 	}
 	defer r.Close() //nolint:errcheck // only read
+	part.Writer = s.Writer
 	for err = store.SameCluster(t.Identity.Segment(), r.Envelope.Identity); err == nil; {
 		var record segment.Record
 		record, err = r.Next()

@@ -110,6 +110,7 @@ func (u *uploader) drain(ctx context.Context) error {
 		size := body.file.size
 		body.file.close()
 		u.notify(Notice{Segment: &SegmentNotice{Summary: e.Summary, Writer: e.Writer, Bytes: size, Waiting: u.waiting()}})
+		body.keys.Writer = e.Writer
 		u.index(ctx, timeline, body.keys)
 	}
 }

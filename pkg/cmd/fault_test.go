@@ -84,7 +84,7 @@ var sentinels = map[string]error{
 	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
-	"source.ErrSigned": source.ErrSigned, "source.ErrNoLocation": source.ErrNoLocation, "recovery.ErrGivenUp": recovery.ErrGivenUp,
+	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "recovery.ErrGivenUp": recovery.ErrGivenUp,
 	"nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter,
 	"unpack.ErrTooLarge": unpack.ErrTooLarge, "restore.ErrDatabase": restore.ErrDatabase,
@@ -107,6 +107,7 @@ var within = map[string]bool{
 	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"recovery.ErrGivenUp":   true, // recover adds its own hint
+	"source.ErrNoSigner":    true, // so does index
 	"snapshot.ErrOutside":   true, // looked for elsewhere
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun

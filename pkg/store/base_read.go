@@ -24,7 +24,7 @@ func (a *Archive) OpenBase(ctx context.Context, timeline TimelineID, b Base) (io
 	return a.openBase(ctx, timeline, b, false)
 }
 
-// ReadBase is OpenBase for someone who waits. It uses all cores, several connections and 50 MB of memory. It checks what
+// ReadBase is OpenBase for someone who waits. It uses all cores, several connections and 40 MB of memory. It checks what
 // it returns, but not the hash of the stored bytes, unless that is needed for a signature.
 func (a *Archive) ReadBase(ctx context.Context, timeline TimelineID, b Base) (io.ReadCloser, error) {
 	return a.openBase(ctx, timeline, b, true)

@@ -48,16 +48,31 @@ func (a *Archive) indexes(ctx context.Context, timeline TimelineID) (list []inde
 // MayChange returns those of some segments in which a key may have changed: all but those that an index rules out.
 // An index that can't be used, for whatever reason, rules out nothing.
 func (a *Archive) MayChange(ctx context.Context, t Timeline, segments []Segment, key string) []Segment {
-	return without(segments, a.fromIndexes(ctx, t, segments, func(_ index, unchanged []keyindex.Range) []keyindex.Range { return unchanged }, key))
+	unchanged := map[segment.WriterID][]keyindex.Range{}
+	for _, found := range a.lookUp(ctx, t, segments, key) {
+		unchanged[found.writer] = append(unchanged[found.writer], found.unchanged...)
+	}
+	return without(segments, unchanged)
 }
 
 // Unindexed returns those of some segments for which a has no index that it can use.
 func (a *Archive) Unindexed(ctx context.Context, t Timeline, segments []Segment) []Segment {
-	return without(segments, a.fromIndexes(ctx, t, segments, func(x index, _ []keyindex.Range) []keyindex.Range { return []keyindex.Range{x.Range} }, ""))
+	indexed := map[segment.WriterID][]keyindex.Range{}
+	for _, found := range a.lookUp(ctx, t, segments, "") {
+		indexed[found.writer] = append(indexed[found.writer], found.all)
+	}
+	return without(segments, indexed)
 }
 
-// fromIndexes looks up a key in each usable index that has some of the segments, and collects what choose returns.
-func (a *Archive) fromIndexes(ctx context.Context, t Timeline, segments []Segment, choose func(index, []keyindex.Range) []keyindex.Range, key string) (ranges []keyindex.Range) {
+// lookup is what an index says about a key, in the segments of one writer.
+type lookup struct {
+	writer    segment.WriterID
+	all       keyindex.Range
+	unchanged []keyindex.Range
+}
+
+// lookUp looks up a key in each usable index that has some of the segments.
+func (a *Archive) lookUp(ctx context.Context, t Timeline, segments []Segment, key string) (all []*lookup) {
 	if len(segments) == 0 {
 		return nil
 	}
@@ -68,20 +83,19 @@ func (a *Archive) fromIndexes(ctx context.Context, t Timeline, segments []Segmen
 		return x.Last < first || x.First > last || x.size > keyindex.MaxSize+64<<10 || strings.HasSuffix(x.name, ".tmp")
 	})
 	hash := keyindex.HashOf([]byte(key))
-	look := func(ctx context.Context, x index) ([]keyindex.Range, error) {
-		unchanged, err := a.readIndex(ctx, t, x, hash)
-		switch {
-		case errors.Is(err, ErrUnreachable): // don't wait for each of the others
+	look := func(ctx context.Context, x index) (*lookup, error) {
+		found, err := a.readIndex(ctx, t, x, hash)
+		if errors.Is(err, ErrUnreachable) { // don't wait for each of the others
 			return nil, err
-		case err != nil:
-			return nil, nil
 		}
-		return choose(x, unchanged), nil
+		return found, nil
 	}
-	for found := range readAhead(ctx, list, aheadSmall, func(x index) int64 { return 4 * x.size }, look, func([]keyindex.Range) {}) {
-		ranges = append(ranges, found...)
+	for found := range readAhead(ctx, list, aheadSmall, func(x index) int64 { return 4 * x.size }, look, func(*lookup) {}) {
+		if found != nil {
+			all = append(all, found)
+		}
 	}
-	return ranges
+	return all
 }
 
 // indexDecoder limits what a forged index unpacks to.
@@ -89,8 +103,8 @@ var indexDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecoderMaxMemory(keyindex.MaxSize))
 })
 
-// readIndex returns the revisions in which a key did not change, according to an index.
-func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyindex.Hash) ([]keyindex.Range, error) {
+// readIndex returns what an index says about a key, or nil with an error.
+func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyindex.Hash) (*lookup, error) {
 	key := a.key(t.ID, indexFolder+x.name)
 	r, err := a.bucket.open(ctx, key, -1)
 	if err != nil {
@@ -116,7 +130,10 @@ func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyin
 	if err == nil && (head.Timeline != string(t.ID) || head.First != x.First) {
 		err = damaged("it belongs elsewhere")
 	}
-	return unchanged, cmp.Or(err, SameCluster(t.Identity.Segment(), segment.Identity{KubeSystemUID: head.KubeSystemUID, Cluster: head.Cluster}))
+	if err := cmp.Or(err, SameCluster(t.Identity.Segment(), segment.Identity{KubeSystemUID: head.KubeSystemUID, Cluster: head.Cluster})); err != nil {
+		return nil, err
+	}
+	return &lookup{head.Writer, x.Range, unchanged}, nil
 }
 
 func (a *Archive) unpackIndex(body []byte, sealed bool) ([]byte, error) {
@@ -135,10 +152,24 @@ func (a *Archive) unpackIndex(body []byte, sealed bool) ([]byte, error) {
 	return decoder.DecodeAll(packed, nil)
 }
 
-// without returns the segments that have a revision outside some ranges.
-func without(segments []Segment, ranges []keyindex.Range) (rest []Segment) {
+// without returns the segments that have a revision outside the ranges for their writer.
+func without(segments []Segment, ranges map[segment.WriterID][]keyindex.Range) (rest []Segment) {
+	for writer := range ranges {
+		ranges[writer] = join(ranges[writer])
+	}
+	for _, s := range segments {
+		own := ranges[s.Writer]
+		i, _ := slices.BinarySearchFunc(own, s.Last, func(r keyindex.Range, last segment.Revision) int { return cmp.Compare(r.Last, last) })
+		if i == len(own) || own[i].First > s.First {
+			rest = append(rest, s)
+		}
+	}
+	return rest
+}
+
+// join sorts ranges, and makes one of those that touch.
+func join(ranges []keyindex.Range) (joined []keyindex.Range) {
 	slices.SortFunc(ranges, func(a, b keyindex.Range) int { return cmp.Compare(a.First, b.First) })
-	var joined []keyindex.Range
 	for _, r := range ranges {
 		if n := len(joined); n > 0 && r.First-1 <= joined[n-1].Last {
 			joined[n-1].Last = max(joined[n-1].Last, r.Last)
@@ -146,25 +177,20 @@ func without(segments []Segment, ranges []keyindex.Range) (rest []Segment) {
 		}
 		joined = append(joined, r)
 	}
-	for _, s := range segments {
-		i, _ := slices.BinarySearchFunc(joined, s.Last, func(r keyindex.Range, last segment.Revision) int { return cmp.Compare(r.Last, last) })
-		if i == len(joined) || joined[i].First > s.First {
-			rest = append(rest, s)
-		}
-	}
-	return rest
+	return joined
 }
 
-// expiredIndexes returns the names of the indexes that are of no use after a pruning, within the timeline's folder.
-func (a *Archive) expiredIndexes(ctx context.Context, p *Pruning) (names []string, err error) {
+// removeIndexes deletes the indexes that are of no use after a pruning.
+func (a *Archive) removeIndexes(ctx context.Context, p *Pruning) error {
 	if len(p.Segments) == 0 && !p.Whole {
-		return nil, nil
+		return nil
 	}
 	list, err := a.indexes(ctx, p.Timeline)
+	var names []string
 	for _, x := range list {
 		if p.Whole || x.Last <= p.Window {
 			names = append(names, indexFolder+x.name)
 		}
 	}
-	return names, err
+	return errors.Join(err, a.removeAll(ctx, p.Timeline, names))
 }

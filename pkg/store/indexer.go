@@ -42,7 +42,15 @@ func (a *Archive) ForIndex(sealed bool, writer Keys) (*Archive, error) {
 		return nil, fmt.Errorf("%w: no private key is given", ErrSealed)
 	}
 	own.keys.Recipients = append(own.keys.Recipients, writer.Recipients...)
+	if slices.ContainsFunc(own.keys.Recipients, isHybrid) { // age refuses to weaken them with others
+		own.keys.Recipients = slices.DeleteFunc(own.keys.Recipients, func(r age.Recipient) bool { return !isHybrid(r) })
+	}
 	return &own, nil
+}
+
+func isHybrid(r age.Recipient) bool {
+	_, is := r.(*age.HybridRecipient)
+	return is
 }
 
 // Indexer stores which keys changed in the segments of a timeline, so that a search for one key can skip the others.
@@ -78,7 +86,7 @@ func (x *Indexer) Flush(ctx context.Context) error {
 	}
 	plain, err := x.open.Encode(x.head)
 	x.open = keyindex.Builder{}
-	if err != nil || len(plain) > keyindex.MaxSize { // these segments are read in full
+	if err != nil {
 		return err
 	}
 	a, body := x.archive, &bytes.Buffer{}

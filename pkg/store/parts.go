@@ -13,7 +13,7 @@ import (
 
 // A large object is read in parts, partsAtOnce of them at a time. One connection would be limited by the time of a round
 // trip, and by what the store gives to each.
-const partSize, partsAtOnce = 4 << 20, 8
+const partSize, partsAtOnce = 2 << 20, 8
 
 var partBuffers = sync.Pool{New: func() any { return bytes.NewBuffer(make([]byte, 0, partSize+bytes.MinRead)) }}
 

@@ -30,7 +30,10 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 			}
 		}
 	}
-	if err := a.removeRest(ctx, p); err != nil || !p.Whole {
+	if err := a.removeRest(ctx, p); err != nil {
+		return err
+	}
+	if err := a.removeIndexes(ctx, p); err != nil || !p.Whole { // a failure here keeps no backup from being deleted
 		return err
 	}
 	for _, object := range []string{verifiedObject, prunedObject, timelineObject} {
@@ -60,23 +63,23 @@ func (a *Archive) recordHoles(ctx context.Context, p *Pruning) error {
 	return a.replaceDocument(ctx, p.Timeline, prunedObject, mergeHoles(append(holes, p.Holes...)))
 }
 
-// removeRest deletes the segments with their indexes, and the idle notes and leftovers of a Pruning.
+// removeRest deletes the segments, idle notes and leftovers of a Pruning.
 func (a *Archive) removeRest(ctx context.Context, p *Pruning) error {
-	objects, err := a.expiredIndexes(ctx, p)
-	if err != nil {
-		return err
-	}
-	objects = append(objects, p.Data...)
+	objects := append([]string{}, p.Data...)
 	for _, s := range p.Segments {
 		objects = append(objects, s.object())
 	}
 	for _, m := range p.Idle {
 		objects = append(objects, m.name("idle"))
 	}
+	return a.removeAll(ctx, p.Timeline, objects)
+}
+
+func (a *Archive) removeAll(ctx context.Context, timeline TimelineID, objects []string) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(32) // one by one, the hundred thousand segments of ten days would take an hour in an object store
 	for _, object := range objects {
-		group.Go(func() error { return a.remove(ctx, p.Timeline, object) })
+		group.Go(func() error { return a.remove(ctx, timeline, object) })
 	}
 	return group.Wait()
 }

@@ -166,7 +166,7 @@ func (a *Archive) OpenSegment(ctx context.Context, timeline TimelineID, s Segmen
 }
 
 // Next returns the next record. It returns io.EOF only if the whole segment matches its envelope.
-// The record's bytes are valid until the next call.
+// The record's bytes stay valid.
 func (r *SegmentReader) Next() (segment.Record, error) {
 	record, err := r.decoder.Next()
 	switch {

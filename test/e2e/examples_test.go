@@ -100,6 +100,7 @@ var exampleRuns = map[string]exampleRun{
 		then: "test -f restored/node1/member/snap/db"},
 	"kubectl etcd backups --archive archive":                                                                            {says: "every moment from revision"},
 	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                           {says: "is complete"},
+	"kubectl etcd index --archive archive --identity archive-key.txt":                                                   {says: "is indexed"},
 	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                      {says: "nothing to prune"},
 	"kubectl etcd defrag --dry-run":                                                                                     {says: "3 members"},
 	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                            {exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
