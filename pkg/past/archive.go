@@ -110,6 +110,11 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 			break
 		}
 		for _, change := range slices.Backward(changes) {
+			if found == nil && change.Deleted && !exists {
+				if err := checkLastDeletion(ctx, a, c, bases, change, keys, scratchDir); err != nil {
+					return nil, err
+				}
+			}
 			switch {
 			case found == nil && change.Deleted:
 				found, until = &Deletion{Whole: change.ModRevision - 1, Gone: change.ModRevision}, at.Time.Add(-10*time.Minute)
@@ -155,6 +160,29 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 		return nil, fmt.Errorf("%w in the archive's changes", ErrNotDeleted)
 	}
 	return found, nil
+}
+
+// checkLastDeletion returns ErrNotDeleted if a key was created again after a deletion, in revisions that no segment has.
+func checkLastDeletion(ctx context.Context, a *store.Archive, c *store.Contents, bases []store.Base, deletion Change, keys registry.Keys, scratchDir string) error {
+	known := segment.Revision(deletion.ModRevision)
+	for _, s := range c.Cover() {
+		if s.First <= known+1 {
+			known = max(known, s.Last)
+		}
+	}
+	for _, b := range slices.Backward(bases) {
+		if b.Info.Last <= known {
+			break
+		}
+		created, err := createdIn(ctx, a, c.Timeline, b, deletion.Key, keys, scratchDir)
+		if created > 0 {
+			return fmt.Errorf("%w in the archive's changes: they end before it", ErrNotDeleted)
+		}
+		if !errors.Is(err, store.ErrDamaged) { // or else try the base before it
+			return err
+		}
+	}
+	return nil
 }
 
 // createdIn returns the revision that created a key in a base, or 0 if the key is missing or its deletion had begun.

@@ -505,6 +505,9 @@ func TestEveryByteFlipped(t *testing.T) {
 	}
 	flips, found := 0, 0
 	for _, path := range files(t, a.location) {
+		if strings.Contains(path, ".kidx") { // no restore reads an index; TestDamagedIndexHidesNothing flips its bytes
+			continue
+		}
 		whole, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -79,6 +80,9 @@ func TestNeverChanged(t *testing.T) {
 	f.reached(truth{}.puts(t, client, 1))
 	f.stop()
 	archive, list := a.timelines()
+	if err := os.RemoveAll(filepath.Join(archive.Location(), string(list[0].Timeline.ID), "index")); err != nil { // with it, nothing is read
+		t.Fatal(err)
+	}
 	for _, s := range list[0].Segments {
 		if s.Last <= base.Info.Last {
 			if err := os.Remove(a.path(t, s)); err != nil {
