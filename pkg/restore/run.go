@@ -155,9 +155,7 @@ func (b *builder) takeSnapshot(ctx context.Context, path string) error {
 		if err := b.plan.Snapshot.MoveDatabase(path); !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
-		copying := *b.plan
-		copying.consume = false
-		if err := checkSpace(&copying); err != nil {
+		if err := checkFree(ErrNoSpace, "the restored data", b.plan.Snapshot.Size*int64(len(b.works)), filepath.Dir(path)); err != nil { // the plan has left out one copy
 			return err
 		}
 	}
