@@ -157,7 +157,7 @@ func TestIndexesArePruned(t *testing.T) {
 		window segment.Revision
 		left   int
 	}{{28, 1}, {29, 0}} {
-		if err := a.Prune(t.Context(), &Pruning{Timeline: s.timeline.ID, Window: step.window, Segments: threeSegments[:1]}); err != nil {
+		if err := a.Prune(t.Context(), &Pruning{Timeline: s.timeline.ID, Window: step.window, Segments: threeSegments[:1], Names: []string{threeSegments[0].object()}}); err != nil {
 			t.Fatal(err)
 		}
 		if list, err := a.indexes(t.Context(), s.timeline.ID); err != nil || len(list) != step.left {
