@@ -90,7 +90,10 @@ func (a *Archive) lookUp(ctx context.Context, t Timeline, segments []Segment, ke
 		}
 		return found, nil
 	}
-	for found := range readAhead(ctx, list, aheadSmall, func(x index) int64 { return 4 * x.size }, look, func(*lookup) {}) {
+	for found, err := range readAhead(ctx, list, aheadSmall, func(x index) int64 { return 4 * x.size }, look, func(*lookup) {}) {
+		if err != nil { // the segments without an index are read
+			break
+		}
 		if found != nil {
 			all = append(all, found)
 		}

@@ -188,7 +188,10 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 		b, err := a.readInfo(ctx, c.Timeline.ID, m)
 		return result{b, err}, nil
 	}
-	for one := range readAhead(ctx, infos, aheadSmall, func(Mark) int64 { return 0 }, read, func(result) {}) {
+	for one, err := range readAhead(ctx, infos, aheadSmall, func(Mark) int64 { return 0 }, read, func(result) {}) {
+		if err != nil {
+			return err
+		}
 		m, b, err := one.Mark, one.Base, one.err
 		var o stored
 		var there bool
