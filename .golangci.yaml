@@ -138,10 +138,20 @@ linters:
           allow:
             - $gostd
             - go.etcd.io/etcd/api/v3
+            - golang.org/x/sync/errgroup
             - google.golang.org/protobuf
+            - github.com/kubectl-etcd/kubectl-etcd/internal/pipeline
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
+        below-snapshot: # what they import, every user of snapshot imports
+          list-mode: strict
+          files: ["**/internal/pipeline/**", "**/pkg/tmpfile/**", "!$test"]
+          allow:
+            - $gostd
+            - golang.org/x/sync/errgroup
+            - golang.org/x/sys
         segment-is-pure:
           list-mode: strict
           files: ["**/pkg/segment/**", "!$test"]
