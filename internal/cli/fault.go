@@ -86,6 +86,11 @@ func (f Failure) is(sentinels ...error) bool {
 
 func (f Failure) inRestore() bool { return strings.HasSuffix(f.path, " restore") }
 
+// inPast reports whether the command takes a moment in one flag or argument, not in the flags of a restore.
+func (f Failure) inPast() bool {
+	return slices.ContainsFunc([]string{" at", " history", " diff", " revert", " undelete"}, func(name string) bool { return strings.HasSuffix(f.path, name) })
+}
+
 // has reports whether err is of this type, or wraps an error that is.
 func has[E error](err error) bool { return errors.As(err, new(E)) }
 

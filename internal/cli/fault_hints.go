@@ -69,7 +69,7 @@ var (
 )
 
 // hintRules are all rules, in the order in which they are tried.
-var hintRules = slices.Concat(rules{expiredAPIServer, as(ownHints)}, sourceRules, causeRules, ConnectRules, accessRules, StoreRules, dataRules, PlainRules, fileRules)
+var hintRules = slices.Concat(rules{expiredAPIServer, as(ownHints), otherMoment}, sourceRules, causeRules, ConnectRules, accessRules, StoreRules, dataRules, PlainRules, fileRules)
 
 func ownHints(err *HintedError) []command.Text { return err.Hints }
 

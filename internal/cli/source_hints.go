@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -9,7 +10,24 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
+
+// otherMoment replaces the hints that name the flags of a restore, for the commands that don't have them.
+func otherMoment(f Failure) []command.Text {
+	lost, isLost := errors.AsType[*source.LostStateError](f.Err)
+	switch {
+	case !f.inPast():
+		return nil
+	case isLost:
+		return Texts("see what is damaged: %s; or ask for revision %d, or an earlier one", SeeDamage, int64(lost.Readable))
+	case f.is(restore.ErrAfterLatest, restore.ErrClocks):
+		return Texts("ask for a revision from this list: %s", SeeBackups)
+	case f.is(source.ErrNoTimes):
+		return Texts("ask for a revision instead of a time")
+	}
+	return nil
+}
 
 // sourceRules are for the errors of package source.
 var sourceRules = rules{

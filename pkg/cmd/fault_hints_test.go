@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -91,6 +92,20 @@ func TestHintsOfCauses(t *testing.T) {
 		s, _, _ := clitest.NewSession(nil)
 		if f := s.Explain(fmt.Errorf("do it: %w", test.err), "kubectl etcd x"); f.Code != test.code || len(f.Hints) == 0 || !strings.Contains(f.Hints[0], test.want) {
 			t.Errorf("%v: code %d and %q, want %d and %q", test.err, f.Code, f.Hints, test.code, test.want)
+		}
+	}
+}
+
+func TestHintsOfThePastNameNoFlagOfARestore(t *testing.T) {
+	for _, name := range []string{"at", "history", "diff", "revert", "undelete"} {
+		for _, err := range []error{
+			errors.Join(store.ErrNoBase, restore.ErrAfterLatest), &source.ClocksError{Err: restore.ErrClocks}, source.ErrNoTimes, &source.LostStateError{Readable: 7},
+		} {
+			s, _, _ := clitest.NewSession(nil)
+			hints := strings.Join(s.Explain(err, "kubectl etcd "+name).Hints, "\n")
+			if !strings.Contains(hints, "ask for") || strings.Contains(hints, "--latest") || strings.Contains(hints, "--to-") {
+				t.Errorf("%s, %v: %s", name, err, hints)
+			}
 		}
 	}
 }

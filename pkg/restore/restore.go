@@ -28,5 +28,5 @@ var (
 	// ErrNoScratchSpace is ErrNoSpace for the temporary files of a read from an archive.
 	ErrNoScratchSpace = fmt.Errorf("%w", ErrNoSpace)
 	// ErrAfterLatest comes with store.ErrNoBase for a time after the archive's newest state.
-	ErrAfterLatest = errors.New("use --latest")
+	ErrAfterLatest = errors.New("nothing newer is in the archive")
 )
