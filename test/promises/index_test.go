@@ -55,6 +55,7 @@ func TestReleasedArchivesThatIndexRefuses(t *testing.T) {
 		{"--archive encrypted", "--identity", 1},
 		{"--archive signed --identity archive-key.txt", "--sign-key", 2},
 		{"--archive signed --identity archive-key.txt --sign-key stranger", "can't be indexed", 5},
+		{"--archive signed --identity archive-key.txt --sign-key stranger", "--trusted-writer", 5},
 		{"--archive plain", "1 segment of timeline", 5},
 	} {
 		streams, _, out, errOut := genericiooptions.NewTestIOStreams()

@@ -16,17 +16,16 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const indexExample = `  # Index the changes that have no index yet
+const indexExample = `  # Index the changes that have no index yet; a signed archive needs --sign-key
   kubectl etcd index --archive archive --identity archive-key.txt`
 
-const indexLong = `Stores which keys changed where in an archive, so that history and undelete read only those changes.
+const indexLong = `Stores where in an archive each object changed, so that history and undelete read only those changes.
 
-The agent and backup --follow write this index themselves. Run the command for an archive from an
-earlier version, or if these searches have become slow. It only adds small files, and is safe to
-interrupt and repeat. Without an index the answers are the same.
+The agent and backup --follow write this index themselves. Run the command if these searches are slow.
+It only adds small files, and is safe to interrupt and repeat. For a folder, run it as the folder's owner.
 
 The index is encrypted for the keys in --identity, and for those in --recipient. A signed archive
-needs --sign-key: then only signed changes are indexed.`
+needs --sign-key: then only changes signed with that key, or by a --trusted-writer, are indexed.`
 
 // indexOptions are the options of "kubectl etcd index".
 type indexOptions struct {
@@ -75,6 +74,9 @@ func (o *indexOptions) run(ctx context.Context) error {
 	}
 	for _, done := range list {
 		if done.Unusable > 0 {
+			if o.SignKey != "" {
+				o.Noticef("hint: if the archive is signed with another key, add its public key with --trusted-writer; if it is not signed, leave out --sign-key")
+			}
 			o.Noticef("hint: see what is damaged: %s", cli.SeeDamage.With(o.HintFlags))
 			return cli.ExitWith(cli.ExitDamaged)
 		}
@@ -97,6 +99,10 @@ func (o *indexOptions) print(list []source.Indexed) error {
 			state, text = s.State("incomplete", render.Bad), fmt.Sprintf(": %s of timeline %s can't be indexed: damaged, or not signed by a trusted writer", etcd.Count(done.Unusable, "segment"), done.Timeline)
 		}
 		s.Say(2, state, render.Cell{Text: text, Tone: render.Strong})
+		if done.Added == 0 && done.Unusable == 0 {
+			views.Fact(s, "added", "nothing: no segment was missing from the index")
+			continue
+		}
 		views.Fact(s, "added", "%d of %s, in %s of %s", done.Added, etcd.Count(done.Segments, "segment"), etcd.Count(done.Objects, "file"), render.Bytes(done.Bytes))
 	}
 	return s.Flush()
