@@ -95,6 +95,8 @@ func (p *planner) choose() {
 			p.skip(view, "it is the same member as another endpoint")
 		case isLearner(view):
 			p.skip(view, "etcd does not defragment learners")
+		case view.NotAsked:
+			p.skip(view, "it was not asked")
 		case view.Status == nil: // unwell refuses this already
 			p.skip(view, "it does not answer")
 		default:

@@ -179,6 +179,8 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 	for _, view := range overview.Members {
 		switch name := nameOf(view); {
 		case view.Member == nil: // it is not in the member list, so it has no vote
+		case view.NotAsked:
+			refuse(command.Textf("%s; or ask all members: %s", seenBy(view), rerun.Add("--all-members")), "%s was not asked, so its state is not known", name)
 		case isLearner(view) && (view.Status == nil || !inStep(view)):
 			refuse(waitMinutes, "learner %s has not caught up with the leader%s", name, because(view))
 		case isLearner(view):
@@ -188,7 +190,8 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 			refuse(waitMinutes, "%s is %d entries behind or more", name, maxGap)
 		}
 	}
-	if _, ok := leaderOf(overview); !ok { // the leader may be one of the members reported above
+	allAsked := !slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.NotAsked })
+	if _, ok := leaderOf(overview); !ok && allAsked { // the leader may be one of the members reported above
 		refuse(seeHealth, "there is no clear leader among the members that answer")
 	}
 	return refusals

@@ -3,6 +3,7 @@ package maintaincmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,17 +27,20 @@ func viewMemberList(s *render.Screen, c memberList) {
 	}
 	hidden := s.Table(table)
 	s.Line()
-	state := s.State("ok", render.Good)
+	state, shape := s.State("ok", render.Good), c.Shape.String()
 	switch {
 	case c.Shape.Voters == 0:
 		s.Say(2, s.State("unknown", render.Dim), render.Cell{Text: ": the member list", Tone: render.Strong})
 		return
 	case c.HasQuorum != nil && !*c.HasQuorum:
 		state = s.State("no quorum", render.Bad)
+	case slices.ContainsFunc(c.Members, func(m etcd.MemberView) bool { return m.NotAsked }):
+		state = s.State("not known", render.Dim)
+		shape = fmt.Sprintf("%s, quorum %d, at least %d healthy: not all were asked", etcd.Count(c.Shape.Voters, "voter"), c.Shape.Quorum, c.Shape.Healthy)
 	case c.Shape.CanLose < 1 && c.Shape.Voters > 1:
 		state = s.State("warning", render.Warn)
 	}
-	s.Say(2, state, render.Cell{Text: ": " + c.Shape.String(), Tone: render.Strong})
+	s.Say(2, state, render.Cell{Text: ": " + shape, Tone: render.Strong})
 	views.Fix(s, c.Fix)
 	views.SayHidden(s, hidden)
 	for _, note := range c.Notes {
