@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -71,6 +72,12 @@ func TestMemberWithOtherData(t *testing.T) {
 			t.Errorf("%s, with only that endpoint: code %d\n%s%s", line, code, stdout, stderr)
 		}
 	}
+	alias := strings.Replace(odd.ClientURL, "127.0.0.1", "localhost", 1)
+	gone := "unix://" + filepath.Join(t.TempDir(), "gone")
+	if code, stdout, stderr := upkeep(t.Context(), "backup -f "+filepath.Join(t.TempDir(), "s.db"), []string{"--endpoints", odd.ClientURL + "," + alias + "," + gone}); code == 0 ||
+		!strings.Contains(stderr, "other data than the majority") {
+		t.Errorf("three endpoints that reach only that member: code %d\n%s%s", code, stdout, stderr)
+	}
 	archive := []string{"--archive", t.TempDir(), "--archive-name", "c"}
 	for line, reach := range map[string][]string{"backup --no-encryption": two, "backup --no-encryption --from " + name: all} {
 		if code, _, stderr := upkeep(t.Context(), line, append(archive, reach...)); (code == 0) != (reach[1] == two[1]) { // of two, the third decides
@@ -106,6 +113,13 @@ func TestNotAskedIsNotDown(t *testing.T) {
 		}
 		if code, stdout, stderr := upkeep(t.Context(), "member replace --yes "+name, reach); code == 0 || !strings.Contains(stderr, "answers: it is not lost") {
 			t.Fatalf("replace: code %d\n%s%s", code, stdout, stderr)
+		}
+	}
+	for _, line := range []string{"defrag --dry-run", "member list"} {
+		_, stdout, stderr := upkeep(t.Context(), line, []string{"--endpoints", leftOut.ClientURL})
+		if output := stdout + stderr; !strings.Contains(output, "not asked") || !strings.Contains(output, "--all-members") ||
+			regexp.MustCompile(`not healthy|does not answer|\d too few|no clear leader`).MatchString(output) {
+			t.Errorf("%s:\n%s", line, output)
 		}
 	}
 	leftOut.Stop()

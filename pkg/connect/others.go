@@ -14,7 +14,7 @@ import (
 // probeLimit is how long an address may take to answer if the command can do without it.
 const probeLimit = 2 * time.Second
 
-const isProxy = " is a gRPC proxy, which hides the members: they can't be compared or changed through it"
+const isProxy = " is a gRPC proxy, which hides the members: they can't be compared or changed through it, and history and undelete may not finish"
 
 // others are the members that are missing from a user's endpoints. They are opened when a member is first compared.
 type others struct {
@@ -50,18 +50,18 @@ func (o *others) find(ctx context.Context) {
 	if proxy && len(given) > 1 { // balanced names a single one
 		o.cluster.notice("note: an endpoint" + isProxy)
 	}
-	if o.complete = proxy || err == nil && len(list) <= len(given); o.complete || err != nil {
+	if o.complete = proxy || err == nil && covers(given, list, o.options); o.complete || err != nil {
 		return
 	}
 	all := slices.Concat(given, o.members)
-	open := len(all)
+	open, ids := len(all), identify(ctx, all, o.timeout)
 	for _, listed := range list {
-		if u, ok := clientURL(listed, o.options); ok && !slices.ContainsFunc(all, func(m *Member) bool { return m.Name == u.Host }) {
+		if u, ok := clientURL(listed, o.options); ok && !slices.Contains(ids, listed.ID) && !slices.ContainsFunc(all, func(m *Member) bool { return m.Name == u.Host }) {
 			all = append(all, memberAt(u, o.options))
 		}
 	}
 	answered := map[etcd.ID]bool{}
-	for i, id := range identify(ctx, all, o.timeout) {
+	for i, id := range append(ids, identify(ctx, all[open:], o.timeout)...) {
 		listed := slices.ContainsFunc(list, func(m etcd.Member) bool { return m.ID == id })
 		switch {
 		case i < open:
@@ -79,6 +79,15 @@ func (o *others) find(ctx context.Context) {
 		o.said = true
 		o.cluster.notice("note: most members don't answer, at --endpoints or at their client URLs, so the data is not compared with theirs")
 	}
+}
+
+// covers reports whether no member of a list has to be looked for. Counting them is not enough: an endpoint may be
+// outdated, or a second address of a member.
+func covers(given []*Member, list []etcd.Member, options etcd.Options) bool {
+	return len(list) <= 1 || !slices.ContainsFunc(list, func(listed etcd.Member) bool {
+		u, ok := clientURL(listed, options)
+		return !ok || !slices.ContainsFunc(given, func(m *Member) bool { return m.Name == u.Host })
+	}) && len(list) <= len(given) // all may list the same address
 }
 
 func (o *others) close() error {
