@@ -67,8 +67,7 @@ func (e *SeveralPrefixesError) Newest(ctx context.Context, s Source) string {
 }
 
 // FindPrefix returns the prefix of the API servers' keys, including the trailing slash. It is the prefix that contains
-// the kube-system namespace. If several do, the error is a [*SeveralPrefixesError]. Within another cluster's prefix, only
-// the next level is searched.
+// the kube-system namespace. If several do, the error is a [*SeveralPrefixesError].
 func FindPrefix(ctx context.Context, s Source) (string, error) {
 	var tenants []Tenant
 	search := prefixSearch{source: s, queue: []string{"/", usualPrefix}}
@@ -83,7 +82,7 @@ func FindPrefix(ctx context.Context, s Source) (string, error) {
 			return "", err
 		}
 		if system != nil {
-			inner, err := tenantsIn(ctx, s, prefix)
+			inner, err := tenantsIn(ctx, s, prefix, new(int))
 			if err != nil {
 				return "", err
 			}
@@ -110,35 +109,51 @@ func tenantOf(system KeyValue) Tenant {
 	return tenant
 }
 
-// tenantsIn returns the clusters whose prefixes are folders in another one's, such as /registry/b/.
-func tenantsIn(ctx context.Context, s Source, prefix string) (tenants []Tenant, err error) {
-	if prefix == "/" { // FindPrefix searches its folders
+// tenantsIn returns the clusters whose prefixes are inside another one's, such as /registry/b/ or /registry/teams/c/. It
+// adds its reads to reads.
+func tenantsIn(ctx context.Context, s Source, prefix string, reads *int) (tenants []Tenant, err error) {
+	if prefix == "/" || *reads >= maxPrefixReads { // FindPrefix searches the folders of /
 		return nil, nil
 	}
-	search := prefixSearch{source: s}
+	search := prefixSearch{source: s, reads: *reads}
 	if err := search.addFolders(ctx, prefix); err != nil {
 		return nil, err
 	}
+	*reads = search.reads + 1
 	var keys []string
 	for _, folder := range search.queue {
 		keys = append(keys, folder+systemKey)
 	}
 	found, err := s.Newest(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
 	for _, key := range keys {
 		system, ok := found[key]
 		if object, failed := registry.Metadata(system.Value); ok && (failed != nil || object.Kind == "Namespace") { // not a custom resource
 			tenants = append(tenants, tenantOf(system))
 		}
 	}
-	return tenants, err
+	for _, folder := range search.foreign {
+		if _, isTenant := found[folder+systemKey]; isTenant {
+			continue
+		}
+		inner, err := tenantsIn(ctx, s, folder, reads)
+		if err != nil {
+			return nil, err
+		}
+		tenants = append(tenants, inner...)
+	}
+	return tenants, nil
 }
 
 // prefixSearch lists the folders of a source, one level after the other.
 type prefixSearch struct {
-	source Source
-	queue  []string
-	reads  int
-	usual  bool // there are keys with usualPrefix
+	source  Source
+	queue   []string
+	foreign []string // those of queue that are no folders of a resource, going by their first key
+	reads   int
+	usual   bool // there are keys with usualPrefix
 }
 
 // addFolders adds the folders in dir to the queue. It jumps over their keys.
@@ -161,6 +176,9 @@ func (p *prefixSearch) addFolders(ctx context.Context, dir string) error {
 				span.From, p.usual = after(folder), true
 			default:
 				span.From, p.queue = after(folder), append(p.queue, folder)
+				if _, isObject := registry.ParseKey([]byte(usualPrefix + strings.TrimPrefix(kv.Key, dir))); !isObject {
+					p.foreign = append(p.foreign, folder)
+				}
 			}
 		}
 		more = keys == span.Limit

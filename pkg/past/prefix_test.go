@@ -32,3 +32,15 @@ func TestFindPrefix(t *testing.T) {
 		t.Errorf("with several: %v", err)
 	}
 }
+
+func TestPrefixDeepInsideAnother(t *testing.T) {
+	t.Parallel()
+	client, raw := start(t)
+	for _, prefix := range []string{"/registry", "/registry/teams/eu/b"} {
+		put(t, raw, prefix+"/configmaps/shop/settings", "x")
+		put(t, raw, prefix+"/namespaces/kube-system", "x")
+	}
+	if got, err := past.FindPrefix(t.Context(), past.Live{Client: client}); err == nil || !strings.HasSuffix(err.Error(), "/registry/, /registry/teams/eu/b/") {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
