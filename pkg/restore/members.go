@@ -124,7 +124,7 @@ func checkVacant(dir string) error {
 		}
 		return err
 	case slices.ContainsFunc(entries, isContent):
-		return fmt.Errorf("%s %w, and is not empty", dir, ErrExists)
+		return fmt.Errorf("%s %w, and is not empty: it contains %s", dir, ErrExists, entries[slices.IndexFunc(entries, isContent)].Name())
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 package restore
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,10 +17,20 @@ func inheritOwner(tree string) error {
 	if err := unix.Stat(filepath.Dir(tree), &above); err != nil || os.Geteuid() != 0 || above.Uid == 0 {
 		return err
 	}
+	return changeOwner(tree, func(path string) error { return os.Lchown(path, int(above.Uid), int(above.Gid)) })
+}
+
+// changeOwner calls chown for all of a tree. Root may be refused, on NFS or in a container without capabilities. The
+// data is complete then, so that is no error.
+func changeOwner(tree string, chown func(path string) error) error {
 	return filepath.WalkDir(tree, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		return os.Lchown(path, int(above.Uid), int(above.Gid))
+		err = chown(path)
+		if path == tree && (errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL)) {
+			return fs.SkipAll
+		}
+		return err
 	})
 }

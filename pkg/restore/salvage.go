@@ -90,8 +90,11 @@ func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64,
 		if err != nil {
 			return err
 		}
-		if s, err = applyLog(ctx, dataDir, cmp.Or(logDir, filepath.Join(snapshot.MemberDir(dataDir), "wal")), revision, path); err != nil {
+		if s, err = applyLog(ctx, dataDir, cmp.Or(logDir, usualLogDir(dataDir)), revision, path); err != nil {
 			return err
+		}
+		if s.Doubt != "" {
+			doubts = append(doubts, s.Doubt)
 		}
 		s.Doubt = strings.Join(doubts, "; ")
 		if revision != 0 && s.Revision > revision {
@@ -106,6 +109,8 @@ func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64,
 	}
 	return s, nil
 }
+
+func usualLogDir(dataDir string) string { return filepath.Join(snapshot.MemberDir(dataDir), "wal") }
 
 // copyChecked copies a database, and checks the copy, so that bbolt may open it.
 func copyChecked(ctx context.Context, database string, to *os.File) (warnings []string, err error) {
@@ -171,13 +176,21 @@ func checkStopped(ctx context.Context, database string) error {
 	return db.Close()
 }
 
-// readLog returns the log from the last raft snapshot that the database includes, and its last index.
-func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftpb.Entry, end uint64, err error) {
+// raftLog is the end of a write-ahead log.
+type raftLog struct {
+	member  types.ID // that wrote it
+	hard    *raftpb.HardState
+	entries []*raftpb.Entry
+	end     uint64 // its last index
+}
+
+// readLog returns the log from the last raft snapshot that the database includes.
+func readLog(dir string, index uint64) (_ *raftLog, err error) {
 	defer survive(&err, ErrNoLog)
 	log := zap.NewNop()
 	snapshots, err := wal.ValidSnapshotEntries(log, dir)
 	if err != nil {
-		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
+		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
 	var from *walpb.Snapshot
 	for _, s := range snapshots {
@@ -186,17 +199,21 @@ func readLog(dir string, index uint64) (hard *raftpb.HardState, entries []*raftp
 		}
 	}
 	if from == nil {
-		return nil, nil, 0, fmt.Errorf("%w: the database has applied raft index %d, and the log begins after it", ErrNoLog, index)
+		return nil, fmt.Errorf("%w: the database has applied raft index %d, and the log begins after it", ErrNoLog, index)
 	}
 	w, err := wal.OpenForRead(log, dir, from)
 	if err != nil {
-		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
+		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
-	_, hard, entries, err = w.ReadAll() // this also closes the files of a log opened for reading
+	metadata, hard, entries, err := w.ReadAll() // this also closes the files of a log opened for reading
 	if err != nil {
-		return nil, nil, 0, fmt.Errorf("%w: %w", ErrNoLog, err)
+		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
-	return hard, entries, from.GetIndex() + uint64(len(entries)), nil
+	var writer etcdserverpb.Metadata
+	if err := proto.Unmarshal(metadata, &writer); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
+	}
+	return &raftLog{types.ID(writer.GetNodeID()), hard, entries, from.GetIndex() + uint64(len(entries))}, nil
 }
 
 // LogEnd returns the raft term and index of the last entry in a data directory's write-ahead log. Of two members, the
@@ -207,24 +224,25 @@ func LogEnd(dataDir string) (term, index uint64, err error) {
 
 // LogEndIn is [LogEnd] for the folder of the log.
 func LogEndIn(dir string) (term, index uint64, err error) {
-	_, entries, _, err := readLog(dir, math.MaxUint64)
+	log, err := readLog(dir, math.MaxUint64)
 	if err != nil {
 		return 0, 0, err
 	}
-	if len(entries) == 0 { // the log ends with a raft snapshot
+	if len(log.entries) == 0 { // the log ends with a raft snapshot
 		snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
 		for _, s := range snapshots {
 			term, index = s.GetTerm(), s.GetIndex()
 		}
 		return term, index, err
 	}
-	last := entries[len(entries)-1]
+	last := log.entries[len(log.entries)-1]
 	return last.GetTerm(), last.GetIndex(), nil
 }
 
 // applier applies log entries to a database with etcd's own code, without a server.
 type applier struct {
 	backend backend.Backend
+	cluster *membership.RaftCluster
 	index   cindex.ConsistentIndexer
 	kv      mvcc.WatchableKV
 	lessor  lease.Lessor
@@ -242,6 +260,7 @@ func newApplier(path string) (*applier, error) {
 	cluster := membership.NewCluster(log)
 	cluster.SetBackend(schema.NewMembershipBackend(log, a.backend))
 	cluster.Recover(func(*zap.Logger, *semver.Version) {})
+	a.cluster = cluster
 	a.lessor = lease.NewLessor(log, a.backend, cluster, lease.LessorConfig{MinLeaseTTL: int64(math.Ceil(1.5))})
 	// No one logs in here, but the auth store needs a token provider.
 	tokens, err := auth.NewTokenProvider(log, "simple", func(uint64) <-chan struct{} { c := make(chan struct{}); close(c); return c }, time.Minute)
@@ -301,15 +320,21 @@ func (a *applier) applyLog(ctx context.Context, dataDir, logDir string, until in
 		return s, nil // the log has only later revisions
 	}
 	applied := a.index.ConsistentIndex()
-	hard, entries, end, err := readLog(logDir, applied)
+	log, err := readLog(logDir, applied)
 	if err != nil {
 		return nil, err
 	}
-	loss, err := logLoss(dataDir, logDir, applied, end)
+	if log.end > applied && !a.knows(log.member) {
+		s.Doubt = fmt.Sprintf("the log in %s may belong to another cluster: the database doesn't know its member %s", logDir, log.member)
+		if logDir != usualLogDir(dataDir) { // in that place, it may also be the log of a member that had just joined
+			return nil, fmt.Errorf("%w: %s", ErrNoLog, s.Doubt)
+		}
+	}
+	loss, err := logLoss(dataDir, logDir, applied, log.end)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoLog, err)
 	}
-	for _, entry := range entries {
+	for _, entry := range log.entries {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -322,7 +347,7 @@ func (a *applier) applyLog(ctx context.Context, dataDir, logDir string, until in
 		}
 		a.applyEntry(entry)
 		s.Entries++
-		if entry.GetIndex() > hard.GetCommit() {
+		if entry.GetIndex() > log.hard.GetCommit() {
 			s.Beyond++
 		}
 	}
@@ -334,6 +359,11 @@ func (a *applier) applyLog(ctx context.Context, dataDir, logDir string, until in
 		s.Loss = fmt.Sprintf("everything up to revision %d was saved, but not the writes after it: the write-ahead log %s; another member may have them", s.Revision, loss)
 	}
 	return s, nil
+}
+
+// knows reports whether the database lists a member, once did, or has no list.
+func (a *applier) knows(member types.ID) bool {
+	return len(a.cluster.Members()) == 0 || a.cluster.Member(member) != nil || a.cluster.IsIDRemoved(member)
 }
 
 func (a *applier) applyEntry(entry *raftpb.Entry) {

@@ -134,3 +134,37 @@ func TestSalvageWarnsOfZerosInAValue(t *testing.T) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
+
+// A node may have two logs side by side: those of the main etcd and of the one for events.
+func TestSalvageWithAnotherClustersLog(t *testing.T) {
+	t.Parallel()
+	own, other := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}), etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	client := other.Open(0).Raw()
+	for i := range 30 {
+		etcdtest.Put(t, client, fmt.Sprint("key", i), "v")
+	}
+	own.Members[0].Stop()
+	other.Members[0].Stop()
+	dir, log, out := own.Members[0].Dir, usualLogDir(other.Members[0].Dir), filepath.Join(t.TempDir(), "out.db")
+	if s, err := SalvageWithLog(t.Context(), dir, log, 0, out); !errors.Is(err, ErrNoLog) || !strings.Contains(err.Error(), "another cluster") {
+		t.Fatalf("in its own folder: %+v, %v", s, err)
+	}
+	if err := errors.Join(os.RemoveAll(usualLogDir(dir)), os.Rename(log, usualLogDir(dir))); err != nil {
+		t.Fatal(err)
+	}
+	if s, err := Salvage(t.Context(), dir, 0, out); err != nil || !strings.Contains(s.Doubt, "another cluster") {
+		t.Errorf("in the data directory: %+v, %v", s, err)
+	}
+}
+
+// ls doesn't show what a restore that was killed has left in a volume.
+func TestHiddenContentOfATargetIsNamed(t *testing.T) {
+	t.Parallel()
+	volume := t.TempDir()
+	if err := os.Mkdir(filepath.Join(volume, ".restore-1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := checkVacant(volume); !errors.Is(err, ErrExists) || !strings.Contains(err.Error(), ".restore-1") {
+		t.Errorf("got %v", err)
+	}
+}
