@@ -15,7 +15,7 @@ func ReadDatabase(ctx context.Context, s Spec, read func(*snapshot.Database) err
 	if d, ok := s.backup().(dataDir); ok {
 		return d.readDatabase(ctx, read)
 	}
-	f := file{s, s.Path}
+	f := s.file()
 	u, err := f.unpack(ctx, "")
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func ReadDatabase(ctx context.Context, s Spec, read func(*snapshot.Database) err
 }
 
 func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database) error) error {
-	f := file{d.Spec, filepath.Join(d.path, "member", "snap", "db")}
+	f := file{d.Spec, filepath.Join(snapshot.MemberDir(d.path), "snap", "db")}
 	opened, err := os.Open(f.path)
 	if err != nil {
 		return f.failed(err)

@@ -51,7 +51,7 @@ func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, er
 // ForNode is [Snapshot] of the snapshot file that s names, for a node that goes back to Restorable.Revision itself. The
 // snapshot stays as it is, so no unencrypted copy is made here.
 func ForNode(ctx context.Context, s Spec, m Moment) (*Restorable, error) {
-	return build(func(r *Restorable) error { return file{s, s.Path}.whole(ctx, m, "", r) })
+	return build(func(r *Restorable) error { return s.file().whole(ctx, m, "", r) })
 }
 
 // ReadyFile returns the path of the snapshot file that s names, if it is not packed, and all of it is the state at a moment.

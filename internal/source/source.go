@@ -12,14 +12,18 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // Spec says where to read the past. Set at most one of Path, DataDir and an Archive that is not the default. With none
@@ -71,8 +75,20 @@ func (s Spec) backup() backup {
 	case s.Path == "":
 		return archive{s}
 	}
-	if info, err := os.Stat(s.Path); err == nil && info.IsDir() {
+	f := s.file()
+	if info, err := os.Stat(f.path); err == nil && info.IsDir() {
 		return dataDir{s, s.Path}
+	}
+	return f
+}
+
+// file returns s.Path as a snapshot file. A folder that is no data directory stands for its only file *.db, as in a
+// backup of OpenShift.
+func (s Spec) file() file {
+	if _, err := os.Stat(snapshot.MemberDir(s.Path)); errors.Is(err, fs.ErrNotExist) && s.Path != "-" {
+		if names, _ := fs.Glob(os.DirFS(s.Path), "*.db"); len(names) == 1 && !strings.HasSuffix(names[0], ".snap.db") { // that is an old one, in member/snap
+			return file{s, filepath.Join(s.Path, names[0])}
+		}
 	}
 	return file{s, s.Path}
 }

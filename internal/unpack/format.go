@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"compress/bzip2"
 	"compress/gzip"
+	"compress/lzw"
 	"compress/zlib"
 	"errors"
 	"io"
+	"unicode/utf8"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
@@ -23,6 +25,7 @@ const (
 	zstandard
 	xzipped
 	bzipped
+	lzwPacked
 )
 
 var magics = []struct {
@@ -48,8 +51,25 @@ func formatOf(head []byte) format {
 			return m.format
 		}
 	}
+	if isLZW(head) {
+		return lzwPacked
+	}
 	return plain
 }
+
+// isLZW recognizes another of Gardener's choices. It has no mark, so it is known by what it unpacks to: the header of
+// bbolt's page 0, and then its magic number.
+func isLZW(head []byte) bool {
+	if !bytes.HasPrefix(head, []byte{0}) {
+		return false
+	}
+	start := make([]byte, 20)
+	_, err := io.ReadFull(lzw.NewReader(bytes.NewReader(head), lzw.LSB, 8), start)
+	return err == nil && string(start[16:]) == "\xed\xda\x0c\xed"
+}
+
+// maxPrompt is how far a compressed file is looked for after text without a line end, such as "Password: ".
+const maxPrompt = 4096
 
 // afterText returns where a packed file begins after lines of text, such as a login's banner. Without either, it is 0.
 func afterText(head []byte) int {
@@ -66,6 +86,11 @@ func afterText(head []byte) int {
 		}
 		at += len(line)
 	}
+	for at := 0; at < min(len(head), maxPrompt) && head[at] != 0 && head[at] < utf8.RuneSelf; at++ {
+		if f := formatOf(head[at+1:]); f != plain && f != zlibbed && f != tarred {
+			return at + 1
+		}
+	}
 	return 0
 }
 
@@ -77,6 +102,8 @@ func decompress(f format, r io.Reader) (io.ReadCloser, error) {
 		return untilStray{inner}, err
 	case zlibbed:
 		return zlib.NewReader(r)
+	case lzwPacked:
+		return lzw.NewReader(r, lzw.LSB, 8), nil
 	case zstandard:
 		inner, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true))
 		if err != nil {

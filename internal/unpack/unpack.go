@@ -275,12 +275,17 @@ func (l *layer) Read(p []byte) (int, error) {
 
 var errWindow = fmt.Errorf("%w: it needs more than 512 MiB of memory to unpack: unpack it first, with zstd -d --long=31", snapshot.ErrNotSnapshot)
 
+var errFilter = fmt.Errorf("%w: it is compressed with an unusual filter of xz: unpack it first, with xz -d", snapshot.ErrNotSnapshot)
+
 // damaged returns the error of a decoder as snapshot.ErrDamaged, unless it came from what the decoder reads.
 func damaged(err error) error {
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) {
 		return errWindow
 	}
-	if errors.As(err, new(*fs.PathError)) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, ErrTooLarge) || errors.Is(err, errWindow) ||
+	if err.Error() == "xz: unsupported filter count" { // it has no sentinel
+		return errFilter
+	}
+	if errors.As(err, new(*fs.PathError)) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, ErrTooLarge) || errors.Is(err, snapshot.ErrNotSnapshot) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}

@@ -37,3 +37,11 @@ func TestBzip2(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// This is the output of: echo text | xz --x86 --lzma2=dict=4k --check=none.
+func TestUnknownFilterIsNoDamage(t *testing.T) {
+	const packed = "\xfd\x37\x7a\x58\x5a\x00\x00\x00\xff\x12\xd9\x41\x02\x01\x04\x00\x21\x01\x00\x00\xda\x33\xad\x03\x01\x00\x04\x74\x65\x78\x74\x0a\x00\x00\x00\x00\x00\x01\x15\x05\xb0\xa7\x59\x67\x06\x72\x9e\x7a\x01\x00\x00\x00\x00\x00\x59\x5a"
+	if _, err := Open(t.Context(), "-", Options{Stdin: strings.NewReader(packed)}); !errors.Is(err, errFilter) || strings.Contains(err.Error(), "damaged") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"compress/lzw"
 	"compress/zlib"
 	"errors"
 	"fmt"
@@ -105,6 +106,9 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		"zstd":                {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) })},
 		"xz":                  {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return xz.NewWriter(w) })},
 		"zlib":                {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return zlib.NewWriter(w), nil })},
+		"lzw":                 {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return lzw.NewWriter(w, lzw.LSB, 8), nil })},
+		"gzip after a prompt": {content: slices.Concat(log, []byte("Password: "), packed)},
+		"encrypted":           {[]byte("Salted__\x01\x02"), cli.ExitError, "decrypt it first"},
 		"zip with a state":    {content: p.zip(log, whole)},
 		"tar.gz with a tar":   {content: p.gzip(p.tar(p.gzip(p.tar(log)), packed, nil))},
 		"log lines":           {content: slices.Concat(log, whole, log), says: "62 bytes besides the snapshot"},
@@ -142,6 +146,16 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		}
 		if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 			t.Errorf("%s: these files are left: %v, %v", name, left, err)
+		}
+	}
+
+	folder := t.TempDir() // as OpenShift's cluster-backup.sh leaves it
+	if err := errors.Join(os.WriteFile(filepath.Join(folder, "snapshot_1.db"), whole, 0o600), os.WriteFile(filepath.Join(folder, "static_kuberesources_1.tar.gz"), p.gzip(p.tar(log)), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for shows, args := range map[string][]string{"snapshot_1.db": {"restore", "--dry-run"}, "created": append([]string{"history", "cm/b", "-n", "a"}, reach...)} {
+		if code, output := withStdin(t, nil, append(args, "--from-file", folder)...); code != 0 || !strings.Contains(output, shows) {
+			t.Errorf("%s of a folder with a snapshot: code %d\n%s", args[0], code, output)
 		}
 	}
 

@@ -162,6 +162,10 @@ var magics = []struct{ prefix, kind string }{
 	{"\x28\xb5\x2f\xfd", "compressed with zstd: unpack it first"},
 	{"\xfd7zXZ\x00", "compressed with xz: unpack it first"},
 	{"PK\x03\x04", "a zip archive: unpack it first"},
+	{"\x04\x22\x4d\x18", "compressed with lz4: unpack it first"},
+	{"7z\xbc\xaf\x27\x1c", "a 7z archive: unpack it first"},
+	{"Salted__", "encrypted with openssl: decrypt it first"},
+	{"-----BEGIN PGP MESSAGE", "encrypted with GPG: decrypt it first"},
 	{"age-encryption.org/", "encrypted with age: decrypt it first"},
 	{"-----BEGIN AGE ENCRYPTED FILE", "encrypted with age: decrypt it first"},
 }
