@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var durationPart = regexp.MustCompile(`^(\d+\.?\d*|\.\d+)\s*(\pL+)\s*`)
+var durationPart = regexp.MustCompile(`^(\d+\.?\d*|\.\d+)\s*(\pL+)(?:, | and )?\s*`)
 
 // unitOf returns the length of a unit, or 0. Months and years have no fixed length, and a capital M may mean months.
 func unitOf(name string) time.Duration {
@@ -35,7 +35,7 @@ func unitOf(name string) time.Duration {
 
 // ParseDuration reads what [time.ParseDuration] reads, and also days, weeks and words: "1d12h", "2w", "90 minutes".
 func ParseDuration(text string) (time.Duration, error) {
-	rest := strings.TrimSpace(text)
+	rest := string(Unquote([]byte(text)))
 	if d, err := time.ParseDuration(rest); err == nil {
 		return d, nil
 	}

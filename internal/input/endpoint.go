@@ -6,8 +6,12 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"strings"
 )
+
+// needlessBrackets matches https://[127.0.0.1]:2379, which many guides have, and Go's parser refuses.
+var needlessBrackets = regexp.MustCompile(`://\[([\w.-]+)\]`)
 
 // ParseEndpoint accepts what etcdctl accepts: a URL, host:port, :port, and unix: or unixs: with the path of a socket,
 // which becomes the URL's Opaque. A host alone has port 2379. Without a scheme, the URL is https if secure is set.
@@ -23,7 +27,7 @@ func ParseEndpoint(text string, secure bool) (*url.URL, error) {
 	default:
 		text = "http://" + text
 	}
-	u, err := url.Parse(text)
+	u, err := url.Parse(needlessBrackets.ReplaceAllString(text, "://$1"))
 	if parse, ok := errors.AsType[*url.Error](err); ok {
 		err = parse.Err // the whole text may have a password
 	}

@@ -16,6 +16,8 @@ func TestParseEndpoint(t *testing.T) {
 		{"https://10.0.0.1:2379/", false, "https://10.0.0.1:2379"},
 		{"unix:///run/etcd.sock", false, "unix:/run/etcd.sock"},
 		{"unixs://localhost:2379", false, "unixs:localhost:2379"},
+		{"https://[127.0.0.1]:2379", false, "https://127.0.0.1:2379"},
+		{"[127.0.0.1]:2379", true, "https://127.0.0.1:2379"},
 		{"unix://", false, ""},
 		{":2379", false, "http://localhost:2379"},
 		{` "HTTPS://a:1" `, false, "https://a:1"},

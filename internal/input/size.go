@@ -25,7 +25,7 @@ var sizeForm = regexp.MustCompile(`^(.*?)\s*(?:([kmgt])(i?))?b?$`)
 
 // ParseBytes reads "1GiB", "500MB", "2gi" or "4096". Case doesn't matter. A unit with i counts in powers of 1024.
 func ParseBytes(text string) (int64, error) {
-	if parts := sizeForm.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text))); parts != nil {
+	if parts := sizeForm.FindStringSubmatch(strings.ToLower(string(Unquote([]byte(text))))); parts != nil {
 		value, err := strconv.ParseFloat(parts[1], 64)
 		base := 1000.0
 		if parts[3] != "" {
@@ -40,3 +40,6 @@ func ParseBytes(text string) (int64, error) {
 	}
 	return 0, fmt.Errorf("%q is not a size such as 1GiB", text)
 }
+
+// ParseSpeed is [ParseBytes] for bytes in a second, which may end with "/s".
+func ParseSpeed(text string) (int64, error) { return ParseBytes(strings.TrimSuffix(text, "/s")) }

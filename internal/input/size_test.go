@@ -3,7 +3,7 @@ package input
 import "testing"
 
 func TestParseBytes(t *testing.T) {
-	for text, want := range map[string]int64{"0": 0, "4096": 4096, "1KiB": 1024, "20MB": 20e6, "1.5GiB": 3 << 29, "2 GB": 2e9, "1T": 1e12, "2gb": 2e9, "2gi": 2 << 30, "500kB": 5e5, "1e3": 1000, "7B": 7} {
+	for text, want := range map[string]int64{"0": 0, "4096": 4096, "1KiB": 1024, "20MB": 20e6, "1.5GiB": 3 << 29, "2 GB": 2e9, "1T": 1e12, "2gb": 2e9, "2gi": 2 << 30, "500kB": 5e5, "1e3": 1000, "7B": 7, `"1Ki"`: 1024} {
 		if got, err := ParseBytes(text); err != nil || got != want {
 			t.Errorf("%q is %d, %v, want %d", text, got, err, want)
 		}
@@ -12,6 +12,12 @@ func TestParseBytes(t *testing.T) {
 		if got, err := ParseBytes(bad); err == nil {
 			t.Errorf("%q is taken for %d", bad, got)
 		}
+	}
+}
+
+func TestParseSpeed(t *testing.T) {
+	if got, err := ParseSpeed("20MB/s"); got != 20e6 || err != nil {
+		t.Errorf("got %d, %v", got, err)
 	}
 }
 

@@ -2,9 +2,9 @@ package source
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -33,7 +33,7 @@ func BeforeDeletion(key string) Moment { return Moment{deleted: key} }
 
 // ParseMoment reads a revision, or a time in one of the [Forms]. Its error is a [*MomentError].
 func ParseMoment(text string, now time.Time) (Moment, error) {
-	text = strings.TrimSpace(text)
+	text = string(input.Unquote([]byte(text)))
 	if revision, err := strconv.ParseInt(text, 10, 64); err == nil && revision > 0 {
 		return AtRevision(revision), nil
 	}

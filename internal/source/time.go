@@ -43,9 +43,14 @@ func Forms() string {
 	return text.String() + "or a revision"
 }
 
+var (
+	article   = regexp.MustCompile(`(?i)^an? `)
+	agoSuffix = regexp.MustCompile(`(?i) ago$`)
+)
+
 // parseAge reads 1h30m, 2d or "2 hours ago". A minus sign changes nothing, and a plus sign would mean the future.
 func parseAge(text string, now time.Time) (time.Time, error) {
-	ago, err := input.ParseDuration(strings.TrimSuffix(strings.TrimPrefix(text, "-"), " ago"))
+	ago, err := input.ParseDuration(agoSuffix.ReplaceAllString(article.ReplaceAllString(strings.TrimPrefix(text, "-"), "1 "), ""))
 	if err != nil || ago <= 0 || strings.Contains(text, "+") {
 		return time.Time{}, nil //nolint:nilerr // it may have another form
 	}
@@ -64,7 +69,7 @@ func parseTimeOfDay(text string, now time.Time) (time.Time, error) {
 	if before, utc := strings.CutSuffix(clock, "Z"); utc {
 		clock, now = before, now.UTC()
 	}
-	t := parseLayouts(clock, "15:04", time.TimeOnly)
+	t := parseLayouts(clock, "15:04", time.TimeOnly, "3:04PM", "3:04 PM", "3PM", "3 PM")
 	if t.IsZero() {
 		return t, nil
 	}
@@ -91,7 +96,10 @@ func repeated(t time.Time) bool {
 }
 
 // dateLayouts begin with the year, so that day and month are never swapped. Fractions of a second may follow.
-var dateLayouts = []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime, "2006-01-02 15:04", "20060102T150405"}
+var dateLayouts = []string{
+	"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime, "2006-01-02 15:04", "20060102T150405",
+	"2006/01/02 15:04:05", "2006/01/02 15:04", "Mon 2006-01-02 15:04:05",
+}
 
 // parseTimestamp reads a date and time with an offset or UTC. It also reads what kubectl describe, date -u and Go's logs print.
 // A zone's name alone is refused: many have several meanings.
@@ -105,7 +113,7 @@ func parseTimestamp(text string, _ time.Time) (time.Time, error) {
 	if t := parseLayouts(withZ(text), layouts...); !t.IsZero() {
 		return t, nil
 	}
-	return parseLayouts(text, "2006-01-02 15:04:05 -0700 MST", "Mon Jan _2 15:04:05 UTC 2006"), nil
+	return parseLayouts(text, "2006-01-02 15:04:05 -0700 MST", "Mon Jan _2 15:04:05 UTC 2006", "Mon, 02 Jan 2006 15:04:05 GMT", "Mon, 02 Jan 2006 15:04:05 UTC"), nil
 }
 
 // parseLocal reads a date and time in the time zone of now.
@@ -125,7 +133,7 @@ func withZ(text string) string { return utcSuffix.ReplaceAllString(text, "Z") }
 // parseLayouts returns the zero time if text has none of the layouts.
 func parseLayouts(text string, layouts ...string) time.Time {
 	for _, layout := range layouts {
-		if t, err := time.Parse(layout, text); err == nil {
+		if t, err := time.Parse(layout, strings.ToUpper(text)); err == nil {
 			return t
 		}
 	}

@@ -93,7 +93,7 @@ func (o *Options) CompleteSchedule() (err error) {
 	if o.SpoolBytes, err = input.ParseBytes(o.SpoolMax); err != nil {
 		return cli.RunThis(cli.Usagef("--spool-max: %w", err), rerun.Set("--spool-max", rerun.Size))
 	}
-	if o.RateBytes, err = input.ParseBytes(o.Rate); err != nil {
+	if o.RateBytes, err = input.ParseSpeed(o.Rate); err != nil {
 		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
 	}
 	if o.writes {

@@ -126,7 +126,7 @@ func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error
 		return cli.RunThis(cli.Usagef("--min-quota-usage %w", err), rerun.Set("--min-quota-usage", rerun.Percent))
 	}
 	if o.diskSpeed != "" {
-		speed, err := input.ParseBytes(o.diskSpeed)
+		speed, err := input.ParseSpeed(o.diskSpeed)
 		if err != nil || speed <= 0 {
 			return cli.RunThis(cli.Usagef("--disk-speed %q is not a size such as 200MiB", o.diskSpeed), rerun.Set("--disk-speed", rerun.Size))
 		}
