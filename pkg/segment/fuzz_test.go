@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"testing"
 )
 
@@ -22,12 +23,27 @@ func FuzzDecode(f *testing.F) {
 func FuzzForged(f *testing.F) {
 	body, _ := sample().encodeIn(f, BlockSize)
 	for _, part := range blocks(f, body)[:1] {
-		f.Add(part.plain, part.events, int64(part.span.first), int64(part.span.last), part.span.firstTime, part.span.lastTime)
+		for _, plain := range append(mutations(part.plain), part.plain) {
+			f.Add(plain, part.events, int64(part.span.first), int64(part.span.last), part.span.firstTime, part.span.lastTime)
+		}
 	}
 	f.Fuzz(func(t *testing.T, plain []byte, events uint32, first, last, firstTime, lastTime int64) {
 		head := blockHead{size: uint32(len(plain)), events: events, span: span{Revision(first), Revision(last), firstTime, lastTime}}
 		checkDecode(t, assemble(t, []block{{head, plain}}))
 	})
+}
+
+// mutations returns copies of data with a few changed bytes, the same in every run. Without -fuzz, only seeds are tried.
+func mutations(data []byte) (all [][]byte) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range 200 {
+		changed := bytes.Clone(data)
+		for range 1 + i%3 {
+			changed[random.IntN(min(len(changed), 64<<(i%8)))] = byte(random.IntN(256))
+		}
+		all = append(all, changed)
+	}
+	return all
 }
 
 func checkDecode(t *testing.T, body []byte) {
