@@ -59,6 +59,7 @@ var (
 	FromMember         = rerun.Set("--from", rerun.Member)
 	useOwnFiles        = rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without("--cert-secret")
 	otherDir           = rerun.Set("--out-dir", rerun.Dir).Without("--data-dir")
+	otherDataDir       = rerun.Set("--from-data-dir", rerun.Dir).Without("--from-file", "--from-wal-dir").For([]rerun.Value{}...)
 	UndeleteThroughAPI = rerun.Add("--through-api")
 	logIn              = command.Textf("log in as an etcd user: %s", rerun.Set("--etcd-user", rerun.User))
 	withPrefix         = rerun.Set("--etcd-prefix", rerun.Prefix)
@@ -102,7 +103,7 @@ var causeRules = rules{
 	is(maintain.ErrSameName, "see which ID is the right one, and write it instead of the name: %s", SeeMembers),
 	is(registry.ErrKMS, "only the API server can decrypt these objects; run this without the file: %s", rerun.Without("--encryption-config")),
 	is(restore.ErrAfterLatest, "restore the newest state: %s", rerun.Add("--latest").Without("--to-time")),
-	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", rerun.Set("--from-data-dir", rerun.Dir)),
+	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", otherDataDir),
 	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s", rerun.Add("--skip-hash-check")),
 	is(unpack.ErrTooLarge, "check that you named the right file; if it is a snapshot, unpack it first"),
 	is(snapshot.ErrGzip, "unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db"),
@@ -182,7 +183,7 @@ var PlainRules = rules{
 	is(restore.ErrNotCaptured, "choose a time from this list: %s; or restore another snapshot file: %s", SeeBackups, seeSnapshots),
 	is(restore.ErrRunning, "stop that etcd first; on a kubeadm node: mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"),
 	is(restore.ErrNoLog, "if etcd ran with --wal-dir, name that folder: %s", rerun.Set("--from-wal-dir", rerun.Dir)).
-		and(command.Textf("or use the data directory of another member: %s", rerun.Set("--from-data-dir", rerun.Dir))).
+		and(command.Textf("or use the data directory of another member: %s", otherDataDir)).
 		and(command.Textf("or give up the newest writes, and restore only its file member/snap/db: %s", command.New(command.Nothing, "restore", "FILE", "--skip-hash-check"))),
 	is(backup.ErrSpoolFull, "the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", SameAgain),
 	is(backup.ErrBaseNeeded, "take a full backup: %s", TakeBase),

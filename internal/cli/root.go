@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,6 +49,9 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 				return err
 			}
 			if err := refusePlaceholders(c); err != nil {
+				return err
+			}
+			if err := s.refuseHugeKubeconfig(); err != nil {
 				return err
 			}
 			if err := s.refuseLogin(); err != nil {
@@ -112,6 +117,19 @@ func refuseEmpty(c *cobra.Command) error {
 		}
 	})
 	return err
+}
+
+// maxKubeconfig has room for thousands of clusters.
+const maxKubeconfig = 64 << 20
+
+// refuseHugeKubeconfig refuses a file such as a snapshot, which client-go would read into memory.
+func (s *Session) refuseHugeKubeconfig() error {
+	for _, path := range filepath.SplitList(s.kubeconfigPlace()) {
+		if info, err := os.Stat(path); err == nil && info.Size() > maxKubeconfig {
+			return noKubeconfig(fmt.Errorf("%s is not a kubeconfig: it is larger than 64 MiB", path))
+		}
+	}
+	return nil
 }
 
 // refuseLogin refuses etcdctl's --user NAME:PASSWORD, before an error or a hint can repeat it. Here the flag is kubectl's.

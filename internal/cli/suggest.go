@@ -15,6 +15,12 @@ import (
 // secretFlags are never suggested, or printed with their value.
 var secretFlags = []string{"token", "username", "password"}
 
+// etcdctlFlags has our names for flags of etcdctl and etcdutl.
+var etcdctlFlags = map[string]string{
+	"password": "etcd-user", "command-timeout": "timeout", "dial-timeout": "timeout", "write-out": "output",
+	"name": "member", "cert-file": "cert", "key-file": "key",
+}
+
 // flagError returns a usage error. For an unknown flag it suggests the most similar one, as cobra does for
 // commands.
 func flagError(c *cobra.Command, err error) error {
@@ -38,6 +44,9 @@ func flagError(c *cobra.Command, err error) error {
 			near, best = f.Name, distance
 		}
 	})
+	if ours := etcdctlFlags[name]; c.Flags().Lookup(ours) != nil {
+		near = ours
+	}
 	if near != "" {
 		err = fmt.Errorf("%w; did you mean --%s?", err, near)
 	}

@@ -258,6 +258,9 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	if t.OnNode {
 		o.NodeRoot = t.NodeRoot
 	}
+	if len(t.URLs) > 0 && t.Kube.Insecure != nil && *t.Kube.Insecure {
+		t.Noticef("note: --insecure-skip-tls-verify is only for the API server; etcd's certificate is always verified, so pass its CA with --cacert")
+	}
 	if len(t.URLs) == 0 && !t.OnNode {
 		if o.Kubernetes, err = t.RESTConfig(); t.Getenv("ETCDCTL_ENDPOINTS") != "" {
 			t.Noticef(`note: ETCDCTL_ENDPOINTS is not read; to use it, add --endpoints "$ETCDCTL_ENDPOINTS"`)

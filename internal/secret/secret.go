@@ -22,9 +22,11 @@ var keys = regexp.MustCompile(strings.Join([]string{
 	dash + `{5}BEGIN` + pemLabel + `(?s:.*?)(?:END` + pemLabel + `|$)`, // a key may be cut short
 	// The same in base64, as in a Secret or a kubeconfig. A certificate begins like a key, and is hidden too.
 	`(?:QUdFLVNFQ1JFVC1LRVkt|IyBjcmVhdGVkOi|LS0tLS1CRUdJTi)(?:[A-Za-z0-9+/=]|\n|\\n|\\012)+`,
+	// A key of 16, 24 or 32 bytes in an EncryptionConfiguration.
+	`secret"?:` + blank + `*["']?(?:[A-Za-z0-9+/]{22}==|[A-Za-z0-9+/]{43}=|[A-Za-z0-9+/]{32})`,
 }, "|"))
 
-// In reports whether text contains a private key: one of age, or one in PEM format.
+// In reports whether text contains a private key: one of age, one in PEM format, or one of an API server.
 func In(text string) bool { return keys.MatchString(text) }
 
 // Hide returns text with each private key replaced by [Hidden].

@@ -77,9 +77,54 @@ func TestMissingPasswordIsNamed(t *testing.T) {
 	if err := errors.Join(user, role, enable); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"backup -f -", "tail", "history cm/a -n b", "alarm list", "defrag --dry-run", "tune --sample 0"} {
+	for _, line := range []string{"backup -f -", "tail", "history cm/a -n b", "alarm list", "member list", "health --sample 0", "defrag --dry-run", "tune --sample 0"} {
 		if code, stdout, stderr := upkeep(ctx, line, []string{"--endpoints", cluster.Members[0].ClientURL}); code == 0 || !strings.Contains(stderr, "--etcd-user NAME:PASSWORD") {
 			t.Errorf("%s: code %d\n%s%s", line, code, stdout, stderr)
 		}
+	}
+}
+
+func TestFlagsOfEtcdctl(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"status --password hunter2": "did you mean --etcd-user?", "backup --command-timeout 5s": "did you mean --timeout?",
+		"restore s.db --name m1": "did you mean --member?", "alarm list --insecure-skip-tls-verify": "only for the API server",
+	} {
+		code, _, stderr := upkeep(t.Context(), line, []string{"--endpoints", "unixs://" + filepath.Join(t.TempDir(), "gone")})
+		if code == 0 || !strings.Contains(stderr, want) || strings.Contains(stderr, "hunter2") {
+			t.Errorf("%s: code %d\n%s", line, code, stderr)
+		}
+	}
+}
+
+func TestHugeKubeconfig(t *testing.T) {
+	t.Parallel()
+	huge := filepath.Join(t.TempDir(), "snapshot.db")
+	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 65<<20)); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := upkeep(t.Context(), "status", []string{"--kubeconfig", huge}); code == 0 || !strings.Contains(stderr, "larger than 64 MiB") {
+		t.Errorf("code %d\n%s", code, stderr)
+	}
+}
+
+// The argument and --from-data-dir can't be combined.
+func TestHintForAnotherDataDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, "snap"), 0o700), os.WriteFile(filepath.Join(dir, "snap", "db"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, stderr := upkeep(t.Context(), "restore --dry-run", []string{dir}); !strings.Contains(stderr, "kubectl etcd restore --dry-run --from-data-dir DIR") {
+		t.Error(stderr)
+	}
+}
+
+func TestEncryptionConfigInPlaceOfItsFile(t *testing.T) {
+	t.Parallel()
+	const key = "c2VjcmV0IGlzIHNlY3VyZQ=="
+	flags := []string{"--endpoints", "unix://gone", "--encryption-config", "keys:\n- name: a\n  secret: " + key}
+	if code, _, stderr := upkeep(t.Context(), "history cm/a", flags); code == 0 || strings.Contains(stderr, key[:20]) || !strings.Contains(stderr, "save it in a file") {
+		t.Errorf("code %d\n%s", code, stderr)
 	}
 }

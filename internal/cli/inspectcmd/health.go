@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -173,7 +174,15 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 	if err := o.print(clusters); err != nil {
 		return err
 	}
-	return o.verdict(clusters)
+	if err := o.verdict(clusters); err != nil || o.level == "" {
+		return err
+	}
+	for i, c := range reached { // a few checks pass without a login, which must not look like health
+		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 {
+			return c.Obstacle(ctx, o.Timeout)
+		}
+	}
+	return nil
 }
 
 func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {

@@ -54,6 +54,7 @@ func newMemberListCommand(s *cli.Session) *cobra.Command {
 func (o *memberListOptions) run(ctx context.Context) error {
 	list, unknown := render.List{Kind: "MemberListList"}, false
 	var all []memberList
+	var obstacle error
 	err := o.ObserveEach(ctx, func(c *connect.Cluster, overview etcd.Overview) {
 		one := memberList{
 			Cluster: c.Name, Namespace: c.Namespace, Shape: maintain.ShapeOf(overview),
@@ -63,7 +64,9 @@ func (o *memberListOptions) run(ctx context.Context) error {
 		if overview.Disagree {
 			one.Notes = append(one.Notes, "the members disagree about the member list, or belong to different clusters")
 		}
-		unknown = unknown || one.Shape.Voters == 0
+		if one.Shape.Voters == 0 {
+			unknown, obstacle = true, c.Obstacle(ctx, o.Timeout)
+		}
 		all = append(all, one)
 		list.Items = append(list.Items, render.Object{Kind: "MemberList", Name: one.Cluster, Value: one})
 	})
@@ -72,6 +75,9 @@ func (o *memberListOptions) run(ctx context.Context) error {
 	}
 	if err := o.print(all, list); err != nil {
 		return err
+	}
+	if obstacle != nil {
+		return obstacle
 	}
 	if unknown {
 		return cli.WithHint(errors.New("no member reported the member list"), "see which members are down: %s", cli.SeeStatus)
