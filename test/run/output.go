@@ -29,7 +29,7 @@ const (
 )
 
 // output reads one call of go test -json. Like go test without -v, it shows nothing of the tests that pass. It prints each
-// package in one piece, because other calls may run at the same time.
+// package in one piece, because other packages may run at the same time.
 type output struct {
 	results *results
 	rest    bytes.Buffer       // the current, incomplete line

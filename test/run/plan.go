@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// step is a group of go test calls that run at the same time.
+// step is a group of go test calls.
 type step struct {
 	name  string // for -steps
 	about string

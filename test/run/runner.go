@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // runner runs steps, and decides what is skipped and what is repeated.
@@ -58,41 +56,39 @@ func (r *runner) run(plan []step) bool {
 
 func needsCluster(c call) bool { return c.cluster }
 
-// step runs the calls of a step at the same time, and reports whether all have passed.
+// step runs the calls of a step, even after a failure, and reports whether all have passed. They take turns, because a
+// cluster that shares few cores with the compiler misses its time limits.
 func (r *runner) step(name string, calls []call) bool {
-	cluster := slices.ContainsFunc(calls, needsCluster)
-	if cluster {
+	if slices.ContainsFunc(calls, needsCluster) {
 		if err := r.buildCluster(); err != nil {
 			r.results.fail(name, err)
 			return false
 		}
 	}
-	var group errgroup.Group
+	passed := true
 	for _, c := range calls {
-		group.Go(func() error {
-			err := r.call(c, cluster && !c.cluster)
-			if err != nil && !errors.Is(err, errTests) {
-				r.results.fail(name, err)
-			}
-			return err
-		})
+		err := r.call(c)
+		if err != nil && !errors.Is(err, errTests) {
+			r.results.fail(name, err)
+		}
+		passed = passed && err == nil
 	}
-	return group.Wait() == nil
+	return passed
 }
 
-// call runs go test, with a lower priority if nice is set, and repeats the tests that may be repeated.
-func (r *runner) call(c call, nice bool) error {
+// call runs go test, and repeats the tests that may be repeated.
+func (r *runner) call(c call) error {
 	if c.servers {
 		if err := r.buildServers(); err != nil {
 			return err
 		}
 	}
-	first, err := r.goTest(c, nice)
+	first, err := r.goTest(c)
 	if err == nil || !r.mayRepeat(c, first) {
 		return err
 	}
 	c.flags = append(slices.Clone(c.flags), "-run=^("+strings.Join(first.failed, "|")+")$") // the last -run counts
-	if _, err = r.goTest(c, nice); err == nil {
+	if _, err = r.goTest(c); err == nil {
 		first.passedAgain(r.unsteady)
 	}
 	return err
@@ -108,13 +104,10 @@ func (r *runner) mayRepeat(c call, first *output) bool {
 }
 
 // goTest runs go test, and returns its output.
-func (r *runner) goTest(c call, nice bool) (*output, error) {
+func (r *runner) goTest(c call) (*output, error) {
 	args := []string{"go", "test", "-json", "-timeout=45m"}
 	if !c.cached {
 		args = append(args, "-count=1")
-	}
-	if nice {
-		args = append([]string{"nice"}, args...)
 	}
 	args = slices.Concat(args, c.flags, c.packages)
 	out := r.results.output()

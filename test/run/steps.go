@@ -38,10 +38,9 @@ func unsteady() map[string]string {
 // steps returns what make test-all runs, the most valuable first. make test runs the first step.
 func steps() []step {
 	return []step{
-		// Journeys mostly wait, so the other tests run at the same time.
 		{"test", "all packages without their slow tests, and the main journeys", 0, []call{
-			e2e("-short", "-run="+journeys),
 			{flags: []string{"-short", "-parallel=8"}, packages: []string{"./..."}, servers: true},
+			e2e("-short", "-run="+journeys),
 		}},
 		// It has no price, so that no data race passes because the machine was slow.
 		{"race", "the product's packages without their slow tests, with the race detector", 0, []call{
