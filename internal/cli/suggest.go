@@ -25,7 +25,10 @@ var etcdctlFlags = map[string]string{
 // commands.
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) || len(unknown.GetSpecifiedName()) < 2 {
+	if errors.As(err, &unknown) && strings.Contains(unknown.GetSpecifiedShortnames(), ":") { // it may be -uNAME:PASSWORD
+		err = fmt.Errorf("unknown shorthand flag: -%s", unknown.GetSpecifiedName())
+	}
+	if unknown == nil || len(unknown.GetSpecifiedName()) < 2 {
 		return Usage(err).seeHelp(c)
 	}
 	name, near, best := unknown.GetSpecifiedName(), "", 3

@@ -89,6 +89,7 @@ func TestFlagsOfEtcdctl(t *testing.T) {
 	for line, want := range map[string]string{
 		"status --password hunter2": "did you mean --etcd-user?", "backup --command-timeout 5s": "did you mean --timeout?",
 		"restore s.db --name m1": "did you mean --member?", "alarm list --insecure-skip-tls-verify": "only for the API server",
+		"status -uroot:hunter2": "unknown shorthand flag: -u",
 	} {
 		code, _, stderr := upkeep(t.Context(), line, []string{"--endpoints", "unixs://" + filepath.Join(t.TempDir(), "gone")})
 		if code == 0 || !strings.Contains(stderr, want) || strings.Contains(stderr, "hunter2") {
