@@ -82,6 +82,12 @@ func (s Spec) backup() backup {
 	return f
 }
 
+// HasDatabase reports whether a folder can be read as [Spec.Path]: it is a data directory, or has one snapshot.
+func HasDatabase(dir string) bool {
+	_, err := os.Stat(snapshot.MemberDir(dir))
+	return !errors.Is(err, fs.ErrNotExist) || Spec{Path: dir}.file().path != dir
+}
+
 // file returns s.Path as a snapshot file. A folder that is no data directory stands for its only file *.db, as in a
 // backup of OpenShift.
 func (s Spec) file() file {

@@ -137,6 +137,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 			for shows, args := range map[string][]string{
 				"revision 2, 1 keys": {"restore", "--dry-run", "--out-dir", filepath.Join(dir, "new", "out")},
 				"created":            append([]string{"history", "cm/b", "-n", "a", "--scratch-dir", dir}, reach...),
+				"configmaps":         {"top", "--scratch-dir", dir},
 			} {
 				code, output := withStdin(t, form.content, append(args, "--from-file", file)...)
 				if code != form.code || !strings.Contains(output, form.says) || code == 0 && !strings.Contains(output, shows) {
@@ -157,6 +158,9 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		if code, output := withStdin(t, nil, append(args, "--from-file", folder)...); code != 0 || !strings.Contains(output, shows) {
 			t.Errorf("%s of a folder with a snapshot: code %d\n%s", args[0], code, output)
 		}
+	}
+	if code, output := withStdin(t, nil, "top", folder); code != 0 || !strings.Contains(output, "configmaps") {
+		t.Errorf("top of a folder with a snapshot: code %d\n%s", code, output)
 	}
 
 	bare, volume := p.gzip(whole[:len(whole)-32]), t.TempDir()

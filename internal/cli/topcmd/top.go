@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -75,6 +73,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.by, "by", string(space.ByResource), "one row for each `KIND`: resource, namespace, object or client")
+	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` or data directory to read; the same as the argument")
 	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
 	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
 	flags.StringVar(&o.to, "to", "", "with --archive: end at this `TIME` or revision (default the archive's end)")
@@ -129,10 +128,13 @@ func (o *options) takePlace(args []string) (rest []string, err error) {
 		return args, nil
 	}
 	info, err := os.Stat(args[0])
+	if o.file != "" {
+		return nil, cli.AgainWithout(cli.Usagef("both %s and --from-file are given: leave out one", args[0]), "--from-file")
+	}
 	if err != nil {
 		return cli.TakePlace(args, &o.file, &o.Location)
 	}
-	if _, err := os.Stat(filepath.Join(args[0], "member")); info.IsDir() && errors.Is(err, fs.ErrNotExist) && o.Location == "" {
+	if info.IsDir() && !source.HasDatabase(args[0]) && o.Location == "" {
 		o.Location = args[0]
 	} else {
 		o.file = args[0]
