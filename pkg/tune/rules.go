@@ -226,19 +226,37 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// judgeGates suggests the two checks for corruption, in addition to the gates that are set.
-func judgeGates(_ *adviser, value string) ruling {
+// judgeGates suggests the two checks for corruption, in addition to the gates that are set. It leaves out a gate whose
+// former flag is set: 3.6 doesn't start with both (server/v3 embed, SetFeatureGatesFromExperimentalFlags).
+func judgeGates(a *adviser, value string) ruling {
 	gates := map[string]string{}
 	for text := range strings.SplitSeq(value, ",") {
 		if name, on, ok := strings.Cut(text, "="); ok {
 			gates[name] = on
 		}
 	}
-	var missing []string
-	for _, name := range []string{"CompactHashCheck", "InitialCorruptCheck"} {
-		if on, err := strconv.ParseBool(gates[name]); err != nil || !on {
-			gates[name], missing = "true", append(missing, name+"=true")
+	var missing, off []string
+	for _, gate := range []struct{ name, former string }{
+		{"CompactHashCheck", "experimental-compact-hash-check-enabled"}, {"InitialCorruptCheck", "experimental-initial-corrupt-check"},
+	} {
+		set, on := 0, 0
+		for _, m := range a.facts.Members {
+			if value := m.specified(flag{name: gate.former}).Value; value != "" {
+				if set++; isTrue(value) {
+					on++
+				}
+			}
 		}
+		switch {
+		case isTrue(gates[gate.name]), on == len(a.facts.Members):
+		case set > 0:
+			off = append(off, fmt.Sprintf("replace --%s with the gate %s=true in each manifest", gate.former, gate.name))
+		default:
+			gates[gate.name], missing = "true", append(missing, gate.name+"=true")
+		}
+	}
+	if off != nil {
+		return ruling{LevelWarning, "", strings.Join(off, ", and ") + ", so that the members compare their data"}
 	}
 	if missing == nil {
 		return ruling{LevelKeep, "", "the members compare their data at each start and every minute"}
@@ -248,6 +266,11 @@ func judgeGates(_ *adviser, value string) ruling {
 		texts = append(texts, name+"="+gates[name])
 	}
 	return ruling{LevelSuggest, strings.Join(texts, ","), "add " + strings.Join(missing, ",") + ", so that the members compare their data"}
+}
+
+func isTrue(text string) bool {
+	on, err := strconv.ParseBool(text)
+	return err == nil && on
 }
 
 func wholeNumber(text string) (string, error) {

@@ -240,3 +240,25 @@ func TestMixedWithFeatureGates(t *testing.T) {
 		t.Errorf("with 3.5.4: %v", changes)
 	}
 }
+
+// An upgrade to 3.6 keeps the flags that were set for 3.5.
+func TestNoGateBesideItsFormerFlag(t *testing.T) {
+	const former = "experimental-compact-hash-check-enabled"
+	for _, test := range []struct {
+		gates, value string
+		members      []int
+		level        Level
+		suggested    string
+	}{
+		{"InitialCorruptCheck=true", "true", nil, LevelKeep, ""},
+		{"", "true", nil, LevelSuggest, "InitialCorruptCheck=true"},
+		{"InitialCorruptCheck=true", "false", nil, LevelWarning, ""},
+		{"InitialCorruptCheck=true", "true", []int{1}, LevelWarning, ""},
+	} {
+		f := kubeadmFacts(3, ms, 6*ms).set("feature-gates", test.gates).set(former, test.value, test.members...)
+		version("3.6.16")(&f)
+		if item := itemOf(t, Advise(f, Options{}), "feature-gates"); item.Level != test.level || item.Suggested != test.suggested {
+			t.Errorf("%+v: %+v", test, item)
+		}
+	}
+}
