@@ -32,7 +32,7 @@ func Tune(ctx context.Context, c *connect.Cluster, sample, timeout time.Duration
 	}
 	measuring.Go(func() { logged = startLogs(ctx, c, timeout, log) })
 	reads := shortReads
-	if slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Connects == nil }) {
+	if slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Connects == nil && m.Err == nil }) {
 		reads = longReads
 	}
 	collected := health.Collect(ctx, health.Sources{

@@ -93,6 +93,15 @@ func (a *adviser) suitable(now []MemberTiming, unknown error) (heartbeat, electi
 		level = LevelUnknown
 	case uniform(now) && now[0].suits(rtt, fsync):
 		want, level = now[0].Timing, LevelKeep
+	case len(a.network.unknown) > 0: // longer timeouts may be there for the pair that was not measured
+		for _, m := range now {
+			if m.Validate() == nil {
+				want = Timing{max(want.Heartbeat, m.Heartbeat), max(want.Election, m.Election)}
+			}
+		}
+		if uniform(now) && now[0].Timing == want {
+			level = LevelKeep
+		}
 	}
 	a.Timing = &want
 	effects := want.effects()

@@ -197,3 +197,18 @@ func TestReasonsNameTheDisk(t *testing.T) {
 		t.Errorf("%+v", item)
 	}
 }
+
+// The timeouts may have been raised for the member whose round trips are not known.
+func TestNothingIsLoweredWithoutAllPairs(t *testing.T) {
+	f := kubeadmFacts(3, ms, 6*ms).timing("300", "3000")
+	if a := Advise(f, Options{}); *a.Timing != (Timing{100 * ms, 1000 * ms}) {
+		t.Errorf("with all pairs: %v", a.Timing)
+	}
+	f.RTTs = f.RTTs[:1]
+	if item := itemOf(t, Advise(f, Options{}), "election-timeout"); item.Suggested != "" || item.Level != LevelUnknown {
+		t.Errorf("without m3: %+v", item)
+	}
+	if a := Advise(f.timing("100", "1000", 0), Options{}); *a.Timing != (Timing{300 * ms, 3000 * ms}) {
+		t.Errorf("without m3, and the members differ: %v", a.Timing)
+	}
+}
