@@ -2,6 +2,7 @@ package discover
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -35,6 +36,34 @@ func HealthURL(pod *corev1.Pod) string {
 	return found[max(plain, 0)].dialable().String() + "/health"
 }
 
+// StaticContainer returns the container of a static pod that runs etcd or a component of the control plane, or nil.
+// A sidecar from one of kubeadm's patches may come before it.
+func StaticContainer(pod *corev1.Pod) *corev1.Container {
+	_, container := staticSettings(pod)
+	return container
+}
+
+// Starts reports whether a container starts a process with this command line. For etcd and the components of the
+// control plane, it may do so through a wrapper or a script, and a flag with a variable may have any value.
+func Starts(container *corev1.Container, argv []string) bool {
+	written := slices.Concat(container.Command, container.Args)
+	return slices.Equal(written, argv) || slices.ContainsFunc(append([]string{"etcd"}, components...), func(program string) bool {
+		running, ok := findInvocation(argv, program)
+		if !ok {
+			return false
+		}
+		started, _ := findInvocation(written, program)
+		want, has := parseFlags(started.args), parseFlags(running.args)
+		if len(want) != len(has) && !started.script { // a variable of a script may contain flags
+			return false
+		}
+		want = slices.DeleteFunc(want, func(f option) bool { return strings.ContainsAny(f.value, "$`") })
+		return len(want) > 0 && !slices.ContainsFunc(want, func(f option) bool { return !slices.Contains(has, f) })
+	})
+}
+
+var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+
 func staticSettings(pod *corev1.Pod) (Settings, *corev1.Container) {
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
@@ -46,7 +75,7 @@ func staticSettings(pod *corev1.Pod) (Settings, *corev1.Container) {
 			}
 			return readSettings(p), container
 		}
-		for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+		for _, program := range components {
 			if run, ok := findInvocation(p.argv(), program); ok {
 				settings := Settings{}
 				for _, f := range parseFlags(run.args) {

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -66,13 +67,21 @@ var etcdTag = regexp.MustCompile(`:v?(3\.[4-7])\.[^/]*$`)
 // etcdVersion returns the minor version of this node's etcd, or "" if its image doesn't say.
 func (n *Node) etcdVersion() string {
 	pod, err := n.pod(etcdPod)
-	if err != nil || len(pod.Spec.Containers) == 0 {
+	if err != nil {
 		return ""
 	}
-	if tag := etcdTag.FindStringSubmatch(pod.Spec.Containers[0].Image); tag != nil {
+	if tag := etcdTag.FindStringSubmatch(mainContainer(pod).Image); tag != nil {
 		return tag[1]
 	}
 	return ""
+}
+
+// mainContainer returns the container of a static pod that is not a sidecar.
+func mainContainer(pod *corev1.Pod) *corev1.Container {
+	if len(pod.Spec.Containers) == 0 {
+		return &corev1.Container{}
+	}
+	return cmp.Or(discover.StaticContainer(pod), &pod.Spec.Containers[0])
 }
 
 // The folders of a recovery. The first has the journal and the manifests of the pods that must not run; the second is
@@ -154,22 +163,23 @@ func readManifest(path string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// processes returns the IDs of the processes that have a command line from the manifest of one of these held pods.
+// processes returns the IDs of the processes that these held pods have started. Sidecars don't count: any other
+// process may have a command line such as "sleep infinity" too.
 func (n *Node) processes(pods ...string) (pids []int, err error) {
-	var commands []string
+	var containers []*corev1.Container
 	for _, pod := range pods {
 		manifest, err := readManifest(n.held(pod))
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range manifest.Spec.Containers {
-			commands = append(commands, strings.Join(append(c.Command, c.Args...), "\x00")+"\x00")
-		}
+		containers = append(containers, mainContainer(manifest))
 	}
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, name := range files {
-		command, err := os.ReadFile(name) // an error means the process has exited
-		if pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(name))); err == nil && pid > 0 && slices.Contains(commands, string(command)) {
+		line, _ := os.ReadFile(name) // the process may have exited
+		argv := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(name)))
+		if len(line) > 0 && pid > 0 && slices.ContainsFunc(containers, func(c *corev1.Container) bool { return discover.Starts(c, argv) }) {
 			pids = append(pids, pid)
 		}
 	}
