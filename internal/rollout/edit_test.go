@@ -69,6 +69,8 @@ func TestEditOtherForms(t *testing.T) {
 		container(`command: [/usr/local/bin/etcd], args: [--b]`):           "/usr/local/bin/etcd --b --a=2",
 		container(`command: [etcd, --a, "1", -a=3, --b]`):                  "etcd --a=2 --a=2 --b",
 		container(`command: [etcd], env: [{name: ETCD_A, value: "1"}]`):    "a is set in the environment",
+		container(`command: [etcd], env: [{name: ETCD_A, value: "2"}]`):    "a is set in the environment",
+		container(`command: [sidecar, --a=0]}, {command: [etcd, --a=1]`):   "etcd --a=2",
 		container(`command: [etcd, --config-file=/etc/none.yaml]`):         "--config-file",
 		container(`command: [sh, -c, "etcd --a=1"]`):                       "doesn't start etcd directly",
 		container(`command: [etcd, --a=1], fieldThatWouldBeLost: "by us"`): "without loss",

@@ -30,16 +30,25 @@ func parsePod(manifest string) (*corev1.Pod, error) {
 	if err := yaml.Unmarshal([]byte(manifest), pod); err != nil {
 		return nil, err
 	}
-	if len(pod.Spec.Containers) == 0 || len(pod.Spec.Containers[0].Command) == 0 || !isEtcd(pod.Spec.Containers[0].Command[0]) {
-		return nil, errors.New("its first container doesn't start etcd directly")
+	if container(pod) == nil {
+		return nil, errors.New("it doesn't start etcd directly")
 	}
 	return pod, nil
+}
+
+// container returns the container whose command is etcd, or nil. A sidecar may come before it.
+func container(pod *corev1.Pod) *corev1.Container {
+	if c := discover.StaticContainer(pod); c != nil && len(c.Command) > 0 && isEtcd(c.Command[0]) {
+		return c
+	}
+	return nil
 }
 
 func isEtcd(program string) bool { return program == "etcd" || strings.HasSuffix(program, "/etcd") }
 
 func argv(pod *corev1.Pod) []string {
-	return slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args)
+	c := container(pod)
+	return slices.Concat(c.Command, c.Args)
 }
 
 // edit sets flags in a manifest. It changes only their lines, if the file has one argument on each line.
@@ -49,17 +58,18 @@ func edit(manifest string, flags Flags) (Edit, error) {
 	if err != nil {
 		return e, err
 	}
-	c := &pod.Spec.Containers[0]
+	c := container(pod)
 	if slices.ContainsFunc(argv(pod), func(arg string) bool { return flagOf(arg) == "config-file" }) {
 		return e, errors.New("etcd reads its settings from a --config-file")
 	}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		now, arg := discover.StaticSetting(pod, name), "--"+name+"="+flags[name]
-		if now.Value == flags[name] {
-			continue
-		}
+		// Also with the same value: kubeadm would add the flag at an upgrade, and etcd doesn't start with both.
 		if now.Value != "" && now.From != discover.FromFlag {
 			return e, fmt.Errorf("%s is set in the %s", name, now.From)
+		}
+		if now.Value == flags[name] {
+			continue
 		}
 		e.Added = append(e.Added, arg)
 		old := slices.Concat(replace(&c.Command, name, arg), replace(&c.Args, name, arg))

@@ -47,6 +47,9 @@ func Admit(nodes []*Node, members []etcd.MemberView, force bool) error {
 		if len(n.Obstacles) > 0 {
 			return &recover.ObstacleError{Obstacles: n.Obstacles}
 		}
+		if _, err := parsePod(n.Manifest); err != nil { // its process can't be found either
+			return fmt.Errorf("%w on %s: %w", ErrManifest, n.Member, err)
+		}
 	}
 	voters := 0
 	for _, m := range members {

@@ -175,7 +175,7 @@ func (r *Rollout) Failure() error {
 		lines = append(lines, fmt.Errorf("%s: %w", n.Member, ErrRolledBack))
 	}
 	for _, other := range r.Nodes {
-		if other.Job != nil && other.Job.Failure == "" {
+		if other.Job != nil && other.Job.Failure == "" && maps.Equal(other.Job.Goal, n.Job.Goal) {
 			lines = append(lines, fmt.Errorf("%s: it keeps the new settings", other.Member))
 		}
 	}

@@ -171,6 +171,15 @@ func TestRunStopsAtAFailure(t *testing.T) {
 	}
 }
 
+// A member that an earlier run has restarted with other values doesn't have the new ones.
+func TestFailureAfterAnotherGoal(t *testing.T) {
+	_, r := newPlane().open(t)
+	r.Nodes[0].Job, r.Nodes[1].Job = &Job{Goal: Flags{"a": "earlier"}}, &Job{Goal: Flags{"a": "b"}, Failure: "it did not start"}
+	if err := r.Failure(); err == nil || strings.Contains(err.Error(), "node0") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	_, r := newPlane().open(t)
 	var members []etcd.MemberView
@@ -196,6 +205,7 @@ func TestRefusals(t *testing.T) {
 		"the default quota":    {CheckLimits(Flags{quotaFlag: "0"}, members), ErrValue},
 		"small requests":       {CheckLimits(Flags{"max-request-bytes": "10"}, members), ErrValue},
 		"a forced cluster":     {Admit([]*Node{{State: State{Obstacles: []recover.Obstacle{{Kind: recover.ForcedCluster}}}}}, members, true), recover.ErrRefused},
+		"a script":             {Admit([]*Node{{State: State{Member: "node0", Manifest: "spec: {containers: [{command: [sh, -c, etcd]}]}"}}}, members[:1], true), ErrManifest},
 		"a long heartbeat":     {plan(Flags{heartbeatFlag: "300"}), ErrValue},
 		"a negative timeout":   {plan(Flags{electionFlag: "-1"}), ErrValue},
 	} {
