@@ -68,7 +68,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 		now, err := os.ReadFile(n.authority())
 		r.Foreign = readable && err == nil && !strings.Contains(then, strings.TrimSpace(string(now)))
 	}
-	return r, errors.Join(r.findDeletions(ctx, data, n.prefix()), n.covers(ctx, data))
+	return r, errors.Join(r.findDeletions(ctx, data, n.prefix()), n.checkKeys(ctx, path))
 }
 
 func (r *Review) findDeletions(ctx context.Context, data past.Source, own keyPrefix) error {
@@ -101,11 +101,11 @@ func blank(ctx context.Context, path string) bool {
 	if info, err := os.Stat(path); err != nil || info.Size() > 64<<20 { // too large to be blank, and slow to read
 		return false
 	}
-	data, err := past.OpenSnapshot(ctx, path)
+	data, done, err := openPinned(ctx, path)
 	if err != nil {
 		return false
 	}
-	defer data.Close() //nolint:errcheck // only read
+	defer done()
 	has := func(prefix string) bool {
 		for range data.Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) { //nolint:errcheck // unreadable data is not blank
 			return true
@@ -119,12 +119,12 @@ func blank(ctx context.Context, path string) bool {
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.
 // Nothing on the node's disk says so.
-func (n *Node) checkOwner(ctx context.Context, path string) (err error) {
-	data, err := past.OpenSnapshot(ctx, path)
+func (n *Node) checkOwner(ctx context.Context, path string) error {
+	data, done, err := openPinned(ctx, path)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, data.Close()) }()
+	defer done()
 	owner, err := n.owner(ctx, data)
 	if owner != nil {
 		return &ManagedError{*owner}
@@ -169,26 +169,14 @@ func (n *Node) encryption() (file string, keys registry.Keys, err error) {
 
 // checkKeys returns a refusal if this node's API server could not read something that is restored, because it lacks the
 // encryption key that was used at the time.
-func (n *Node) checkKeys(ctx context.Context, path string) (err error) {
-	data, err := past.OpenSnapshot(ctx, path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, data.Close()) }()
-	return n.covers(ctx, data)
-}
-
-func (n *Node) covers(ctx context.Context, data past.Source) error {
+func (n *Node) checkKeys(ctx context.Context, path string) error {
 	readable := n.keyCheck()
-	for kv, err := range data.Range(ctx, allKeys, 0) {
-		if err != nil {
-			return err
-		}
-		if err := readable(kv.Stored()); err != nil {
+	return eachEncrypted(ctx, path, func(kv etcd.KeyValue) error {
+		if err := readable(kv); err != nil {
 			return refusal{err}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 var allKeys = past.Span{From: "/", End: "0"}

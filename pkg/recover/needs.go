@@ -2,8 +2,6 @@ package recover
 
 import (
 	"context"
-	"errors"
-	"iter"
 	"maps"
 	"os"
 	"slices"
@@ -43,23 +41,15 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 	needs := Needs{Size: info.Size()}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	data, err := past.OpenSnapshot(ctx, path)
-	if err != nil { // a running etcd may have changed it meanwhile
-		return needs, nil
-	}
-	defer data.Close() //nolint:errcheck // only read
 	smallest, prefix := map[string]etcd.KeyValue{}, n.prefix().of(usualPrefix)
-	for kv, err := range data.Range(ctx, allKeys, 0) {
-		if err != nil {
-			break
+	_ = eachEncrypted(ctx, path, func(kv etcd.KeyValue) error { // a running etcd may compact it meanwhile
+		resource, _, _ := strings.Cut(strings.TrimPrefix(kv.Key, prefix), "/")
+		name := registry.EncryptionKey(kv.Value) + " " + resource
+		if has, ok := smallest[name]; !ok || len(kv.Value) < len(has.Value) {
+			smallest[name] = kv
 		}
-		if key := registry.EncryptionKey(kv.Value); key != "" {
-			resource, _, _ := strings.Cut(strings.TrimPrefix(kv.Key, prefix), "/")
-			if has, ok := smallest[key+" "+resource]; !ok || len(kv.Value) < len(has.Value) {
-				smallest[key+" "+resource] = etcd.KeyValue{Key: kv.Key, Value: slices.Clone(kv.Value)}
-			}
-		}
-	}
+		return nil
+	})
 	for _, name := range slices.Sorted(maps.Keys(smallest)) {
 		needs.Encrypted = append(needs.Encrypted, smallest[name])
 	}
@@ -87,52 +77,58 @@ const lossObjects = 10
 
 // Loss returns what restoring a snapshot or a database changes in the data of this node's member. It gives up after some
 // seconds.
-func (n *Node) Loss(ctx context.Context, path string) (_ *restore.LossReport, err error) {
+func (n *Node) Loss(ctx context.Context, path string) (*restore.LossReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*checkLimit)
 	defer cancel()
-	then, err := past.OpenSnapshot(ctx, path)
+	then, closeThen, err := openPinned(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, then.Close()) }()
-	now, err := past.OpenSnapshot(ctx, database(n.DataDir))
+	defer closeThen()
+	now, closeNow, err := openPinned(ctx, database(n.DataDir))
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, now.Close()) }()
-	loss, err := compare(then.Range(ctx, allKeys, 0), now.Range(ctx, allKeys, 0))
+	defer closeNow()
+	loss, err := compare(ctx, then, now)
 	if err != nil {
 		return nil, err
 	}
 	return new(loss.Report(lossObjects)), nil
 }
 
-// compare returns the differences between two states. Each yields its keys in order.
-func compare(then, now iter.Seq2[past.KeyValue, error]) (*restore.Loss, error) {
-	next, stop := iter.Pull2(then)
-	defer stop()
-	loss := &restore.Loss{}
-	old, failed, more := next()
-	// skip records the keys of the old state that come before a key, or all that are left.
-	skip := func(key string) {
-		for ; more && failed == nil && (key == "" || old.Key < key); old, failed, more = next() {
-			loss.AddDifference(old.Key, old.Value, true, false)
+// compare returns the differences between two states. It reads only the values that differ.
+func compare(ctx context.Context, then, now past.Source) (*restore.Loss, error) {
+	keys, loss := past.Span{From: allKeys.From, End: allKeys.End, KeysOnly: true}, &restore.Loss{}
+	add := func(from past.Source, key string, existed, exists bool) error {
+		kv, err := past.Get(ctx, from, key, 0)
+		if err == nil && kv != nil {
+			loss.AddDifference(key, kv.Value, existed, exists)
 		}
+		return err
 	}
-	for kv, err := range now {
+	revisions := map[string]int64{}
+	for kv, err := range then.Range(ctx, keys, 0) {
 		if err != nil {
 			return nil, err
 		}
-		skip(kv.Key)
-		existed := more && old.Key == kv.Key
+		revisions[kv.Key] = kv.ModRevision
+	}
+	for kv, err := range now.Range(ctx, keys, 0) {
+		before, existed := revisions[kv.Key]
+		delete(revisions, kv.Key)
 		own := strings.Contains(kv.Key, "/kube-system/"+relay.ShellName+"-") // the pods of this command, and their Events
-		if !own && (!existed || old.ModRevision != kv.ModRevision) {
-			loss.AddDifference(kv.Key, kv.Value, existed, true)
+		if err == nil && !own && before != kv.ModRevision {
+			err = add(now, kv.Key, existed, true)
 		}
-		if existed && failed == nil {
-			old, failed, more = next()
+		if err != nil {
+			return nil, err
 		}
 	}
-	skip("")
-	return loss, failed
+	for _, key := range slices.Sorted(maps.Keys(revisions)) {
+		if err := add(then, key, true, false); err != nil {
+			return nil, err
+		}
+	}
+	return loss, nil
 }
