@@ -1,6 +1,26 @@
 package recovery
 
-import "github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+import (
+	"context"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+)
+
+// ExamineNode is [Plan.Examine] for what one node can find out by itself.
+func ExamineNode(ctx context.Context, n *recover.Node, r Request, overruled []recover.ObstacleKind) error {
+	found := n.Obstacles()
+	if r.DryRun { // a real run begins with both
+		found = append(found, n.Meet(ctx, nil, r.Port)...)
+		if info, err := os.Stat(r.Snapshot); err == nil {
+			found = append(found, n.Lacks(recover.Needs{Size: info.Size()})...)
+		}
+	}
+	if err := Refuse(found, overruled); err != nil || !r.Survivor {
+		return err
+	}
+	return n.CheckSurvivor(ctx, r.Options)
+}
 
 // QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a
 // recovery, or resumes one. journal may be nil.

@@ -67,16 +67,24 @@ func (r *run) begin(ctx context.Context) error {
 	return nil // the recovery continues
 }
 
-// rescue stops what runs on this node, and proposes the data of its member. etcd must have no quorum, or have it only
-// because --force-new-cluster has removed the other members.
+// checkQuorum returns nil if etcd has no quorum, or has it only because --force-new-cluster has removed the other members.
+func (n *Node) checkQuorum(ctx context.Context, members []restore.Target) error {
+	if !n.healthy(ctx) {
+		return nil
+	}
+	switch data, err := snapshot.ReadDataDir(ctx, database(n.DataDir)); {
+	case err != nil || len(data.Members) > 1:
+		return ErrQuorum
+	case len(members) < 2:
+		return ErrOnlyMember
+	}
+	return nil
+}
+
+// rescue stops what runs on this node, and proposes the data of its member.
 func (r *run) rescue(ctx context.Context) (err error) {
-	if r.healthy(ctx) {
-		switch data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); {
-		case err != nil || len(data.Members) > 1:
-			return ErrQuorum
-		case len(r.Members) < 2:
-			return ErrOnlyMember
-		}
+	if err := r.checkQuorum(ctx, r.Members); err != nil {
+		return err
 	}
 	stopping := *r.journal // r.journal keeps the last recovery, which can be undone until a new one succeeds
 	stopping.State = State{Member: r.Member, Floor: r.journal.State.Floor}

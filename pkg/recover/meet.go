@@ -56,21 +56,22 @@ const meetEvery = time.Second / 10
 
 // reach asks a node until it answers. The obstacle is on that node.
 func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstacle {
-	var last error
+	var rejected error
 	for ; ctx.Err() == nil; _ = pause(ctx, meetEvery) {
 		_, err := p.tell(ctx, m, own)
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() == nil || last == nil {
-			last = err
+		// Once the node has answered, the port is open, even if that node ends its test before this one.
+		if failed, ok := errors.AsType[*net.OpError](err); (!ok || failed.Op != "dial") && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			rejected = err
 		}
 	}
-	if failed, ok := errors.AsType[*net.OpError](last); ok && failed.Op == "dial" || last == nil || errors.Is(last, context.DeadlineExceeded) {
+	if rejected == nil {
 		return []Obstacle{closed(ClosedPort, m, strconv.Itoa(p.port))}
 	}
 	return []Obstacle{{
-		Kind: BadCertificate, Member: m.Name, Problem: fmt.Sprintf("%s and this node don't accept each other: %v", own.Member, last),
+		Kind: BadCertificate, Member: m.Name, Problem: fmt.Sprintf("%s and this node don't accept each other: %v", own.Member, rejected),
 		Fix: "check that etcd's peer certificate is valid for the node's address, and from the same CA as the others",
 	}}
 }

@@ -2,11 +2,14 @@ package recover
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -19,6 +22,9 @@ type Needs struct {
 	Size int64 // of the database; 0 if the node already has its copy
 	// Encrypted has the smallest value for each encryption key and resource, as etcd stores it.
 	Encrypted []etcd.KeyValue
+	// Owner is set if the database of the node's member says that another tool manages the control plane. A backup has
+	// that in its [Review].
+	Owner *discover.Owner `json:",omitempty"`
 }
 
 // Database returns the path of the database that this node would offer to the others: the one from before the last
@@ -53,7 +59,30 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 	for _, name := range slices.Sorted(maps.Keys(smallest)) {
 		needs.Encrypted = append(needs.Encrypted, smallest[name])
 	}
+	if path == database(n.DataDir) {
+		if managed, ok := errors.AsType[*ManagedError](n.checkOwner(ctx, path)); ok {
+			needs.Owner = &managed.Owner
+		}
+	}
 	return needs, nil
+}
+
+// CheckSurvivor returns why a recovery with [Options.Survivor] would fail on this node. [Run] can read all of the data
+// only after it has stopped the node's control plane.
+func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
+	if err := n.checkQuorum(ctx, o.Members); err != nil {
+		return err
+	}
+	needs, err := n.NeedsOf(ctx, database(n.DataDir))
+	switch found := n.Lacks(needs); {
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	case needs.Owner != nil && !o.OverrideOwner:
+		return &ManagedError{*needs.Owner}
+	case len(found) > 0:
+		return &ObstacleError{found}
+	}
+	return nil
 }
 
 // Lacks returns an obstacle for each need that this node doesn't meet.

@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -260,6 +262,45 @@ func TestMeet(t *testing.T) {
 	stranger := newDisk(t, etcdtest.NewAuthority(t, "other"), "node1", "127.0.9.3")
 	if found := meet(t, []*disk{disks[0], stranger}, 2, 5*time.Second); !slices.Equal(found, []string{"node0 certificate", "node1 certificate"}) {
 		t.Errorf("node1 has another CA: %q", found)
+	}
+}
+
+// The nodes don't end their tests at the same moment.
+func TestRejectedIsNotClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		next := errors.New("bad certificate")
+		p := &peers{client: &http.Client{Transport: &http.Transport{DialTLSContext: func(context.Context, string, string) (_ net.Conn, err error) {
+			err, next = next, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+			return nil, err
+		}}}}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*meetEvery/2)
+		defer cancel()
+		if found := p.reach(ctx, restore.Target{PeerURLs: []string{"https://127.0.0.1:2380"}}, State{}); len(found) != 1 || found[0].Kind != BadCertificate {
+			t.Errorf("got %+v", found)
+		}
+	})
+}
+
+func TestCheckSurvivor(t *testing.T) {
+	t.Parallel()
+	const secret = "/registry/secrets/default/password"
+	server, n := etcdtest.StartServer(t), newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1").node()
+	n.DataDir, n.Health = server.Etcd.Config().Dir, ""
+	check := func(key, value string, o Options) error {
+		server.Put(t, key, value)
+		server.Etcd.Server.Backend().ForceCommit()
+		return n.CheckSurvivor(t.Context(), o)
+	}
+	if err := check(secret, "{}", Options{}); err != nil {
+		t.Error(err)
+	}
+	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
+	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*ManagedError)) {
+		t.Errorf("a node of Cluster API: %v", err)
+	}
+	err := check(secret, string(registrytest.Encrypted(t, secret, []byte("{}"))), Options{OverrideOwner: true})
+	if found, ok := errors.AsType[*ObstacleError](err); !ok || found.Obstacles[0].Kind != MissingKey {
+		t.Errorf("without the key: %v", err)
 	}
 }
 

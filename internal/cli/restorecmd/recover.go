@@ -157,8 +157,8 @@ func (o *recoverOptions) run(ctx context.Context) error {
 		return nil
 	}
 	if !journal.UnderWay() { // otherwise the other nodes wait for this one
-		if err := recovery.Refuse(node.Obstacles(), o.overruled); err != nil {
-			return err
+		if err := recovery.ExamineNode(ctx, node, o.request(), o.overruled); err != nil {
+			return ownersWay(err, cli.OverrideHint)
 		}
 	}
 	o.Node = node

@@ -83,7 +83,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if err := plan.Examine(ctx, o.overruled); errors.Is(err, errors.ErrUnsupported) {
 		o.NoticeWrapped("warning: the program on the nodes is too old to check them in advance; use --program with a build of this release")
 	} else if err != nil {
-		return err
+		return o.explainRefusal(err)
 	}
 	shown.Backup, shown.Undone = plan.Backup, plan.Loss(ctx)
 	for _, source := range plan.Sources {

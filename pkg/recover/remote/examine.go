@@ -28,6 +28,9 @@ func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	if err := jobs[0].node.ask(ctx, request{Op: opNeeds, Job: &jobs[0]}, &needs); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", recover.ErrRefused, jobs[0].node.Member, err)
 	}
+	if needs.Owner != nil && !jobs[0].OverrideOwner {
+		return nil, &recover.ManagedError{Owner: *needs.Owner}
+	}
 	text, err := json.Marshal(needs)
 	if err != nil {
 		return nil, err
@@ -44,14 +47,19 @@ func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 			if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
 				failed[i] = fmt.Errorf("%w: %s: %w", recover.ErrRefused, job.node.Member, err)
 			}
-			found[i] = slices.Concat(job.node.Obstacles, found[i])
 		})
 	}
 	asking.Wait()
-	all := slices.Concat(found...)
-	return slices.DeleteFunc(slices.Clone(all), func(o recover.Obstacle) bool { // a node that can't listen can't be reached either
-		return o.Kind == recover.ClosedPort && slices.ContainsFunc(all, func(b recover.Obstacle) bool { return b.Kind == recover.BusyPort && b.Member == o.Member })
-	}), errors.Join(failed...)
+	var all []recover.Obstacle
+	met := slices.Concat(found...)
+	for i, job := range jobs {
+		// A node that can't listen can't be reached either, or another program answers in its place.
+		all = slices.Concat(all, job.node.Obstacles, slices.DeleteFunc(found[i], func(o recover.Obstacle) bool {
+			return (o.Kind == recover.ClosedPort || o.Kind == recover.BadCertificate) &&
+				slices.ContainsFunc(met, func(b recover.Obstacle) bool { return b.Kind == recover.BusyPort && b.Member == o.Member })
+		}))
+	}
+	return all, errors.Join(failed...)
 }
 
 // examine is the node's side of Obstacles.
