@@ -94,7 +94,7 @@ func (n *Node) old() string   { return filepath.Join(n.data(), "old") }
 
 func database(dataDir string) string { return filepath.Join(dataDir, "member", "snap", "db") }
 
-// SnapshotPath is where the node keeps the snapshot to restore until the recovery has ended.
+// SnapshotPath is where the node keeps the snapshot to restore, at most until the recovery has ended.
 func (n *Node) SnapshotPath() string { return filepath.Join(n.data(), "snapshot.db") }
 
 func (n *Node) manifest(pod string) string {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -91,16 +92,20 @@ func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {
 			p.Revision = status.Revision
 		}
 	}
-	var first uint32
-	for _, m := range members {
-		hash, err := m.Client.HashKV(ctx, p.Revision)
-		if err != nil {
-			return fmt.Errorf("%s: %w", m.Name, err)
+	hashes, failed := make([]etcd.Hash, len(members)), make([]error, len(members))
+	var hashing sync.WaitGroup
+	for i, m := range members { // each reads its whole database
+		hashing.Go(func() { hashes[i], failed[i] = m.Client.HashKV(ctx, p.Revision) })
+	}
+	hashing.Wait()
+	for i, m := range members {
+		if failed[i] != nil {
+			return fmt.Errorf("%s: %w", m.Name, failed[i])
 		}
-		if len(p.Members) > 0 && hash.Hash != first {
-			return fmt.Errorf("%s has other data than %s", m.Name, p.Members[0])
+		if hashes[i].Hash != hashes[0].Hash {
+			return fmt.Errorf("%s has other data than %s", m.Name, members[0].Name)
 		}
-		first, p.Members = hash.Hash, append(p.Members, m.Name)
+		p.Members = append(p.Members, m.Name)
 	}
 	slices.Sort(p.Members)
 	return nil

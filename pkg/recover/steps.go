@@ -166,9 +166,12 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err := os.MkdirAll(r.data(), 0o700); err != nil {
 		return "", err
 	}
-	file, err := r.fetch(ctx, plan)
+	file, discard, err := r.fetch(ctx, plan)
 	if err != nil {
 		return "", err
+	}
+	if discard != nil {
+		defer func() { err = errors.Join(err, discard()) }()
 	}
 	if err := r.checkKeys(ctx, r.SnapshotPath()); err != nil {
 		return "", err
@@ -184,7 +187,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,
-		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(),
+		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(), Consume: discard != nil,
 	})
 	if err != nil {
 		return "", err
@@ -199,23 +202,32 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	return fmt.Sprintf("revision %d, HashKV %d", built.NewRevision, report.HashKV), giveTo(r.fresh(), r.DataDir)
 }
 
-// fetch opens the plan's snapshot, and gets it first if it isn't here.
-func (r *run) fetch(ctx context.Context, plan *Plan) (*snapshot.File, error) {
-	if file, err := snapshot.Open(ctx, r.SnapshotPath()); err == nil && file.SHA256 == plan.SHA256 {
-		return file, nil
+// fetch opens the plan's snapshot, and gets it first if it isn't here. discard is set if the file may become the new
+// database, which saves writing it twice: only the node that has made the plan serves it to others.
+func (r *run) fetch(ctx context.Context, plan *Plan) (file *snapshot.File, discard func() error, err error) {
+	path := r.SnapshotPath()
+	if file, err := snapshot.Open(ctx, path); err == nil && file.SHA256 == plan.SHA256 {
+		return file, nil, nil
 	}
 	at := slices.IndexFunc(plan.Members, func(m restore.Target) bool { return m.Name == plan.From })
 	if at < 0 || plan.From == r.Member {
-		return nil, refusal{fmt.Errorf("%s is gone or damaged", r.SnapshotPath())}
+		return nil, nil, refusal{fmt.Errorf("%s is gone or damaged", path)}
 	}
-	if err := r.peers.fetch(ctx, plan.Members[at], r.SnapshotPath()); err != nil {
-		return nil, err
+	if err := r.peers.fetch(ctx, plan.Members[at], path); err != nil {
+		return nil, nil, err
 	}
-	file, err := snapshot.Open(ctx, r.SnapshotPath())
-	if err == nil && file.SHA256 != plan.SHA256 {
+	copied, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	discard = func() error { return errors.Join(copied.Close(), os.Remove(path)) }
+	if file, err = snapshot.OpenFile(ctx, copied, ""); err == nil && file.SHA256 != plan.SHA256 {
 		err = fmt.Errorf("%s sent another snapshot", plan.From)
 	}
-	return file, err
+	if err != nil {
+		return nil, nil, errors.Join(err, discard())
+	}
+	return file, discard, nil
 }
 
 // sameData refuses to stop anything if the nodes have prepared different data.

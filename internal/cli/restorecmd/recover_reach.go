@@ -70,7 +70,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		return err
 	}
 	for _, shell := range shells {
-		targets = append(targets, remote.Target{Name: shell.Node, Shell: shell.Run})
+		targets = append(targets, remote.Target{Name: shell.Node, Shell: shell.Run, Parallel: true})
 	}
 	defer func() {
 		var closing sync.WaitGroup

@@ -39,6 +39,8 @@ type Target struct {
 	Name  string // for messages
 	Host  string // the address that its member must have, if that is known: names repeat in other clusters
 	Shell Shell
+	// Parallel means that the shell never asks the user anything, so it may be opened together with others.
+	Parallel bool
 }
 
 // Node is a control plane node that has answered.
@@ -66,8 +68,12 @@ func Open(ctx context.Context, targets []Target, program string, notice func(str
 	load := sync.OnceValues(func() (*nodeprogram.Program, error) { return nodeprogram.Load(program) })
 	for _, t := range targets {
 		shell := nodeprogram.Shell(t.Shell)
-		found, err := nodeprogram.Look(ctx, shell, Program) // one after the other, because ssh may ask about a host key
+		look := sync.OnceValues(func() (nodeprogram.Found, error) { return nodeprogram.Look(ctx, shell, Program) })
+		if !t.Parallel {
+			_, _ = look() // one after the other, because ssh may ask about a host key
+		}
 		opening.Go(func() {
+			found, err := look()
 			n := &Node{shell: t.Shell}
 			var own *nodeprogram.Program
 			if err == nil {
