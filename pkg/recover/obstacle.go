@@ -87,7 +87,7 @@ func (e *ObstacleError) lines(format string, text func(Obstacle) string) []strin
 // Obstacles returns what would make any recovery fail on this node. [Node.Lacks] and [Node.Meet] find those that depend
 // on the data and on the other nodes.
 func (n *Node) Obstacles() []Obstacle {
-	found := n.badCertificates(time.Now())
+	found := append(n.badCertificates(time.Now()), n.missingFiles()...)
 	if _, err := n.trust(); err != nil {
 		found = append(found, n.obstacle(BadCertificate, err.Error(), "give etcd a --peer-cert-file, a --peer-key-file and a --peer-trusted-ca-file"))
 	}
@@ -123,6 +123,25 @@ var neededCertificates = []struct{ pod, certificate, key string }{
 	{etcdPod, "cert-file", "key-file"}, {etcdPod, "peer-cert-file", "peer-key-file"},
 	{apiServerPod, "etcd-cafile", ""}, {apiServerPod, "client-ca-file", ""},
 	{apiServerPod, "etcd-certfile", "etcd-keyfile"}, {apiServerPod, "tls-cert-file", "tls-private-key-file"},
+}
+
+// neededFiles are the flags for further certificates and keys that a pod reads at its start. It keeps running when one is
+// deleted, but would then start with neither the new data nor the old.
+var neededFiles = []struct{ pod, flag string }{
+	{apiServerPod, "service-account-key-file"}, {apiServerPod, "service-account-signing-key-file"},
+	{apiServerPod, "kubelet-client-certificate"}, {apiServerPod, "kubelet-client-key"},
+	{apiServerPod, "proxy-client-cert-file"}, {apiServerPod, "proxy-client-key-file"},
+	{apiServerPod, "requestheader-client-ca-file"}, {controllerPods[0], "root-ca-file"},
+}
+
+func (n *Node) missingFiles() (found []Obstacle) {
+	for _, needed := range neededFiles {
+		file := n.file(needed.pod, needed.flag)
+		if _, err := os.Stat(file); file != "" && errors.Is(err, fs.ErrNotExist) {
+			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("%s can't start, because %s is missing", needed.pod, file), "put that file back"))
+		}
+	}
+	return found
 }
 
 func (n *Node) badCertificates(now time.Time) (found []Obstacle) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,7 +53,7 @@ func newDisk(t *testing.T, authority *etcdtest.Authority, name, host string) *di
 		apiServerPod:      {"--advertise-address=" + host, "--etcd-certfile=/certs/client.crt", "--etcd-keyfile=/certs/client.key"},
 		controllerPods[0]: {"--root-ca-file=/certs/ca.crt"},
 	}
-	put(t, d.pki, map[string]string{"etcd/ca.crt": string(authority.PEM), "etcd/ca.key": string(pem.EncodeToMemory(&pem.Block{Type: "KEY", Bytes: authority.PEM}))})
+	put(t, d.pki, map[string]string{"ca.crt": string(authority.PEM), "etcd/ca.crt": string(authority.PEM), "etcd/ca.key": string(pem.EncodeToMemory(&pem.Block{Type: "KEY", Bytes: authority.PEM}))})
 	for _, file := range []string{"etcd/server", "etcd/peer", "client"} {
 		d.issue(file, etcdtest.Leaf{Names: []string{host}})
 	}
@@ -148,6 +149,23 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
+func TestAPIServerWithAnotherCA(t *testing.T) {
+	d, pair := newDisk(t, etcdtest.NewAuthority(t, "kubernetes"), "node0", "127.0.0.1"), etcdtest.NewAuthority(t, "company").Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS(t)}}
+	server.StartTLS()
+	defer server.Close()
+	d.set(apiServerPod, fmt.Sprint("--secure-port=", server.Listener.Addr().(*net.TCPAddr).Port))
+	if d.node().answers(t.Context()) == nil {
+		t.Error("an unknown certificate was accepted")
+	}
+	put(t, d.pki, map[string]string{"apiserver.crt": string(pair.CertPEM)})
+	d.set(apiServerPod, "--tls-cert-file=/certs/apiserver.crt")
+	if err := within(t.Context(), startTime, func() error { return d.node().answers(t.Context()) }); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestObstacles(t *testing.T) {
 	authority := etcdtest.NewAuthority(t, "etcd")
 	encryption := func(text string) func(*disk) {
@@ -176,7 +194,9 @@ func TestObstacles(t *testing.T) {
 				base64.StdEncoding.EncodeToString(pair.CertPEM), base64.StdEncoding.EncodeToString(pair.KeyPEM))})
 			d.set(controllerPods[1], "--kubeconfig=/certs/scheduler.conf")
 		}, BadCertificate, "scheduler.conf (20"},
-		"a missing key": {func(d *disk) { d.remove("etcd/server.key") }, BadCertificate, "server.key"},
+		"a missing key":       {func(d *disk) { d.remove("etcd/server.key") }, BadCertificate, "server.key"},
+		"no key for tokens":   {func(d *disk) { d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key") }, BadCertificate, "sa.key is missing"},
+		"no CA of Kubernetes": {func(d *disk) { d.remove("ca.crt") }, BadCertificate, "ca.crt is missing"},
 		"a wrong clock": {func(d *disk) {
 			d.issue("etcd/server", etcdtest.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
 		}, BadCertificate, "clock"},

@@ -61,6 +61,9 @@ func (n *Node) answers(ctx context.Context) error {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
+	if own, err := os.ReadFile(n.file(apiServerPod, "tls-cert-file")); err == nil { // it may be from another CA
+		roots.AppendCertsFromPEM(own)
+	}
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "kubernetes"}, DisableKeepAlives: true,
 	}}
