@@ -15,27 +15,30 @@ func TestReadWhileEtcdWrites(t *testing.T) {
 	t.Parallel()
 	const count = 100
 	server := etcdtest.StartServer(t)
-	fill := func(value string) {
-		for i := range count {
-			server.Put(t, fmt.Sprint("/key", i), strings.Repeat(value, 1000))
-			server.Etcd.Server.Backend().ForceCommit()
-		}
+	commit := func(i int, value string) {
+		server.Put(t, fmt.Sprint("/key", i), value)
+		server.Etcd.Server.Backend().ForceCommit()
 	}
-	fill("old")
+	old := strings.Repeat("old", 100)
+	for i := range count {
+		commit(i, old)
+	}
 	data, done, err := openPinned(t.Context(), database(server.Etcd.Config().Dir))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer done()
-	fill("new")
-	read := 0
-	for kv, err := range data.Range(t.Context(), allKeys, 0) {
-		if read++; err != nil || string(kv.Value) != strings.Repeat("old", 1000) {
-			t.Fatalf("%s is %.10q: %v", kv.Key, kv.Value, err)
+	for i := range count {
+		commit(i, strings.Repeat("new", 10*i))
+		read := 0
+		for kv, err := range data.Range(t.Context(), allKeys, 0) {
+			if read++; err != nil || string(kv.Value) != old {
+				t.Fatalf("after %d commits, %s is %.10q: %v", i+1, kv.Key, kv.Value, err)
+			}
 		}
-	}
-	if read != count {
-		t.Errorf("%d keys were read", read)
+		if read != count {
+			t.Fatalf("%d keys were read", read)
+		}
 	}
 }
 
