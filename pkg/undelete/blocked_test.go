@@ -1,6 +1,7 @@
 package undelete_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -118,4 +120,34 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"shop", "dead"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
+}
+
+// A volume is still bound while its claim waits for a Pod, and for a moment afterwards.
+func TestVolumeStaysProtectedUntilItsClaimIsBack(t *testing.T) {
+	c := newCluster(t)
+	c.deletingWidgets()
+	volumes := fake.NewClientset(&corev1.PersistentVolume{
+		ObjectMeta: meta("", "disk"), Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
+		Spec: corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"}},
+	}).CoreV1().PersistentVolumes()
+	waiting, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	waited, err := undelete.Await(waiting, past.Live{Client: c.client}, widgets, undelete.Wait{Volumes: volumes, Agree: func() error { return nil }, Say: func(string) { giveUp() }})
+	if waited == nil {
+		t.Fatal(err)
+	}
+	wantRetained := func(state string, want ...string) {
+		t.Helper()
+		if err := waited.Release(t.Context()); err != nil || !slices.Equal(waited.Retained(), want) {
+			t.Fatalf("the claim is %s, and %q are retained: %v", state, waited.Retained(), err)
+		}
+	}
+	const claim = "persistentvolumeclaims/shop/data"
+	whole := c.stored[claim]
+	c.put(claim, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}})
+	wantRetained("being deleted", "disk")
+	c.delete(claim)
+	wantRetained("gone", "disk")
+	c.putValue(claim, whole)
+	wantRetained("back")
 }

@@ -277,7 +277,7 @@ func (w *Waited) setPolicy(ctx context.Context, volume string, policy corev1.Per
 func (w *Waited) Retained() []string { return w.retained }
 
 // Release sets the volumes' policy back to Delete as soon as each is bound to its claim again. Those that
-// are not bound stay retained, or their disks would be destroyed.
+// are not bound, or whose claim is still being deleted, stay retained, or their disks would be destroyed.
 func (w *Waited) Release(ctx context.Context) error {
 	var errs []error
 	deadline := time.Now().Add(30 * time.Second)
@@ -299,6 +299,9 @@ func (w *Waited) release(ctx context.Context, name string, deadline time.Time) (
 			return false, fmt.Errorf("read volume %s: %w", name, err)
 		}
 		if volume.Status.Phase == corev1.VolumeBound {
+			if stays, err := w.claimStays(ctx, volume.Spec.ClaimRef); !stays {
+				return false, err
+			}
 			err := w.setPolicy(ctx, name, corev1.PersistentVolumeReclaimDelete)
 			return err == nil, err
 		}
@@ -309,4 +312,16 @@ func (w *Waited) release(ctx context.Context, name string, deadline time.Time) (
 			return false, err
 		}
 	}
+}
+
+// claimStays reports whether a volume's claim exists, and is not being deleted. The volume is bound until shortly after
+// its claim is gone.
+func (w *Waited) claimStays(ctx context.Context, claim *corev1.ObjectReference) (bool, error) {
+	if claim == nil {
+		return false, nil
+	}
+	key := registry.Key(w.target.prefix, "", registry.Object{Resource: "persistentvolumeclaims", Namespace: claim.Namespace, Name: claim.Name})
+	now, err := w.Newest(ctx, []string{key})
+	kv, exists := now[key]
+	return exists && deletedAt(&kv) == nil, err
 }

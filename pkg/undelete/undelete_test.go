@@ -723,13 +723,15 @@ func TestAfterDeletion(t *testing.T) {
 	}
 	c := newCluster(t)
 	objects := c.shopObjects()
+	c.put("persistentvolumeclaims/shop/ours", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "ours")})
+	objects["persistentvolumeclaims/shop/ours"] = true
 	whole := c.stored["namespaces/shop"]
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
 	c.delete("deployments/shop/web")
 	claimed := func(name, namespace string, policy corev1.PersistentVolumeReclaimPolicy) *corev1.PersistentVolume {
 		return &corev1.PersistentVolume{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec:       corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: policy, ClaimRef: &corev1.ObjectReference{Namespace: namespace}},
+			Spec:       corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: policy, ClaimRef: &corev1.ObjectReference{Namespace: namespace, Name: name}},
 			Status:     corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
 		}
 	}
