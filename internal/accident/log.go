@@ -271,7 +271,7 @@ func (l *Log) keep(d *deletion, kv past.KeyValue) error {
 	return nil
 }
 
-// compare adds what the source has at its end, and the running etcd hasn't.
+// compare adds what the source has at its end, and the running etcd hasn't or is deleting.
 func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
 	if _, l.seen, err = now.Bounds(ctx); err != nil {
 		return err
@@ -284,7 +284,7 @@ func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
 		o, ok := l.parse(key)
 		return ok && !transient(o) && !known[key]
 	}
-	for lost, err := range past.Gone(ctx, past.Join(l.source, now, l.To), l.all(), l.To, l.seen, want) {
+	for lost, err := range past.GoneOrGoing(ctx, past.Join(l.source, now, l.To), l.all(), l.To, l.seen, want) {
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -23,7 +24,9 @@ type Planner struct {
 	Revision int64
 	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
 	Choice *accident.Choice
-	// Waited is set by [Planner.First] if the target was still being deleted.
+	// Going and Waited are set by [Planner.First] if objects were still being deleted. Going is the first of them, and is
+	// set before the user is asked.
+	Going  registry.Object
 	Waited *undelete.Waited
 }
 
@@ -34,7 +37,8 @@ type Waiting struct {
 }
 
 // First makes the first plan. If the target is a namespace or a definition that is still being deleted, it waits until that
-// is gone. For other targets, or if waiting is nil, it returns [undelete.ErrTerminating] instead.
+// is gone. For another single object, or if waiting is nil, it returns [undelete.ErrTerminating] instead. It also waits for
+// other objects of the plan. What has not gone by the end of that wait is named in the plan.
 func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
 	if p.Choice != nil {
 		return p.firstOfSeveral(ctx, waiting)
@@ -43,35 +47,54 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 	if err == nil && p.Target.Name != "" { // a plan for a given moment doesn't look at the deletion
 		err = undelete.CheckTerminating(ctx, p.Etcd, p.Target)
 	}
-	if !errors.Is(err, undelete.ErrTerminating) || !(undelete.Object{Object: p.Target.Object}).HoldsOthers() || waiting == nil {
+	switch {
+	case waiting == nil:
+		return plan, err
+	case err == nil:
+		return p.afterGoing(ctx, plan, waiting)
+	case !errors.Is(err, undelete.ErrTerminating) || !(undelete.Object{Object: p.Target.Object}).HoldsOthers():
 		return plan, err
 	}
-	source, wait := past.Join(p.Then, p.Etcd, p.Revision), waiting.Wait
-	if wait.Revision = p.Revision; waiting.DryRun {
-		p.Waited, err = undelete.Ahead(ctx, source, p.Target, p.Revision)
-	} else {
-		p.Waited, err = undelete.Await(ctx, source, p.Target, wait)
-	}
-	if err != nil {
+	p.Going = p.Target.Object
+	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting); err != nil {
 		return nil, err
 	}
 	return p.plan(ctx, p.Waited.Revision)
 }
 
-// firstOfSeveral is First for a choice. What has not gone by the end of the wait is named in the plan.
-func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (_ *undelete.Plan, err error) {
+// afterGoing waits for those objects of a plan that are still being deleted, such as the claim of an owner that is gone.
+func (p *Planner) afterGoing(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
+	going, revision := plan.Going()
+	if len(going) == 0 || plan.OtherCluster {
+		return plan, nil
+	}
+	p.Going = going[0]
+	if err := p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting); err != nil {
+		return nil, err
+	}
+	return plan.After(ctx, p.Then, p.Etcd, p.Waited)
+}
+
+// firstOfSeveral is First for a choice.
+func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
 	if going, revision := p.Choice.Going(); revision > 0 && waiting != nil {
-		wait := waiting.Wait
-		if wait.Revision = revision; waiting.DryRun {
-			p.Waited, err = undelete.Ahead(ctx, p.Etcd, going, revision)
-		} else {
-			p.Waited, err = undelete.Await(ctx, p.Etcd, going, wait)
-		}
-		if err != nil {
+		p.Going = p.Choice.FirstGoing()
+		if err := p.await(ctx, p.Etcd, going, revision, waiting); err != nil {
 			return nil, err
 		}
 	}
 	return p.Choice.Plan(ctx, p.Etcd, p.Waited)
+}
+
+// await keeps what a deletion removes as it was at a revision, and waits for its end.
+func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting) (err error) {
+	wait := waiting.Wait
+	if wait.Revision = revision; waiting.DryRun {
+		p.Waited, err = undelete.Ahead(ctx, s, going, revision)
+	} else {
+		p.Waited, err = undelete.Await(ctx, s, going, wait)
+	}
+	return err
 }
 
 // plan plans what to bring back from revision.
@@ -82,7 +105,7 @@ func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, err
 			return nil, err
 		}
 		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
-	case p.Waited != nil:
+	case p.Waited != nil && p.Going == p.Target.Object:
 		return undelete.PlanFrom(ctx, p.Waited.Source, p.Waited.Target(), revision)
 	case p.Target.Name == "":
 		return undelete.PlanSelected(ctx, p.Then, p.Etcd, p.Target, p.Revision)

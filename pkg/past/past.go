@@ -273,7 +273,7 @@ func terminating(value []byte) bool {
 // Lost is a key that was deleted, with its value before that.
 type Lost struct {
 	KeyValue
-	// Now is the key, without its value, if it was created again. Otherwise it is nil.
+	// Now is the key, without its value, if it was created again or is still being deleted. Otherwise it is nil.
 	Now *KeyValue
 }
 
@@ -316,6 +316,67 @@ func Select(ctx context.Context, s Source, span Span, revision int64, want func(
 // Gone yields the keys of a span that existed at revision then and were deleted before revision now. It leaves out
 // the keys that want refuses, and doesn't read their values.
 func Gone(ctx context.Context, s Source, span Span, then, now int64, want func(key string) bool) iter.Seq2[Lost, error] {
+	return compareKeys(ctx, s, span, then, now, want, func(string) {})
+}
+
+// GoneOrGoing is [Gone], followed by the objects that existed at both revisions, and whose deletion has begun since the first.
+func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want func(key string) bool) iter.Seq2[Lost, error] {
+	return func(yield func(Lost, error) bool) {
+		var written []string
+		for lost, err := range compareKeys(ctx, s, span, then, now, want, func(key string) { written = append(written, key) }) {
+			if !yield(lost, err) || err != nil {
+				return
+			}
+		}
+		for keys := range slices.Chunk(written, together) {
+			found, err := goingAmong(ctx, s, keys, then)
+			if err != nil {
+				yield(Lost{}, err)
+				return
+			}
+			for _, lost := range found {
+				if !yield(lost, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// goingAmong returns the objects that were intact at a revision, and are being deleted now or have just gone.
+func goingAmong(ctx context.Context, s Source, keys []string, then int64) (found []Lost, err error) {
+	now, err := s.Newest(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	var wanted []Version
+	for _, key := range keys {
+		if kv, exists := now[key]; !exists || terminating(kv.Value) {
+			wanted = append(wanted, Version{key, then})
+		}
+	}
+	if j, ok := s.(*joined); ok && j.revision == then { // it would read them one by one
+		s = j.then
+	} else if ok {
+		s = j.Source
+	}
+	earlier, err := GetAll(ctx, s, wanted)
+	for _, kv := range earlier {
+		if kv == nil || terminating(kv.Value) {
+			continue
+		}
+		lost := Lost{KeyValue: *kv}
+		if there, exists := now[kv.Key]; exists {
+			there.Value, there.Encrypted = nil, nil
+			lost.Now = &there
+		}
+		found = append(found, lost)
+	}
+	return found, err
+}
+
+// compareKeys is [Gone]. It also passes the wanted keys that were only changed to written.
+func compareKeys(ctx context.Context, s Source, span Span, then, now int64, want func(key string) bool, written func(key string)) iter.Seq2[Lost, error] {
 	return func(yield func(Lost, error) bool) {
 		keys := span
 		keys.KeysOnly = true
@@ -328,12 +389,14 @@ func Gone(ctx context.Context, s Source, span Span, then, now int64, want func(k
 				left, err, more = next()
 			}
 			there := more && left.Key == kv.Key
+			if there && left.CreateRevision == kv.CreateRevision && left.ModRevision != kv.ModRevision && want(kv.Key) {
+				written(kv.Key)
+			}
 			if there && left.CreateRevision <= then || !want(kv.Key) {
 				return false
 			}
 			if there {
-				written := left
-				again[kv.Key] = &written
+				again[kv.Key] = new(left)
 			}
 			return true
 		}

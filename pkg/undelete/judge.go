@@ -40,7 +40,8 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		w.leave(o)
 		left.Object = *o
 		switch {
-		case left.Reason == "": // it is back
+		case left.Reason == "":
+			plan.back = append(plan.back, *o)
 		case left.rebuilt:
 			w.rebuilt[o.UID] = true
 			plan.Rebuilt = append(plan.Rebuilt, *left)
@@ -138,12 +139,11 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	left := func(format string, args ...any) (*Left, error) {
 		return &Left{Reason: fmt.Sprintf(format, args...)}, nil
 	}
-	if now := o.stored.Now; now != nil {
-		kv, exists := w.again[o.stored.Key]
-		switch {
-		case exists && kv.CreateRevision == o.stored.CreateRevision:
+	if kv, exists := w.again[o.stored.Key]; exists { // or its deletion has ended since the first look
+		switch now := o.stored.Now; {
+		case kv.CreateRevision == o.stored.CreateRevision:
 			return judgeRemaining(o, kv), nil
-		case exists && !o.is(kv):
+		case !o.is(kv):
 			return left(existsAgain)
 		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
 			return nil, nil

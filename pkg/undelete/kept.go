@@ -110,3 +110,36 @@ func judgeRemaining(o *Object, now past.KeyValue) *Left {
 }
 
 const stillGoing = "it is still being deleted; run the same command again when it is gone"
+
+// Going returns the objects that the plan leaves out because they are still being deleted, and the revision of the
+// running etcd at which the plan began to look.
+func (p *Plan) Going() (going []registry.Object, revision int64) {
+	for _, left := range p.Left {
+		if left.Reason == stillGoing {
+			going = append(going, left.Object.Object)
+		}
+	}
+	return going, p.seen
+}
+
+// After plans again when the objects of [Plan.Going] have been waited for. It needs no history: etcd may have forgotten it
+// during the wait. then is the source of p.
+func (p *Plan) After(ctx context.Context, then, now past.Source, waited *Waited) (*Plan, error) {
+	objects := slices.Clone(p.Objects)
+	for _, left := range slices.Concat(p.NewUID, p.Rebuilt, p.Left) {
+		objects = append(objects, left.Object)
+	}
+	for _, note := range p.Notes {
+		objects = append(objects, note.Objects...)
+	}
+	kept := Kept{Target: p.Target, Then: then, Revision: cmp.Or(p.Revision, p.earliest), Waited: waited}
+	for _, o := range slices.Concat(objects, p.back) {
+		kept.Values = append(kept.Values, o.stored.KeyValue)
+	}
+	plan, err := kept.Plan(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	plan.Revision, plan.DeletedAt = p.Revision, p.DeletedAt
+	return plan, nil
+}

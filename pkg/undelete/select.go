@@ -54,10 +54,6 @@ func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target
 	var moments []*Plan
 	for _, d := range found {
 		target.chosen[d.Object] = true
-		if running && revision == 0 && d.Gone == 0 {
-			plan.Left = append(plan.Left, Left{Object: Object{Object: d.Object}, Reason: stillGoing})
-			continue
-		}
 		last := len(moments) - 1
 		apart := last < 0 || d.Changed > moments[last].Revision || d.Whole > moments[last].Revision+near
 		if !apart && d.Whole > moments[last].Revision && (target.Resource == namespaces || target.Resource == crds) { // controllers keep owned objects up to date
@@ -161,7 +157,7 @@ func notDeleted(ctx context.Context, s past.Source, target Target, revision int6
 	return fmt.Errorf("%w since %s", past.ErrNotDeleted, since)
 }
 
-// add adds the objects of a plan for another revision, except known ones.
+// add adds the objects of a plan for an earlier revision, except known ones.
 func (p *Plan) add(moment *Plan, known map[registry.Object]bool) {
 	isKnown := func(o registry.Object) bool {
 		before := known[o]
@@ -170,6 +166,7 @@ func (p *Plan) add(moment *Plan, known map[registry.Object]bool) {
 	}
 	isLeft := func(left Left) bool { return isKnown(left.Object.Object) }
 	p.OtherCluster = p.OtherCluster || moment.OtherCluster
+	p.earliest, p.seen, p.back = moment.Revision, cmp.Or(p.seen, moment.seen), append(p.back, moment.back...)
 	p.Checked += moment.Checked
 	p.Notes = append(p.Notes, moment.Notes...)
 	p.Objects = append(p.Objects, slices.DeleteFunc(moment.Objects, func(o Object) bool { return isKnown(o.Object) })...)

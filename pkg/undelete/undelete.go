@@ -139,6 +139,10 @@ type Plan struct {
 	OtherCluster bool `json:"otherCluster,omitempty"`
 	// Say reports why Run has to wait. It may be nil.
 	Say func(string) `json:"-"`
+
+	earliest int64    // if Revision is 0: the revision before the first deletion
+	seen     int64    // see Going
+	back     []Object // an earlier run has brought these back; they may own others
 }
 
 // PlanFrom plans to bring back a single object, with everything that belongs to it, as it was at a revision. If revision
@@ -184,6 +188,7 @@ func (p *Plan) read(ctx context.Context, s past.Source) error {
 
 // decide fills in a plan from the objects that were lost.
 func (w *world) decide(ctx context.Context, p *Plan) error {
+	p.seen = w.now
 	others, err := w.guess(ctx)
 	if err != nil {
 		return err

@@ -39,9 +39,9 @@ func IsTransient(resource string) bool {
 	return slices.Contains([]string{"events", "leases", "masterleases", "peerserverleases"}, resource)
 }
 
-// read reads all objects that were deleted: each may belong to the target through others.
+// read reads all objects that were deleted, or are being deleted: each may belong to the target through others.
 func (w *world) read(ctx context.Context) error {
-	for lost, err := range past.Gone(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
+	for lost, err := range past.GoneOrGoing(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
 		if err != nil {
 			return err
 		}

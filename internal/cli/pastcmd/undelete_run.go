@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -29,7 +30,8 @@ type undeleter struct {
 	mode     bringback.Mode
 	then     past.Source // shows the target before its deletion, at revision
 	revision int64
-	waited   *undelete.Waited // set if the target was still being deleted
+	waited   *undelete.Waited // set if objects were still being deleted
+	going    registry.Object  // the first of them
 
 	// For objects of several types:
 	deletions *accident.Log
@@ -51,7 +53,7 @@ func (u *undeleter) close() error {
 }
 
 func (u *undeleter) planner() bringback.Planner {
-	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, Choice: u.choice, Waited: u.waited}
+	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, Choice: u.choice, Going: u.going, Waited: u.waited}
 }
 
 // ask shows the plan, and asks for confirmation.

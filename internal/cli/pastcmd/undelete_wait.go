@@ -10,12 +10,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// firstPlan makes the plan. If a namespace or a CRD is still being deleted, it asks whether to wait until that is gone.
+// firstPlan makes the plan. If objects are still being deleted, it asks whether to wait until they are gone.
 func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 	question := "Its volumes can't be protected without its API server. Wait until it is gone, and then bring it back?"
+	planner := u.planner()
 	wait := undelete.Wait{
 		Agree: func() error {
-			u.waiting = true
+			u.waiting, u.going = true, planner.Going
 			return u.Agreed(ctx, "The "+u.nameOfGoing()+" is still being deleted. "+question, u.yes)
 		},
 		Say:         func(text string) { u.Noticef("%s", text) },
@@ -26,18 +27,14 @@ func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 	if u.core != nil {
 		question, wait.Volumes = "Protect its volumes, wait until it is gone, and then bring it back?", u.core.PersistentVolumes()
 	}
-	planner := u.planner()
 	plan, err := planner.First(ctx, &bringback.Waiting{Wait: wait, DryRun: u.dryRun})
-	u.waited = planner.Waited
+	u.waited, u.going = planner.Waited, planner.Going
 	return plan, err
 }
 
 // nameOfGoing names what is still being deleted.
 func (u *undeleter) nameOfGoing() string {
-	if u.choice == nil {
-		return nameOfTarget(u.target)
-	}
-	return nameOfTarget(undelete.Target{Object: u.choice.FirstGoing()})
+	return nameOfTarget(undelete.Target{Object: u.going})
 }
 
 func (u *undeleter) nameUnprotected(volumes []string) {

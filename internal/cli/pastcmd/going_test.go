@@ -1,0 +1,73 @@
+package pastcmd
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// undoWhile brings back a target that has to be waited for. meanwhile plays the controllers, once the user has agreed.
+func (s *stage) undoWhile(target undelete.Target, meanwhile func()) {
+	s.t.Helper()
+	asked := false
+	run := bringback.Run{Planner: bringback.Planner{Target: target, Etcd: s.live, Then: s.live}, Report: func(bringback.Event) {}}
+	plan, err := run.First(s.t.Context(), &bringback.Waiting{Wait: undelete.Wait{Say: func(string) {}, Agree: func() error {
+		asked = true
+		meanwhile()
+		return nil
+	}}})
+	if err != nil || !asked {
+		s.t.Fatalf("asked to wait: %t, %v", asked, err)
+	}
+	run.Plan = plan
+	if done, err := run.Write(s.t.Context()); err != nil || len(plan.StillDeleted(done)) > 0 {
+		s.t.Fatalf("still deleted: %v, %v", plan.StillDeleted(done), err)
+	}
+}
+
+// The owner is gone, and its claim waits for a Pod.
+func TestDependentThatIsStillGoing(t *testing.T) {
+	s := newStage(t)
+	const owner, claim, below, role = "statefulsets/default/db", "persistentvolumeclaims/default/data", "configmaps/default/of-data", "clusterroles/reader"
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put(owner, `"labels": {"app": "db"}`)
+	s.put(claim, ownedBy(owner))
+	s.put(below, ownedBy(claim))
+	s.put(role)
+	s.run(0, "backup", "-f", file)
+	at := s.remove(owner, role) - 1
+	s.mark(claim, ownedBy(owner))
+	for _, args := range []string{
+		"sts/db", "sts -l app=db", "sts/db --from-file " + file, "--since 1 --from-file " + file, fmt.Sprint("sts/db clusterrole/reader --at ", at),
+	} {
+		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset", "persistentvolumeclaim default/data is still being deleted")
+	}
+	s.undoWhile(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "statefulsets", Namespace: "default", Name: "db"}), func() {
+		s.remove(claim, below)
+		s.compact()
+	})
+	s.want(true, owner, claim, below)
+}
+
+func TestTwoNamespacesThatAreStillGoing(t *testing.T) {
+	s := newStage(t)
+	all := []string{"configmaps/a/first", "configmaps/b/last", "namespaces/a", "namespaces/b"}
+	for _, path := range all {
+		s.put(path)
+	}
+	s.mark("namespaces/a")
+	s.mark("namespaces/b")
+	s.remove(all[0])
+	s.says(0, "undelete ns/a ns/b --dry-run", "2 configmaps, 2 namespaces")
+	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
+	target.Selector.Names = []string{"a", "b"}
+	s.undoWhile(target, func() {
+		s.remove(all[1:]...)
+		s.compact()
+	})
+	s.want(true, all...)
+}
