@@ -59,6 +59,9 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting); err != nil {
 		return nil, err
 	}
+	if waiting.DryRun {
+		return undelete.PlanFrom(ctx, p.Waited.Source, p.Target, p.Waited.Revision)
+	}
 	return p.plan(ctx, p.Waited.Revision)
 }
 
@@ -106,6 +109,11 @@ func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, err
 		}
 		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
 	case p.Waited != nil && p.Going == p.Target.Object:
+		// Memory lacks what a namespace owned in other namespaces, so the history comes first.
+		plan, err := undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Waited.Target(), revision)
+		if err == nil {
+			return plan, nil
+		}
 		return undelete.PlanFrom(ctx, p.Waited.Source, p.Waited.Target(), revision)
 	case p.Target.Name == "":
 		return undelete.PlanSelected(ctx, p.Then, p.Etcd, p.Target, p.Revision)

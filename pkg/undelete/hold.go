@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -21,15 +22,14 @@ func hold(ctx context.Context, s past.Source, target Target, revision int64) (w 
 		revision = deletion.Whole
 	}
 	w = &Waited{Revision: revision, target: target, held: map[string]bool{}}
-	if target.Resource == crds || target.several() { // a namespace contains what its objects own
-		if w.owned, err = ownedBy(ctx, s, target, revision); err != nil {
-			return nil, err
-		}
+	if w.owned, err = ownedBy(ctx, s, target, revision); err != nil {
+		return nil, err
 	}
+	system := registry.Object{Resource: namespaces, Name: metav1.NamespaceSystem} // it tells clusters apart
 	w.Source, err = past.Hold(ctx, s, target.all(), revision, func(kv past.KeyValue) bool {
 		o, ok := target.parse(kv.Key)
 		_, owned := w.owned[kv.Key]
-		held := ok && (target.contains(o) || owned || o.Resource == "ipaddresses" || o.Resource == apiServices)
+		held := ok && (target.contains(o) || owned || o.Resource == "ipaddresses" || o.Resource == apiServices || o == system)
 		if held {
 			w.held[kv.Key] = true
 		}
@@ -54,7 +54,8 @@ func hold(ctx context.Context, s past.Source, target Target, revision int64) (w 
 }
 
 // ownedBy returns the keys of all that the target's objects own, directly or not. Those of encrypted objects are false:
-// they may have any owner.
+// they may have any owner. A namespace contains what its objects own, and its volumes must be protected soon, so for that
+// target it reads only the objects without a namespace.
 func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) (map[string]bool, error) {
 	type dependent struct {
 		key string
@@ -62,7 +63,11 @@ func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) 
 	}
 	var owners []types.UID
 	dependents, owned := map[types.UID][]dependent{}, map[string]bool{}
-	for kv, err := range past.Select(ctx, s, target.all(), revision, func(kv past.KeyValue) bool { return target.lasts(kv.Key) }) {
+	want := func(kv past.KeyValue) bool {
+		o, _ := target.parse(kv.Key)
+		return target.lasts(kv.Key) && (target.Resource != namespaces || o.Namespace == "")
+	}
+	for kv, err := range past.Select(ctx, s, target.all(), revision, want) {
 		if err != nil {
 			return nil, err
 		}

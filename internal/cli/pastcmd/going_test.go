@@ -71,3 +71,32 @@ func TestTwoNamespacesThatAreStillGoing(t *testing.T) {
 	})
 	s.want(true, all...)
 }
+
+// The garbage collector deletes what a namespace owns only when that is gone.
+func TestWhatAGoingNamespaceOwns(t *testing.T) {
+	t.Parallel()
+	for owned, compacted := range map[string]bool{"clusterroles/reader": true, "rolebindings/default/reader": false} {
+		t.Run(owned, func(t *testing.T) {
+			s := newStage(t)
+			s.put("namespaces/shop")
+			s.put(owned, ownedBy("namespaces/shop"))
+			s.mark("namespaces/shop")
+			s.undoWhile(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}), func() {
+				if s.remove("namespaces/shop", owned); compacted {
+					s.compact()
+				}
+			})
+			s.want(true, "namespaces/shop", owned)
+		})
+	}
+}
+
+func TestGoingNamespaceFromAnotherCluster(t *testing.T) {
+	s := newStage(t)
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put("namespaces/shop")
+	s.run(0, "backup", "-f", file)
+	s.put("namespaces/kube-system", `"uid": "other"`)
+	s.mark("namespaces/shop")
+	s.says(1, "undelete ns/shop --dry-run --from-file "+file, "from another cluster")
+}
