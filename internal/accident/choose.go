@@ -87,6 +87,16 @@ func (l *Log) choose(f Filter) selection {
 	return s
 }
 
+// canReturn reports whether a member can come back once its deletion has ended. Only then may that be forced.
+func (s selection) canReturn(d *deletion) bool {
+	for ; d != nil; d = d.parent {
+		if _, chosen := s.tops[d]; !chosen && d.now == going || d.meta != nil && d.meta.DeletionTimestamp != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // Choice is deleted objects with their values. It needs no history to bring them back.
 type Choice struct {
 	// Unknown are the names of the filter for which there is no deletion.
@@ -117,7 +127,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		if byName[d.Name] = append(byName[d.Name], d); s.tops[d] || d.is("endpoints") {
 			chosen = append(chosen, d.Object)
 		}
-		if d.now == going && !d.isRebuilt() {
+		if d.now == going && !d.isRebuilt() && s.canReturn(d) {
 			c.going = append(c.going, d.Object)
 		}
 	}

@@ -2,6 +2,7 @@ package undelete
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 
@@ -43,6 +44,9 @@ func hold(ctx context.Context, s past.Source, target Target, revision int64) (w 
 			return nil, err
 		}
 		if o, _ := target.parse(kv.Key); target.Is(o) {
+			if !target.several() && deletedAt(&kv) != nil {
+				return nil, fmt.Errorf("%w, and already was at revision %d: choose a time before its deletion", ErrTerminating, revision)
+			}
 			w.pending = append(w.pending, kv.Key)
 		}
 		w.values = append(w.values, kv)

@@ -142,7 +142,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	if kv, exists := w.again[o.stored.Key]; exists { // or its deletion has ended since the first look
 		switch now := o.stored.Now; {
 		case kv.CreateRevision == o.stored.CreateRevision:
-			return judgeRemaining(o, kv), nil
+			return w.judgeRemaining(ctx, o, kv)
 		case !o.is(kv):
 			return left(existsAgain)
 		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object

@@ -99,14 +99,25 @@ func (w *world) take(ctx context.Context, values []past.KeyValue) error {
 }
 
 // judgeRemaining is judge for an object that has not been removed. now is its current state.
-func judgeRemaining(o *Object, now past.KeyValue) *Left {
+func (w *world) judgeRemaining(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	switch {
 	case deletedAt(&now) == nil:
-		return &Left{}
+		return &Left{}, nil
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
-		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}
+		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
+	case o.meta != nil && o.meta.DeletionTimestamp != nil:
+		return &Left{Reason: "its deletion began earlier, so only an older backup has it intact", over: true}, nil
 	}
-	return &Left{Reason: stillGoing}
+	if o.Namespace != "" && !w.target.Is(namespaceOf(o.Object)) {
+		if stays, err := w.hasNamespace(ctx, o.Namespace); !stays {
+			return &Left{Reason: "namespace " + o.Namespace + " is being deleted; name it too"}, err
+		}
+	}
+	definition, err := w.definition(ctx, o.Object)
+	if definition != nil && definition.GetDeletionTimestamp() != nil && !w.target.Is(definitionOf(o.Object)) {
+		return &Left{Reason: "CRD " + definition.GetName() + " is being deleted; name it too"}, nil
+	}
+	return &Left{Reason: stillGoing}, err
 }
 
 const stillGoing = "it is still being deleted; run the same command again when it is gone"

@@ -100,3 +100,22 @@ func TestGoingNamespaceFromAnotherCluster(t *testing.T) {
 	s.mark("namespaces/shop")
 	s.says(1, "undelete ns/shop --dry-run --from-file "+file, "from another cluster")
 }
+
+// Ending these deletions would remove the last copy of an object that can't come back.
+func TestNoWaitForWhatCannotComeBack(t *testing.T) {
+	s := newStage(t)
+	const held = `"finalizers": ["example.com/cleanup"], "labels": {"app": "web"}`
+	s.put("namespaces/shop")
+	s.put("configmaps/shop/held", held)
+	s.put("clusterroles/reader")
+	s.mark("namespaces/shop")
+	s.mark("configmaps/shop/held", held)
+	at := s.remove("clusterroles/reader")
+	for _, args := range []string{"--since 1", "configmaps -A"} {
+		s.says(1, "undelete -l app=web "+args, "still deleted: configmaps shop/held: namespace shop is being deleted")
+	}
+	s.says(1, fmt.Sprint("undelete ns/shop --at ", at), "choose a time before its deletion")
+	s.compact()
+	s.mark("configmaps/shop/held", held) // its operator reports a failure
+	s.says(1, fmt.Sprint("undelete --since ", at), "configmaps shop/held: its deletion began earlier")
+}
