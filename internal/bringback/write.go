@@ -53,6 +53,9 @@ func (e *WriteError) Unwrap() error { return e.Err }
 // Write brings the objects back, and gives protected volumes their reclaim policy again.
 func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
 	if r.Mode == Direct {
+		if r.Servers == nil {
+			r.Servers = undelete.Servers{}
+		}
 		if err := r.Plan.AwaitKubelets(ctx, r.Etcd); err != nil {
 			return undelete.Outcome{}, err
 		}

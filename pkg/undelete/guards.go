@@ -35,14 +35,17 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 		}
 		for _, service := range servers(object) {
 			back := slices.ContainsFunc(p.Objects, func(o Object) bool { return o.Object == service })
-			if !back || limited.Err() != nil || p.isServed(limited, live, service) {
+			if !back || p.isServed(ctx, live, service) {
 				continue
 			}
-			if p.Say != nil {
+			if p.Say != nil && limited.Err() == nil {
 				p.Say("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
 			}
 			for sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
 				continue
+			}
+			if p.Say != nil && limited.Err() != nil && ctx.Err() == nil {
+				p.Say("warning: Service " + service.Namespace + "/" + service.Name + " has no ready Pod, and " + guard.String() + " comes back anyway; until it has one, " + consequences[guard.Resource])
 			}
 		}
 	}

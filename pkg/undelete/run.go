@@ -60,7 +60,7 @@ func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, 
 				return done, err
 			}
 		}
-		if len(servers) > 0 && rest[0].guards() { // without API servers, it is not known that anything starts Pods
+		if servers != nil && rest[0].guards() { // without API servers, it is not known that anything starts Pods
 			p.awaitServers(ctx, client, rest[:size])
 		}
 		before := done

@@ -10,7 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Servers has the resource types that each API server serves, by the server's name.
+// Servers has the resource types that each API server serves, by the server's name. It is empty if API servers
+// run but can't be asked one by one, and nil if none is known to run.
 type Servers map[string]meta.ResettableRESTMapper
 
 // noticed is the longest that an API server takes to start serving a new definition. Kubernetes assumes the same where

@@ -2,9 +2,13 @@ package pastcmd
 
 import (
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"testing"
 
+	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -118,4 +122,38 @@ func TestNoWaitForWhatCannotComeBack(t *testing.T) {
 	s.compact()
 	s.mark("configmaps/shop/held", held) // its operator reports a failure
 	s.says(1, fmt.Sprint("undelete --since ", at), "configmaps shop/held: its deletion began earlier")
+}
+
+// With --endpoints, the API servers are not known one by one. A webhook still must not refuse its own Pods.
+func TestWebhookWaitsForItsPods(t *testing.T) {
+	s := newStage(t)
+	const service, webhook = "services/specs/default/guard", "validatingwebhookconfigurations/guard"
+	s.put(service)
+	s.put(webhook, `/"webhooks": [{"clientConfig": {"service": {"namespace": "default", "name": "guard"}}}]`)
+	s.remove(service, webhook)
+	deletions, err := accident.Read(t.Context(), s.live, s.live, false, "/registry/", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	choice, err := deletions.Choose(accident.Filter{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := bringback.Run{
+		Planner: bringback.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}, Mode: bringback.Direct,
+		Core: fake.NewClientset().CoreV1(), Report: func(bringback.Event) {}, Log: slog.New(slog.DiscardHandler),
+	}
+	if run.Plan, err = run.First(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+	waited := false
+	run.Plan.Say = func(string) {
+		waited = true
+		s.want(false, webhook)
+		s.put("endpointslices/default/guard-1", `"labels": {"kubernetes.io/service-name": "guard"}`, `/"endpoints": [{}]`)
+	}
+	if _, err := run.Write(t.Context()); err != nil || !waited {
+		t.Errorf("waited: %t, %v", waited, err)
+	}
+	s.want(true, service, webhook)
 }
