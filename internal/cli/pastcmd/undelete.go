@@ -140,6 +140,17 @@ type undeletion struct {
 	Outcome *undelete.Outcome `json:"outcome,omitempty"`
 	// DeletedAgain were written, and are missing at the end of the check.
 	DeletedAgain []undelete.Object `json:"deletedAgain,omitempty"`
+	// Unchecked means that the check was interrupted. The exit code says so too.
+	Unchecked bool `json:"-"`
+}
+
+// missing returns the objects that are not back after the write.
+func (d undeletion) missing() []undelete.Left {
+	left := d.Plan.StillDeleted(*d.Outcome)
+	for _, o := range d.DeletedAgain {
+		left = append(left, undelete.Left{Object: o, Reason: "it was deleted again"})
+	}
+	return left
 }
 
 func (o *undeleteOptions) run(ctx context.Context) (err error) {
@@ -196,7 +207,9 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 		if o.dryRun {
 			return err
 		}
-		return errors.Join(err, stillDeleted(plan, undelete.Outcome{}))
+		left := stillDeleted(plan, undelete.Outcome{})
+		u.missing = left != nil
+		return errors.Join(err, left)
 	}
 	if err := u.ask(ctx, plan); err != nil {
 		return err

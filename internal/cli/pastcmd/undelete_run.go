@@ -38,9 +38,11 @@ type undeleter struct {
 	running   bool // they were read from the running etcd
 	choice    *accident.Choice
 
-	planned bool // there is something to bring back
-	waiting bool // the user was asked whether to wait for that
-	written bool
+	planned   bool // there is something to bring back
+	waiting   bool // the user was asked whether to wait for that
+	written   bool
+	missing   bool // not all objects are back
+	unchecked bool // the user has ended the check
 
 	closeThen func() error // nil until the source in the then field is opened
 }
@@ -91,17 +93,21 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	if err != nil {
 		return err
 	}
-	u.written = true
-	planned := *plan // the check changes its objects
+	u.written, u.missing = true, true // until the check shows otherwise
+	planned := *plan                  // the check changes its objects
 	done := undeletion{Plan: &planned, Outcome: &outcome}
 	err = run.Check(ctx, u.wait, u.metadataAPI)
-	planned.Left = plan.Left
+	planned.Left, done.Unchecked = plan.Left, u.unchecked
+	if u.unchecked {
+		err = ctx.Err()
+	}
 	if deleted, ok := errors.AsType[*bringback.DeletedError](err); ok {
 		done.DeletedAgain = deleted.Objects
 		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, cli.SameAgain)
-	} else if err != nil {
+	} else if err != nil && !u.unchecked {
 		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", cli.SameAgain)
 	}
+	u.missing = len(done.missing()) > 0
 	return errors.Join(u.print(done), err, stillDeleted(plan, outcome))
 }
 
@@ -129,6 +135,7 @@ func (u *undeleter) report(e bringback.Event) {
 	case bringback.CheckedInEtcd:
 		u.Noticef("note: the check looks into etcd, because the API server can't show the objects: %v", e.Err)
 	case bringback.Unchecked:
+		u.unchecked = true
 		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
 	case bringback.Stayed:
 		u.Noticef("done: all %d objects are still there", len(e.Objects))

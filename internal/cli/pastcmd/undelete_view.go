@@ -10,12 +10,17 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-func nameSome(objects []undelete.Object) string {
-	const some = 5
+// fewNames is how many objects a line names.
+const fewNames = 5
+
+func nameSome(objects []undelete.Object) string { return nameFirst(objects, fewNames) }
+
+func nameFirst(objects []undelete.Object, some int) string {
 	var names []string
 	for _, o := range objects[:min(len(objects), some)] {
 		names = append(names, o.String())
@@ -54,12 +59,22 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 		is = "are"
 	}
 	state, back := s.State("ok", render.Good), nameOfTarget(done.Plan.Target)+" "+is+" back"
-	if len(done.Plan.StillDeleted(*done.Outcome))+len(done.DeletedAgain) > 0 {
+	missing := done.missing()
+	if len(missing) > 0 {
 		state, back = s.State("incomplete", render.Bad), "brought back"
+	} else if done.Unchecked {
+		state, back = s.State("not checked", render.Warn), "brought back"
 	}
 	s.Say(2, state, render.Cell{Text: fmt.Sprintf(": %s: %s in %s", back, etcd.Count(done.Outcome.Written, "object"), render.Duration(done.Outcome.Took)), Tone: render.Strong})
+	named := map[registry.Object]bool{}
 	for _, left := range done.Outcome.Conflict {
 		s.Item(left.String()+" was left alone: "+left.Reason, render.Warn)
+		named[left.Object.Object] = true
+	}
+	for _, left := range missing {
+		if !named[left.Object.Object] {
+			s.Item(left.String()+" is missing: "+left.Reason, render.Bad)
+		}
 	}
 }
 
@@ -121,7 +136,11 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 		row("stays deleted", left.String()+": "+left.Reason)
 	}
 	for _, note := range plan.Notes {
-		row("note", strings.TrimPrefix(nameSome(note.Objects)+": "+note.Text, ": "))
+		names := nameFirst(note.Objects, len(note.Objects))
+		if !s.Wide && len(note.Objects) > fewNames {
+			names = fmt.Sprintf("%s (-o wide names all %d)", nameSome(note.Objects), len(note.Objects))
+		}
+		row("note", strings.TrimPrefix(names+": "+note.Text, ": "))
 	}
 }
 

@@ -67,7 +67,8 @@ func (u *undeleter) mayRemove(ctx context.Context, blockers []undelete.Blocker) 
 
 // nameChanges names what the command has changed while it waited, and has not changed back.
 func (u *undeleter) nameChanges() {
-	if (u.waiting || u.waited != nil || u.planned && !u.dryRun) && !u.written && !u.spec.NamesBackup() {
+	stopped := (u.waiting || u.waited != nil || u.planned && !u.dryRun) && !u.written
+	if (stopped || u.missing) && !u.spec.NamesBackup() {
 		u.Noticef("%s", command.Textf("note: %s", keepHistory).With(u.HintFlags))
 	}
 	if u.waited == nil {
