@@ -82,7 +82,7 @@ func (l *Log) skipHiddenMarks() {
 	for _, group := range l.inGroups(roots) {
 		for _, d := range group {
 			if first := group[0].began; d.meta == nil && d.whole == 0 && d.value.CreateRevision < first {
-				d.whole = first - 1
+				d.whole, d.older = first-1, d.value.ModRevision >= first
 			}
 		}
 	}

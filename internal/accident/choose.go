@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/labels"
@@ -34,6 +35,7 @@ type selection struct {
 	members      []*deletion
 	tops         map[*deletion]bool // the members whose parent is not a member
 	earlier      []*deletion        // another object of the same name was deleted after them
+	orphans      []*deletion        // the filter matches them or their owner, but that does not come back
 	housekeeping int
 	sealed       int // encrypted objects, whose labels the filter can't read
 }
@@ -80,6 +82,8 @@ func (l *Log) choose(f Filter) selection {
 			s.sealed++
 		case !f.All && d.root().routine && f.narrows(d):
 			s.housekeeping++
+		case d.owned && d.now == missing && !d.isRebuilt() && last[d.key] == d && (member(d.parent) || f.Names == nil && f.narrows(d)):
+			s.orphans = append(s.orphans, d)
 		case d.parent == nil && !d.routine && wanted(d) && (d.meta == nil || last[d.key].meta == nil || d.meta.UID != last[d.key].meta.UID):
 			s.earlier = append(s.earlier, d)
 		}
@@ -140,6 +144,10 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		}
 		return slices.ContainsFunc(byName[n.Name], has)
 	})
+	c.note("stays deleted because its owner does not come back; to bring it back, name it", s.orphans)
+	c.noteEdges(f, s.members)
+	c.note("encrypted, and written during the accident; comes back as it was before; for its last state, name it alone",
+		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return !d.older || d.now != missing }))
 	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
 	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
@@ -150,6 +158,39 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		c.notes = append(c.notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}
 	return c, nil
+}
+
+// noteEdges says where a period may not be the accident that the user means.
+func (c *Choice) noteEdges(f Filter, members []*deletion) {
+	if f.Names != nil {
+		return
+	}
+	l, roots := c.log, map[*deletion]bool{}
+	var undated []*deletion
+	for _, d := range members {
+		if roots[d.root()] = true; d.parent == nil && d.began > l.To && d.now == missing {
+			undated = append(undated, d)
+		}
+	}
+	c.note("deleted at an unknown time after the backup, perhaps on purpose", undated)
+	f.Since, f.Until = 0, 0
+	all := maps.Clone(roots)
+	for _, d := range l.choose(f).members {
+		if d.parent == nil && (d.now == missing || d.now == going) {
+			all[d] = true
+		}
+	}
+	for _, group := range l.inGroups(slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool { return !all[d] })) {
+		first, last, size := group[0].began, group[len(group)-1].began, len(group)
+		outside := slices.DeleteFunc(group, func(d *deletion) bool { return roots[d] })
+		if len(outside) == size {
+			continue
+		}
+		c.note(fmt.Sprintf("stays deleted, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside)
+		if l.compacted && !l.apart(l.From, first) {
+			c.notes = append(c.notes, undelete.Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; an older backup has it"})
+		}
+	}
 }
 
 // addEncrypted lets the plan guess which of the other encrypted objects had an owner that comes back. Those after until

@@ -50,6 +50,8 @@ type Listing struct {
 	Housekeeping int `json:"housekeeping"`
 	// Sealed is how many encrypted objects are left out, because the filter can't read their labels.
 	Sealed int `json:"encrypted,omitempty"`
+	// Orphans match the filter and are missing, but their owner was replaced, or doesn't match.
+	Orphans []Object `json:"withoutOwner,omitempty"`
 }
 
 // apart reports whether two revisions belong to different accidents.
@@ -79,6 +81,9 @@ func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
 func (l *Log) Accidents(f Filter) Listing {
 	s := l.choose(f)
 	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: s.sealed}
+	for _, d := range s.orphans {
+		listing.Orphans = append(listing.Orphans, d.object())
+	}
 	byRoot := map[*deletion][]*deletion{}
 	var roots []*deletion
 	for _, d := range s.members {

@@ -57,6 +57,7 @@ type deletion struct {
 	also    *deletion // its definition, if the parent is its namespace
 	owned   bool      // the parent is not its namespace or its definition
 	routine bool      // Kubernetes or a controller has cleaned it up
+	older   bool      // it is encrypted, and its last write is skipped
 	now     presence
 }
 
@@ -80,6 +81,7 @@ type Log struct {
 	source    past.Source
 	prefix    string
 	seen      int64 // up to this revision of the running etcd, all deletions are known
+	compacted bool  // the source has forgotten what was before From
 	ticks     []tick
 	hooks     []int64     // the revisions at which Helm has created a pre-delete hook
 	deletions []*deletion // in the order in which they began
@@ -101,6 +103,7 @@ func Read(ctx context.Context, then, now past.Source, backup bool, prefix string
 		return nil, err
 	}
 	l := &Log{source: then, prefix: prefix, From: min(max(floor, since-partRevisions), head), To: head, seen: head}
+	l.compacted = floor > 1 && l.From == floor
 	err = l.readHistory(ctx)
 	if errors.Is(err, past.ErrForgotten) { // etcd may have been compacted just now
 		if floor, _, boundsErr := then.Bounds(ctx); boundsErr == nil && floor > l.From && (since == 0 || since > floor) {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
@@ -51,4 +53,53 @@ func TestResultOfTheCheck(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPeriodThatCutsAnAccident(t *testing.T) {
+	s := newStage(t)
+	file := filepath.Join(s.home, "snapshot.db")
+	for _, name := range []string{"other", "a", "b", "c", "forgotten", "rest"} {
+		s.put("clusterroles/" + name)
+	}
+	s.run(0, "backup", "-f", file)
+	s.remove("clusterroles/other")
+	s.pass(time.Minute)
+	first := s.remove("clusterroles/a", "clusterroles/b", "clusterroles/c")
+	whole := fmt.Sprint("--since ", first, " --until ", first+2)
+	s.says(0, fmt.Sprint("undelete --dry-run --since ", first+1, " --until ", first+1), " clusterroles a, clusterroles c: stays deleted", whole)
+	if all := s.says(0, "undelete --dry-run "+whole); strings.Contains(all, "note") {
+		t.Errorf("a note for a whole accident:\n%s", all)
+	}
+	s.remove("clusterroles/forgotten")
+	s.compact()
+	s.says(0, fmt.Sprint("undelete --dry-run --since ", s.remove("clusterroles/rest")), "the first part of the accident may be missing")
+	s.says(0, "undelete --dry-run --since 1 --from-file "+file, "(-o wide names all 6): deleted at an unknown time after the backup")
+	s.says(0, "undelete --dry-run --since 1 -o wide --from-file "+file, "clusterroles rest: deleted at an unknown time")
+}
+
+func TestDependentWithoutItsOwner(t *testing.T) {
+	s := newStage(t)
+	const owner, claim = "clusterroles/owner", "persistentvolumeclaims/default/data"
+	s.put(owner)
+	s.put(claim, ownedBy(owner))
+	s.remove(owner, claim)
+	if all := s.says(0, "undelete -n default", "leaves out: persistentvolumeclaim default/data"); strings.Contains(all, "nothing is missing") {
+		t.Error(all)
+	}
+	s.put(owner, `"uid": "other"`)
+	s.says(0, "undelete --since 1 --dry-run", "persistentvolumeclaims default/data: stays deleted because its owner does not come back")
+}
+
+// The last write of an encrypted object may be the mark of its deletion, or a new password.
+func TestSkippedWriteIsNamed(t *testing.T) {
+	s := newStage(t)
+	const secret = "secrets/default/password"
+	s.put("clusterroles/reader")
+	s.putValue(secret, "k8s:enc:aescbc:v1:key1:old")
+	s.remove("clusterroles/reader")
+	s.putValue(secret, "k8s:enc:aescbc:v1:key1:new")
+	s.remove(secret)
+	s.says(0, "undelete --since 1 --dry-run", "secrets default/password: encrypted, and written during the accident")
+	s.says(0, "undelete secret/password -n default"+atOnce)
+	s.want(true, secret)
 }

@@ -106,6 +106,8 @@ func forgetting(floor, deleted, now time.Time) string {
 func viewDeletions(s *render.Screen, list deletionList) {
 	if len(list.Accidents) > 0 {
 		viewAccidents(s, list)
+	} else if len(list.Orphans) > 0 {
+		s.Text(0, "what is missing comes back only by its name, or with its owner", render.Strong)
 	} else if list.Begin.IsZero() {
 		s.Text(0, fmt.Sprintf("nothing is missing that was deleted since revision %d", list.From), render.Strong)
 	} else {
@@ -113,6 +115,9 @@ func viewDeletions(s *render.Screen, list deletionList) {
 	}
 	if len(list.Replaced) > 0 {
 		s.Text(0, "was deleted, but exists again and is left alone: "+summarize(list.Replaced), render.Plain)
+	}
+	if len(list.Orphans) > 0 {
+		s.Text(0, "was deleted with an owner that exists again, or that -n or -l leaves out: "+summarize(list.Orphans), render.Warn)
 	}
 	if list.Sealed > 0 {
 		s.Text(0, "not shown: "+etcd.Count(list.Sealed, "object")+" with encrypted labels; --encryption-config reads them", render.Warn)
