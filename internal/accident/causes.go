@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const (
@@ -123,6 +124,9 @@ func (l *Log) link() {
 		if d.meta != nil {
 			for _, owner := range d.meta.OwnerReferences {
 				adopt(byUID[owner.UID], true)
+			}
+			for _, owner := range undelete.OwnerNames(d.Namespace, d.meta.OwnerReferences) { // an encrypted one has no UID
+				adopt(slices.DeleteFunc(slices.Clone(byName[owner]), func(p *deletion) bool { return p.meta != nil || p.value.Key == "" }), true)
 			}
 		}
 		adopt(byName[d.service()], true)

@@ -6,6 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -26,17 +30,49 @@ func (o *Object) opaque() bool {
 // mayOwn reports whether an encrypted object outside the target may belong to o. Secrets and built-in objects without a
 // namespace hardly ever own one.
 func (o *Object) mayOwn() bool {
-	custom := o.Group != "" && o.Resource != crds && o.Resource != "apiservices"
-	return custom || o.Namespace != "" && o.Resource != "secrets"
+	return o.isCustom() || o.Namespace != "" && o.Resource != "secrets"
+}
+
+func (o *Object) isCustom() bool {
+	return o.Group != "" && o.Resource != crds && o.Resource != apiServices
+}
+
+// leaveOwnedByEncrypted names the objects whose owner comes back with a UID that can't be read.
+func (w *world) leaveOwnedByEncrypted(plan *Plan) {
+	w.belong()
+	for _, o := range w.lost {
+		if w.back[o.Object] == nil && o.stored.Now == nil && slices.ContainsFunc(OwnerNames(o.Namespace, o.owners()), func(name registry.Object) bool {
+			return w.back[name] != nil && w.back[name].meta == nil
+		}) {
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: "its owner is encrypted; pass --encryption-config, or name it alone"})
+		}
+	}
+}
+
+// OwnerNames returns the objects that the owner references of an object in a namespace may mean, as
+// [registry.ParseKey] returns them. It guesses their resources from their kinds.
+func OwnerNames(namespace string, owners []metav1.OwnerReference) (names []registry.Object) {
+	for _, owner := range owners {
+		resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+		for _, in := range []string{namespace, ""} {
+			key := registry.Key("/registry", resource.Group, registry.Object{Resource: resource.Resource, Namespace: in, Name: owner.Name})
+			if name, ok := registry.ParseKey([]byte(key)); ok {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // guess chooses the encrypted objects that probably belonged to the target: they were deleted just after it, in a
-// namespace where it has a possible owner. It returns those that were deleted at another time, or at an unknown one.
-func (w *world) guess(ctx context.Context) (others []Object, err error) {
+// namespace where it has a possible owner. It returns the others. If their time is unknown, and a custom resource may have
+// owned them, the plan leaves them instead: operators keep passwords in such Secrets.
+func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err error) {
 	found := w.belong()
-	places := map[string]bool{} // "" stands for all namespaces
+	places, operated := map[string]bool{}, map[string]bool{} // "" stands for all namespaces
 	for _, o := range found {
 		places[o.Namespace] = places[o.Namespace] || o.mayOwn()
+		operated[o.Namespace] = operated[o.Namespace] || o.isCustom()
 	}
 	candidates := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
 		return !o.opaque() || o.stored.Now != nil || w.back[o.Object] != nil || !places[o.Namespace] && !places[""]
@@ -51,6 +87,10 @@ func (w *world) guess(ctx context.Context) (others []Object, err error) {
 	}
 	w.guessed = map[*Object]bool{}
 	for _, o := range candidates {
+		if end == 0 && (operated[o.Namespace] || operated[""]) {
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: "it is encrypted, and may have belonged to a custom resource; name it too, or pass --encryption-config"})
+			continue
+		}
 		there := &o.stored.KeyValue
 		if end > 0 {
 			if there, err = past.Get(ctx, history, o.stored.Key, end); errors.Is(err, past.ErrForgotten) {

@@ -189,10 +189,11 @@ func (p *Plan) read(ctx context.Context, s past.Source) error {
 // decide fills in a plan from the objects that were lost.
 func (w *world) decide(ctx context.Context, p *Plan) error {
 	p.seen = w.now
-	others, err := w.guess(ctx)
+	others, err := w.guess(ctx, p)
 	if err != nil {
 		return err
 	}
+	w.leaveOwnedByEncrypted(p)
 	if err := w.sort(ctx, p); err != nil {
 		return err
 	}

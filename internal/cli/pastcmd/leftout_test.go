@@ -103,3 +103,30 @@ func TestSkippedWriteIsNamed(t *testing.T) {
 	s.says(0, "undelete secret/password -n default"+atOnce)
 	s.want(true, secret)
 }
+
+// A snapshot doesn't show that the Secret went with the custom resource.
+func TestEncryptedSecretOfAnOwnerInASnapshot(t *testing.T) {
+	s := newStage(t)
+	const widget, secret = "example.com/widgets/default/db", "secrets/default/password"
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put(widgets, `/"status": {"storedVersions": ["v1"]}`)
+	s.put(widget)
+	s.putValue(secret, "k8s:enc:aescbc:v1:key1:password")
+	s.run(0, "backup", "-f", file)
+	s.remove(widget, widgets, secret)
+	s.says(1, "undelete crd/widgets.example.com --from-file "+file+atOnce, "incomplete", "secrets default/password is missing: it is encrypted")
+	s.says(0, "undelete crd/widgets.example.com secret/password --from-file "+file+atOnce)
+	s.want(true, widgets, widget, secret)
+}
+
+func TestEncryptedOwner(t *testing.T) {
+	s := newStage(t)
+	const owner, owned = "secrets/default/owner", "configmaps/default/owned"
+	s.putValue(owner, "k8s:enc:aescbc:v1:key1:owner")
+	s.put(owned, strings.Replace(ownedBy(owner), `"Owner"`, `"Secret"`, 1))
+	s.remove(owner, owned)
+	s.wantAccidents("", "[owner] 2")
+	for _, args := range []string{"--since 1", "secret/owner -n default"} {
+		s.says(1, "undelete "+args+atOnce, "still deleted: configmaps default/owned: its owner is encrypted")
+	}
+}
