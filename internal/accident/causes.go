@@ -193,6 +193,8 @@ func (d *deletion) isHousekeeping() bool {
 		return false
 	case metav1.GetControllerOf(d.meta) != nil:
 		return true
+	case strings.Contains(d.meta.Annotations[hookMark+"-delete-policy"], "hook-succeeded") && d.born && d.meta.Annotations[corev1.LastAppliedConfigAnnotation] == "":
+		return true // Helm has made it, and not kubectl from Helm's output
 	case d.Resource == "apiservices": // it comes and goes with a definition
 		return d.meta.Labels["kube-aggregator.kubernetes.io/automanaged"] != ""
 	case d.is("nodes"):

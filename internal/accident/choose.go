@@ -142,7 +142,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		if n.Name == "" { // a known type may have no deletions, but any other is probably mistyped
 			return n.Key != "" || slices.ContainsFunc(s.members, has)
 		}
-		return slices.ContainsFunc(byName[n.Name], has)
+		return n.hook || slices.ContainsFunc(byName[n.Name], has)
 	})
 	c.note("stays deleted because its owner does not come back; to bring it back, name it", s.orphans)
 	c.noteEdges(f, s.members)

@@ -12,7 +12,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-const recordPrefix = "sh.helm.release.v1."
+const (
+	recordPrefix = "sh.helm.release.v1."
+	hookMark     = "helm.sh/hook" // an annotation
+)
 
 // release is a Helm release. Helm keeps each of its versions in a Secret or a ConfigMap: a record.
 type release struct{ namespace, name string }

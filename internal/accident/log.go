@@ -191,7 +191,7 @@ func (l *Log) readPart(ctx context.Context, clock string, from, to int64) (event
 		if !e.removed {
 			meta, err := registry.Metadata(change.Value)
 			e.marked = err == nil && meta.DeletionTimestamp != nil
-			e.hook = err == nil && e.created && strings.Contains(meta.Annotations["helm.sh/hook"], "pre-delete")
+			e.hook = err == nil && e.created && strings.Contains(meta.Annotations[hookMark], "pre-delete")
 		}
 		events = append(events, e)
 	}

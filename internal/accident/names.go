@@ -1,9 +1,9 @@
 package accident
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +28,8 @@ type Name struct {
 	Name      string // "" for all objects of the type
 	// Key is the object's key if its type is known, and "" otherwise.
 	Key string
+
+	hook bool // of Helm: it may never have existed, or have been cleaned up
 }
 
 // String returns for example "deploy/web in namespace shop".
@@ -41,6 +43,9 @@ func (n Name) String() string {
 
 // has reports whether the object has a name.
 func (d *deletion) has(n Name) bool {
+	if n.hook && d.routine {
+		return false
+	}
 	if n.Key != "" {
 		return n.Key == d.key || n.Name == "" && strings.HasPrefix(d.key, n.Key)
 	}
@@ -80,12 +85,13 @@ type document struct {
 	Items []document `json:"items"`
 }
 
-// ParseManifest returns the objects of a manifest in YAML or JSON, without Helm's hooks. namespace is for those that name
+// ParseManifest returns the objects of a manifest in YAML or JSON. namespace is for those that name
 // none. Its errors repeat no value of the manifest, which may have Secrets.
 func ParseManifest(content []byte, namespace string) (names []Name, err error) {
-	documents := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(input.Text(content))))
+	documents := utilyaml.NewYAMLOrJSONDecoder(bytes.NewReader(input.Text(content)), 4096) // as kubectl does
 	for number := 1; ; number++ {
-		text, err := documents.Read()
+		var text json.RawMessage
+		err := documents.Decode(&text)
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -112,11 +118,11 @@ func (d document) add(names []Name, namespace string) (_ []Name, err error) {
 			}
 		}
 		return names, nil
-	case m.Annotations["helm.sh/hook"] != "", m.Name == "" && m.GenerateName != "":
+	case m.Name == "" && m.GenerateName != "":
 		return names, nil
 	case d.Kind == "" || m.Name == "" || strings.Contains(m.Name+m.Namespace, "/"):
 		return nil, errors.New("has no kind, or no valid name")
 	}
 	kind := schema.GroupResource{Group: d.GroupVersionKind().Group, Resource: strings.ToLower(d.Kind)}
-	return append(names, Name{Type: kind, Namespace: cmp.Or(d.Metadata.Namespace, namespace), Name: d.Metadata.Name}), nil
+	return append(names, Name{Type: kind, Namespace: cmp.Or(d.Metadata.Namespace, namespace), Name: d.Metadata.Name, hook: d.Metadata.Annotations[hookMark] != ""}), nil
 }

@@ -130,3 +130,22 @@ func TestEncryptedOwner(t *testing.T) {
 		s.says(1, "undelete "+args+atOnce, "still deleted: configmaps default/owned: its owner is encrypted")
 	}
 }
+
+// jq prints one object after the other. Hooks that kubectl has applied stay, and are deleted with the rest.
+func TestEveryObjectOfAManifest(t *testing.T) {
+	s := newStage(t)
+	const hook = `"annotations": {"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "hook-succeeded"%s}`
+	paths := []string{"configmaps/default/first", "configmaps/default/second", "configmaps/default/applied", "configmaps/default/cleaned-up"}
+	s.put(paths[0])
+	s.put(paths[1])
+	s.put(paths[2], fmt.Sprintf(hook, `, "kubectl.kubernetes.io/last-applied-configuration": "{}"`))
+	s.put(paths[3], fmt.Sprintf(hook, ""))
+	s.remove(paths...)
+	s.wantAccidents("", "[applied first second] 3")
+	for _, path := range paths {
+		s.input += s.whole[path] + "\n"
+	}
+	s.says(0, "undelete --manifest -"+atOnce)
+	s.want(true, paths[:3]...)
+	s.want(false, paths[3])
+}
