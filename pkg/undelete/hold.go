@@ -67,9 +67,13 @@ func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) 
 	}
 	var owners []types.UID
 	dependents, owned := map[types.UID][]dependent{}, map[string]bool{}
+	places := map[string]bool{} // an owner without a namespace may have dependents in any
+	for o := range target.chosen {
+		places[o.Namespace] = true
+	}
 	want := func(kv past.KeyValue) bool {
 		o, _ := target.parse(kv.Key)
-		return target.lasts(kv.Key) && (target.Resource != namespaces || o.Namespace == "")
+		return target.lasts(kv.Key) && (places[o.Namespace] || places[""] && target.Resource != namespaces)
 	}
 	for kv, err := range past.Select(ctx, s, target.all(), revision, want) {
 		if err != nil {
