@@ -108,6 +108,7 @@ type Choice struct {
 
 	log   *Log
 	kept  undelete.Kept
+	last  int64 // the revision before the last of the deletions
 	going []registry.Object
 	notes []undelete.Note
 	left  []undelete.Left
@@ -128,6 +129,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 	byName := map[string][]*deletion{}
 	for _, d := range s.members {
 		c.kept.Values, c.kept.Revision = append(c.kept.Values, d.value), min(c.kept.Revision, max(d.revision(), l.From))
+		c.last = max(c.last, d.revision())
 		if byName[d.Name] = append(byName[d.Name], d); s.tops[d] || d.is("endpoints") {
 			chosen = append(chosen, d.Object)
 		}
@@ -274,7 +276,7 @@ func (c *Choice) CatchUp(ctx context.Context, now past.Source) error {
 		return err
 	}
 	for _, d := range late.deletions {
-		if d.value.Key != "" && (d.meta == nil || len(d.meta.OwnerReferences) > 0) && d.value.CreateRevision <= c.kept.Revision {
+		if d.value.Key != "" && (d.meta == nil || len(d.meta.OwnerReferences) > 0) && d.value.CreateRevision <= c.last {
 			c.kept.Values = append(c.kept.Values, d.value)
 		}
 	}

@@ -546,6 +546,8 @@ func (s *stage) capture(archive string, revision int64) {
 func TestCollectedAfterThePlan(t *testing.T) {
 	s := newStage(t)
 	const owner, claim = "statefulsets/default/db", "persistentvolumeclaims/default/data"
+	s.put("clusterroles/earlier")
+	s.remove("clusterroles/earlier")
 	s.put(owner)
 	s.put("configmaps/default/late", ownedBy(owner))
 	s.putValue("secrets/default/late", "k8s:enc:aescbc:v1:key1:late")
