@@ -146,7 +146,7 @@ func (s *stage) run(code int, args ...string) (out, all string) {
 	s.t.Helper()
 	session, stdout, stderr := clitest.NewSession(s.environment)
 	session.In, s.input = strings.NewReader(s.input), ""
-	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
+	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), NewHistoryCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
 	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute)
 	defer cancel()
 	if got := session.Execute(ctx, root, slices.Concat(args, s.reach)); got != code {
@@ -639,4 +639,12 @@ func TestDiffAndTailOfEverything(t *testing.T) {
 	}
 	s.compact()
 	s.says(1, "tail --from 2m", "etcd no longer remembers", "--archive LOCATION")
+}
+
+func TestHistoryOfOneOfTwoClusters(t *testing.T) {
+	s := newStage(t)
+	for _, path := range []string{"namespaces/kube-system", "clusterroles/reader"} {
+		etcdtest.Put(t, s.raw, "/tenant/"+path, s.value(path))
+	}
+	s.says(0, "history clusterrole/reader --etcd-prefix /tenant", "created")
 }

@@ -64,6 +64,7 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.addDecryption(flags)
+	o.addPrefix(flags)
 	o.AddFlags(flags)
 	return c
 }
