@@ -139,8 +139,8 @@ func (c cluster) aggregated(t *testing.T) {
 	defer c.Kubectl(t, "", "delete", "apiservice/v1.front.example.com")
 	c.Kubectl(t, "", "wait", "--for=condition=Available", "apiservice/v1.front.example.com")
 	contains(t, c.Kubectl(t, "", "api-resources"), "front.example.com/v1")
-	for _, command := range []string{"undelete", "history"} {
-		out, err := c.try(t, command, "widgets.front.example.com/first")
+	for _, command := range [][]string{{"undelete"}, {"undelete", "configmap/too"}, {"history"}} {
+		out, err := c.try(t, command[0], append(command[1:], "widgets.front.example.com/first")...)
 		if err == nil {
 			t.Errorf("%s succeeds", command)
 		}

@@ -2,6 +2,7 @@ package pastcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,6 +15,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
+
+var errAggregated = errors.New("neither built in nor a custom resource")
 
 // refuseAggregated returns an error for a type of an aggregated API server. Such a server stores its objects where
 // it likes: Calico's uses custom resources of another group. If the user may not read APIServices, every type passes.
@@ -32,7 +35,7 @@ func explainAggregated(ctx context.Context, client dynamic.Interface, mapper met
 	if server == "" {
 		return nil
 	}
-	err := fmt.Errorf("%s is neither built in nor a custom resource: the aggregated API server %s stores it in its own way", resource.GroupResource(), server)
+	err := fmt.Errorf("%s is %w: the aggregated API server %s stores it in its own way", resource.GroupResource(), errAggregated, server)
 	if definition := definitionLike(ctx, client, mapper, resource); definition != "" {
 		return cli.WithHint(err, "it may be stored as a custom resource, so run this again with the type %s; see the names there: kubectl get %s -A",
 			command.Quote(definition), command.Quote(definition))

@@ -160,7 +160,7 @@ func (o *undeleteOptions) readManifest(path, namespace string) ([]accident.Name,
 
 // resolveNames gives those names a key whose type is built in, or known to the API server. The others' types may be among
 // the deleted objects.
-func (o *objectOptions) resolveNames(ctx context.Context, prefix string, names []accident.Name) ([]accident.Name, error) {
+func (o *undeleteOptions) resolveNames(ctx context.Context, prefix string, names []accident.Name) ([]accident.Name, error) {
 	type resolved struct {
 		resource   schema.GroupResource
 		namespaced bool
@@ -172,6 +172,9 @@ func (o *objectOptions) resolveNames(ctx context.Context, prefix string, names [
 		if !known {
 			t.resource, t.namespaced, t.err = o.resourceOf(ctx, name.Type)
 			types[name.Type] = t
+		}
+		if errors.Is(t.err, errAggregated) && len(o.manifests) == 0 { // the rest of a manifest comes back
+			return nil, t.err
 		}
 		if t.err != nil || t.namespaced && name.Namespace == "" && name.Name != "" {
 			continue

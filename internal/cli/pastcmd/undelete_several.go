@@ -94,8 +94,11 @@ func (u *undeleter) leaveUnknown(ctx context.Context) error {
 	now, err := u.client.Newest(ctx, keys)
 	for _, name := range u.choice.Unknown {
 		if _, exists := now[name.Key]; !exists {
-			u.choice.Leave(registry.Object{Group: name.Type.Group, Resource: name.Type.Resource, Namespace: name.Namespace, Name: name.Name},
-				"it doesn't exist, and no deletion of it was found")
+			reason := "it doesn't exist, and no deletion of it was found"
+			if name.Key == "" {
+				reason = "no deletion of it was found, and its type is unknown or belongs to an aggregated API server"
+			}
+			u.choice.Leave(registry.Object{Group: name.Type.Group, Resource: name.Type.Resource, Namespace: name.Namespace, Name: name.Name}, reason)
 		}
 	}
 	return err
