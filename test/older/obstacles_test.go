@@ -22,6 +22,7 @@ func TestObstacles(t *testing.T) {
 	c.Kubectl(t, "", "wait", "-n", "first", "--for=delete", "secret/password", "--timeout=110s")
 	t.Run("encrypted Secrets with an owner", c.ownedSecrets)
 	t.Run("a finalizer without its operator", c.finalizer)
+	t.Run("a claim that a Pod uses", c.usedClaim)
 	t.Run("an APIService without its server", c.deadAPI)
 	t.Run("a webhook without its server", c.deadWebhook)
 }
@@ -122,5 +123,33 @@ func (c cluster) deadWebhook(t *testing.T) {
 	before := c.uids(t, objects...)
 	c.Kubectl(t, "", "delete", "namespace", "policy")
 	contains(t, c.run(t, "undelete", "namespace/policy", "--yes", "--wait", "15s"), "failed calling webhook", "written anyway")
+	c.wantUIDs(t, before, objects...)
+}
+
+// The owner is gone at once, and its claim waits for a Pod that nothing deletes.
+func (c cluster) usedClaim(t *testing.T) {
+	uid := c.create(t, `{apiVersion: v1, kind: ConfigMap, metadata: {name: db}}`)
+	c.create(t, `{apiVersion: v1, kind: PersistentVolume, metadata: {name: used}, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce],
+  persistentVolumeReclaimPolicy: Delete, csi: {driver: disk.example, volumeHandle: used}, claimRef: {namespace: default, name: used}}}`)
+	c.create(t, `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: used, ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: db, uid: %s}]},
+  spec: {volumeName: used, storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`, uid)
+	c.create(t, `{apiVersion: v1, kind: Node, metadata: {name: node0}}`)
+	c.create(t, `{apiVersion: v1, kind: Pod, metadata: {name: user}, spec: {nodeName: node0, tolerations: [{operator: Exists}],
+  containers: [{name: db, image: db}], volumes: [{name: data, persistentVolumeClaim: {claimName: used}}]}}`)
+	c.Kubectl(t, "", "wait", "pv/used", "pvc/used", "--for=jsonpath={.status.phase}=Bound", "--timeout=110s")
+	objects := []string{"configmap/db", "pvc/used"}
+	before := c.uids(t, objects...)
+	c.Kubectl(t, "", "delete", "configmap/db")
+	c.Kubectl(t, "", "wait", "pvc/used", "--for=jsonpath={.metadata.deletionTimestamp}", "--timeout=110s")
+
+	out, err := c.try(t, "undelete", "configmap/db", "--yes")
+	if err == nil {
+		t.Error("it succeeds without the claim")
+	}
+	contains(t, out, "persistentvolumeclaims default/used is missing: it is still being deleted")
+	contains(t, c.Kubectl(t, "", "get", "pv/used"), "Retain")
+	c.Kubectl(t, "", "delete", "pod/user", "--force")
+	c.Kubectl(t, "", "wait", "pvc/used", "--for=delete", "--timeout=110s")
+	c.run(t, "undelete", "configmap/db", "--yes")
 	c.wantUIDs(t, before, objects...)
 }
