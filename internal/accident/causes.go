@@ -249,17 +249,17 @@ func (l *Log) lookNow(ctx context.Context, now past.Source, backup bool) error {
 		return transient(d.Object) || !backup && d.gone > 0 && d.again == 0
 	})
 	for chunk := range slices.Chunk(asked, 500) {
-		keys := make([]string, len(chunk))
+		wanted := make([]past.Version, len(chunk))
 		for i, d := range chunk {
-			keys[i] = d.key
+			wanted[i] = past.Version{Key: d.key, Revision: l.seen} // a namespace that has gone since took objects that the log lacks
 		}
-		found, err := now.Newest(ctx, keys)
+		found, err := past.GetAll(ctx, now, wanted)
 		if err != nil {
 			return err
 		}
-		for _, d := range chunk {
-			if kv, exists := found[d.key]; exists {
-				d.now = d.presenceOf(kv)
+		for i, d := range chunk {
+			if kv := found[i]; kv != nil {
+				d.now = d.presenceOf(*kv)
 			}
 		}
 	}

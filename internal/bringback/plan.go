@@ -8,6 +8,7 @@ package bringback
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -46,6 +47,9 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 	plan, err := p.plan(ctx, p.Revision)
 	if err == nil && p.Target.Name != "" { // a plan for a given moment doesn't look at the deletion
 		err = undelete.CheckTerminating(ctx, p.Etcd, p.Target)
+		if going, _ := plan.Going(); err == nil && slices.Contains(going, p.Target.Object) { // it has gone just now
+			err = undelete.ErrTerminating
+		}
 	}
 	switch {
 	case waiting == nil:

@@ -329,7 +329,7 @@ func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want
 			}
 		}
 		for keys := range slices.Chunk(written, together) {
-			found, err := goingAmong(ctx, s, keys, then)
+			found, err := goingAmong(ctx, s, keys, then, now)
 			if err != nil {
 				yield(Lost{}, err)
 				return
@@ -343,34 +343,26 @@ func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want
 	}
 }
 
-// goingAmong returns the objects that were intact at a revision, and are being deleted now or have just gone.
-func goingAmong(ctx context.Context, s Source, keys []string, then int64) (found []Lost, err error) {
-	now, err := s.Newest(ctx, keys)
+// goingAmong returns the objects that were intact at revision then, and were being deleted at revision now.
+func goingAmong(ctx context.Context, s Source, keys []string, then, now int64) (found []Lost, err error) {
+	var wanted []Version
+	for _, key := range keys {
+		wanted = append(wanted, Version{key, now})
+	}
+	marked, err := GetAll(ctx, s, wanted)
 	if err != nil {
 		return nil, err
 	}
-	var wanted []Version
-	for _, key := range keys {
-		if kv, exists := now[key]; !exists || terminating(kv.Value) {
-			wanted = append(wanted, Version{key, then})
-		}
-	}
-	if j, ok := s.(*joined); ok && j.revision == then { // it would read them one by one
-		s = j.then
-	} else if ok {
-		s = j.Source
+	marked, wanted = slices.DeleteFunc(marked, func(kv *KeyValue) bool { return kv == nil || !terminating(kv.Value) }), nil
+	for _, kv := range marked {
+		kv.Value, kv.Encrypted = nil, nil
+		wanted = append(wanted, Version{kv.Key, then})
 	}
 	earlier, err := GetAll(ctx, s, wanted)
-	for _, kv := range earlier {
-		if kv == nil || terminating(kv.Value) {
-			continue
+	for i, kv := range earlier {
+		if kv != nil && !terminating(kv.Value) {
+			found = append(found, Lost{*kv, marked[i]})
 		}
-		lost := Lost{KeyValue: *kv}
-		if there, exists := now[kv.Key]; exists {
-			there.Value, there.Encrypted = nil, nil
-			lost.Now = &there
-		}
-		found = append(found, lost)
 	}
 	return found, err
 }

@@ -94,3 +94,14 @@ func (d decrypted) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, 
 	}
 	return found, err
 }
+
+// GetMany is one request of [GetAll].
+func (j *joined) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error) {
+	switch {
+	case !slices.ContainsFunc(wanted, func(v Version) bool { return v.Revision == j.revision }):
+		return GetAll(ctx, j.Source, wanted)
+	case !slices.ContainsFunc(wanted, func(v Version) bool { return v.Revision != j.revision }):
+		return GetAll(ctx, j.then, wanted)
+	}
+	return GetAll(ctx, struct{ Source }{j}, wanted) // one by one
+}

@@ -139,11 +139,13 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	left := func(format string, args ...any) (*Left, error) {
 		return &Left{Reason: fmt.Sprintf(format, args...)}, nil
 	}
-	if kv, exists := w.again[o.stored.Key]; exists { // or its deletion has ended since the first look
-		switch now := o.stored.Now; {
-		case kv.CreateRevision == o.stored.CreateRevision:
-			return w.judgeRemaining(ctx, o, kv)
-		case !o.is(kv):
+	if now := o.stored.Now; now != nil {
+		kv, exists := w.again[o.stored.Key]
+		switch original := now.CreateRevision == o.stored.CreateRevision; {
+		case original && (!exists || deletedAt(&kv) != nil):
+			return w.judgeGoing(ctx, o)
+		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
+		case exists && !o.is(kv):
 			return left(existsAgain)
 		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
 			return nil, nil

@@ -98,11 +98,9 @@ func (w *world) take(ctx context.Context, values []past.KeyValue) error {
 	return nil
 }
 
-// judgeRemaining is judge for an object that has not been removed. now is its current state.
-func (w *world) judgeRemaining(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
+// judgeGoing is judge for an object that was still being deleted when the plan began.
+func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	switch {
-	case deletedAt(&now) == nil:
-		return &Left{}, nil
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
 		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
 	case o.meta != nil && o.meta.DeletionTimestamp != nil:

@@ -1,6 +1,8 @@
 package pastcmd
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -17,8 +20,13 @@ import (
 // undoWhile brings back a target that has to be waited for. meanwhile plays the controllers, once the user has agreed.
 func (s *stage) undoWhile(target undelete.Target, meanwhile func()) {
 	s.t.Helper()
+	s.undoWith(bringback.Planner{Target: target, Etcd: s.live, Then: s.live}, meanwhile)
+}
+
+func (s *stage) undoWith(planner bringback.Planner, meanwhile func()) {
+	s.t.Helper()
 	asked := false
-	run := bringback.Run{Planner: bringback.Planner{Target: target, Etcd: s.live, Then: s.live}, Report: func(bringback.Event) {}}
+	run := bringback.Run{Planner: planner, Report: func(bringback.Event) {}}
 	plan, err := run.First(s.t.Context(), &bringback.Waiting{Wait: undelete.Wait{Say: func(string) {}, Agree: func() error {
 		asked = true
 		meanwhile()
@@ -131,18 +139,12 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 	s.put(service)
 	s.put(webhook, `/"webhooks": [{"clientConfig": {"service": {"namespace": "default", "name": "guard"}}}]`)
 	s.remove(service, webhook)
-	deletions, err := accident.Read(t.Context(), s.live, s.live, false, "/registry/", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	choice, err := deletions.Choose(accident.Filter{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	choice := s.chooseAll(s.live)
 	run := bringback.Run{
 		Planner: bringback.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}, Mode: bringback.Direct,
 		Core: fake.NewClientset().CoreV1(), Report: func(bringback.Event) {}, Log: slog.New(slog.DiscardHandler),
 	}
+	var err error
 	if run.Plan, err = run.First(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -156,4 +158,54 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 		t.Errorf("waited: %t, %v", waited, err)
 	}
 	s.want(true, service, webhook)
+}
+
+// overtaken is an etcd that has changed since it was asked for its revision, unless head is 0.
+type overtaken struct {
+	past.Live
+	head int64
+}
+
+func (o *overtaken) Bounds(ctx context.Context) (floor, head int64, err error) {
+	floor, head, err = o.Live.Bounds(ctx)
+	return floor, cmp.Or(o.head, head), err
+}
+
+func TestNamespaceGoesWhileTheHistoryIsRead(t *testing.T) {
+	t.Parallel()
+	for _, by := range []string{"period", "selector", "moment"} {
+		t.Run(by, func(t *testing.T) {
+			s := newStage(t)
+			s.put("namespaces/shop")
+			s.put("configmaps/shop/settings")
+			s.mark("namespaces/shop")
+			live := &overtaken{s.live, s.remove("configmaps/shop/settings", "namespaces/shop") - 1}
+			planner := bringback.Planner{Etcd: live, Then: live}
+			switch by {
+			case "period":
+				planner.Choice = s.chooseAll(live)
+				planner.Target = planner.Choice.Target()
+			case "selector":
+				planner.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
+				planner.Target.Selector.Names = []string{"shop"}
+			case "moment":
+				planner.Target, planner.Revision = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}), live.head-1
+			}
+			s.undoWith(planner, func() { live.head = 0 })
+			s.want(true, "namespaces/shop", "configmaps/shop/settings")
+		})
+	}
+}
+
+func (s *stage) chooseAll(live past.Source) *accident.Choice {
+	s.t.Helper()
+	deletions, err := accident.Read(s.t.Context(), live, live, false, "/registry/", 0)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	choice, err := deletions.Choose(accident.Filter{})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return choice
 }
