@@ -45,7 +45,8 @@ func Differences(ctx context.Context, then, now past.Source, revision int64, pre
 	l, found := &Log{prefix: prefix}, []Difference{}
 	add := func(action Action, kv past.KeyValue, written int64) {
 		o, ok := l.parse(kv.Key)
-		if ok && !transient(o) && (Filter{Namespace: namespace}).narrows(&deletion{Object: o}) {
+		allocator := o.Group == "" && o.Resource == "ranges" // the API server's own record of addresses and ports
+		if ok && !transient(o) && !allocator && (Filter{Namespace: namespace}).narrows(&deletion{Object: o}) {
 			found = append(found, Difference{Action: action, Object: o, key: kv.Key, revision: written})
 		}
 	}

@@ -621,6 +621,7 @@ func TestDiffAndTailOfEverything(t *testing.T) {
 	s.put("configmaps/default/replaced", `"uid": "other"`)
 	s.put("a/default/first")
 	s.put("zebras/other/last")
+	s.put("ranges/serviceips")
 	s.noise()
 	s.pass(time.Minute)
 	const want = "created   a default/first\nchanged   configmaps default/changed  .data\ndeleted   configmaps default/deleted\n" +
@@ -638,6 +639,7 @@ func TestDiffAndTailOfEverything(t *testing.T) {
 		t.Errorf("want two deletions at %s:\n%s", then, out)
 	}
 	s.compact()
+	s.says(1, "diff --at 10m", "compare with the oldest state that etcd has: kubectl etcd diff")
 	s.says(1, "tail --from 2m", "etcd no longer remembers", "--archive LOCATION")
 }
 

@@ -8,8 +8,12 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -41,6 +45,12 @@ func (o *revertOptions) runAll(ctx context.Context) (err error) {
 		list.Differences, err = accident.Differences(ctx, state.Source, live, state.Revision, state.Prefix, o.namespace)
 		return err
 	})
+	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
+		if floor, _, failed := live.Bounds(ctx); failed == nil {
+			return cli.WithHints(err, command.Textf("compare with the oldest state that etcd has: %s", rerun.Set("--at", rerun.From(&floor))),
+				command.Textf("look for an older state in your backups: %s", cli.SeeBackups))
+		}
+	}
 	if err != nil {
 		return err
 	}
