@@ -261,15 +261,17 @@ var keepHistory = command.Textf("etcd forgets what was deleted after 5 to 10 min
 	command.New(command.Cluster, "backup"))
 
 func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
-	what, was := nameOfTarget(target), "was"
-	if target.Name == "" {
-		was = "were"
+	what, was := nameOfTarget(target), "was not"
+	if len(target.Selector.Names) > 0 {
+		was = "were not all"
+	} else if target.Name == "" {
+		was = "were not"
 	}
 	switch {
 	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):
-		return cli.WithHints(fmt.Errorf("%s %s not deleted in the time that etcd remembers: %w", what, was, err),
+		return cli.WithHints(fmt.Errorf("%s %s deleted in the time that etcd remembers: %w", what, was, err),
 			command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", cli.SeeBackups),
 			command.Textf("to keep every change from now on: %s", cli.InstallAgent))
 	case errors.Is(err, past.ErrForgotten):

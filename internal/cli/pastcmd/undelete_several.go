@@ -132,11 +132,15 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	return cli.WithHints(err, command.Textf("see what was deleted: %s", u.again()), older)
 }
 
-// didYouMean returns the end of an error's text: the deleted objects with a name like this one, if there are any.
-func didYouMean(deletions *accident.Log, name string) string {
+// didYouMean returns the end of an error's text: the deleted objects with a name like one of these, if there are any.
+func didYouMean(deletions *accident.Log, typed ...string) string {
 	var names []string
-	for _, o := range deletions.Nearest(name) {
-		names = append(names, o.String())
+	for _, name := range typed {
+		for _, o := range deletions.Nearest(name) {
+			if !slices.Contains(names, o.String()) {
+				names = append(names, o.String())
+			}
+		}
 	}
 	if len(names) == 0 {
 		return ""
@@ -144,16 +148,20 @@ func didYouMean(deletions *accident.Log, name string) string {
 	return "; these were deleted: " + strings.Join(names, ", ")
 }
 
-// withNearest adds similar names to the error for one object that the running etcd has no deletion of.
+// withNearest adds similar names to the error for named objects that the running etcd has no deletion of.
 func (u *undeleter) withNearest(ctx context.Context, cause error) error {
-	if !errors.Is(cause, past.ErrNotDeleted) || u.named == "" || u.spec.NamesBackup() {
+	names := u.selector.Names
+	if u.named != "" {
+		names = []string{u.named}
+	}
+	if !errors.Is(cause, past.ErrNotDeleted) || len(names) == 0 || u.spec.NamesBackup() {
 		return cause
 	}
 	deletions, err := accident.Read(ctx, u.client, u.client, false, u.target.Prefix(), 0)
 	if err != nil {
 		return cause
 	}
-	return fmt.Errorf("%w%s", cause, didYouMean(deletions, u.named))
+	return fmt.Errorf("%w%s", cause, didYouMean(deletions, names...))
 }
 
 // again returns an undelete that reads the same source.
