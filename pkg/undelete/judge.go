@@ -141,8 +141,8 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	}
 	if now := o.stored.Now; now != nil {
 		kv, exists := w.again[o.stored.Key]
-		switch original := now.CreateRevision == o.stored.CreateRevision; {
-		case original && (!exists || deletedAt(&kv) != nil):
+		switch {
+		case !exists && now.CreateRevision == o.stored.CreateRevision, exists && o.is(kv) && deletedAt(&kv) != nil:
 			return w.judgeGoing(ctx, o)
 		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
 		case exists && !o.is(kv):

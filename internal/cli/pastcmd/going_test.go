@@ -63,6 +63,10 @@ func TestDependentThatIsStillGoing(t *testing.T) {
 		s.compact()
 	})
 	s.want(true, owner, claim, below)
+
+	s.remove(owner) // the keys are younger than the snapshot now
+	s.mark(claim, ownedBy(owner))
+	s.says(0, "undelete sts/db -n default --dry-run --from-file "+file, "1 configmap, 1 persistentvolumeclaim, 1 statefulset")
 }
 
 func TestTwoNamespacesThatAreStillGoing(t *testing.T) {

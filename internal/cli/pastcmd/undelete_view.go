@@ -74,6 +74,7 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 	for _, left := range missing {
 		if !named[left.Object.Object] {
 			s.Item(left.String()+" is missing: "+left.Reason, render.Bad)
+			named[left.Object.Object] = true
 		}
 	}
 }
