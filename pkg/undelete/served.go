@@ -65,6 +65,10 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 		}
 		if resources[partial].Empty() {
 			resource, err := mapper.ResourceFor(partial)
+			if meta.IsNoMatchError(err) { // the mapper may have read the types before the definition was back
+				meta.MaybeResetRESTMapper(mapper)
+				resource, err = mapper.ResourceFor(partial)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("find resource %s: %w", o.ResourceName(), err)
 			}
