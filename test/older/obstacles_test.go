@@ -89,6 +89,7 @@ func (c cluster) finalizer(t *testing.T) {
 	objects := []string{"-n", "held", "widgets,secrets,pvc"}
 	before := c.uids(t, objects...)
 	c.Kubectl(t, "", "delete", "crd/widgets.example.com", "--wait=false")
+	c.Kubectl(t, "", "wait", "-n", "owner", "--for=delete", "secret/password", "--timeout=110s") // the dry run shows this one
 
 	contains(t, c.run(t, "undelete", "crd/widgets.example.com", "--dry-run"), "1 persistentvolumeclaim", "1 secret", "take one now")
 	out := c.run(t, "undelete", "crd/widgets.example.com", "--yes")
