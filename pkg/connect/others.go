@@ -14,7 +14,7 @@ import (
 // probeLimit is how long an address may take to answer if the command can do without it.
 const probeLimit = 2 * time.Second
 
-const isProxy = " is a gRPC proxy, which hides the members: they can't be compared or changed through it, and history and undelete may not finish"
+const isProxy = " is a gRPC proxy, which hides the members: they can't be compared or changed through it, and history and undelete may fail"
 
 // others are the members that are missing from a user's endpoints. They are opened when a member is first compared.
 type others struct {

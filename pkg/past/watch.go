@@ -7,6 +7,8 @@ import (
 	"iter"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // ErrSilent means that several watches of a running etcd brought neither the missing changes nor their end.
@@ -67,11 +69,25 @@ func watchPatiently(ctx context.Context, w watcher, request watchRequest, each f
 		switch {
 		case err == nil || !errors.Is(context.Cause(watching), ErrSilent):
 			return err
+		case isProxy(ctx, w):
+			return fmt.Errorf("watch %s: %w", request.key, etcd.ErrProxy)
 		case silence >= longestSilence:
 			return fmt.Errorf("watch %s from revision %d: %w: nothing came for %s", request.key, request.from, ErrSilent, silence)
 		}
 		request.askAfter = silence / 2
 	}
+}
+
+// isProxy reports whether w is etcd's gRPC proxy, which never answers a request for progress.
+func isProxy(ctx context.Context, w watcher) bool {
+	live, ok := w.(Live)
+	if !ok {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstSilence)
+	defer cancel()
+	_, err := live.Members(ctx)
+	return errors.Is(err, etcd.ErrProxy)
 }
 
 // watchChanges implements [Source.Changes] for a running etcd.
