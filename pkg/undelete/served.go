@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/metadata"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // Add adds the objects of a later plan, so that [Plan.Missing] checks them too, and those that it finds still being deleted.
@@ -50,7 +51,13 @@ func (p *Plan) OnlyCollected() {
 	p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return !collected[o.stored.Key] && !collected[o.service] })
 }
 
-// Missing returns the plan's objects that the API server doesn't have, or is deleting.
+// replacedBy reports whether another object with this UID has taken the place of one whose data no controller can make
+// again, such as a password. A UID is empty if its value is encrypted.
+func (o Object) replacedBy(uid types.UID) bool {
+	return o.UID != "" && uid != "" && o.UID != uid && slices.Contains([]string{"secrets", "configmaps", "persistentvolumeclaims"}, o.Resource)
+}
+
+// Missing returns the plan's objects that the API server doesn't have, or is deleting, and those whose data was replaced.
 func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) ([]Object, error) {
 	type place struct {
 		resource  schema.GroupVersionResource
@@ -79,7 +86,7 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 	}
 	var missing []Object
 	for at, objects := range places {
-		shown := map[string]bool{}
+		shown := map[string]types.UID{}
 		options := metav1.ListOptions{Limit: 500}
 		for more := true; more; more = options.Continue != "" {
 			list, err := client.Resource(at.resource).Namespace(at.namespace).List(ctx, options)
@@ -87,12 +94,14 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 				return nil, fmt.Errorf("list %s: %w", at.resource.Resource, err)
 			}
 			for _, o := range list.Items {
-				shown[o.Name] = o.DeletionTimestamp == nil
+				if o.DeletionTimestamp == nil {
+					shown[o.Name] = o.UID
+				}
 			}
 			options.Continue = list.Continue
 		}
 		for _, o := range objects {
-			if !shown[o.Name] {
+			if uid, exists := shown[o.Name]; !exists || o.replacedBy(uid) {
 				missing = append(missing, o)
 			}
 		}
@@ -112,6 +121,7 @@ func (p *Plan) MissingIn(ctx context.Context, s past.Source) ([]Object, error) {
 	}
 	return slices.DeleteFunc(slices.Clone(p.Objects), func(o Object) bool {
 		kv, exists := now[o.stored.Key]
-		return exists && deletedAt(&kv) == nil
+		there, unread := registry.Metadata(kv.Value)
+		return exists && (unread != nil || there.DeletionTimestamp == nil && !o.replacedBy(there.UID))
 	}), nil
 }
