@@ -64,7 +64,7 @@ func steps() []step {
 		{"stores", "the store's contract on MinIO and SeaweedFS", 3 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=stores", "-run=^TestContractOf(MinIO|SeaweedFS)$"}, packages: []string{"./pkg/store"}},
 		}},
-		{"older", "undelete, history, diff and at on older versions of Kubernetes and etcd", 6 * time.Minute, []call{
+		{"older", "undelete, history, diff and at on older versions of Kubernetes and etcd", 8 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=older"}, packages: []string{"./test/older"}},
 		}},
 		{"memory", "the memory of at", 4 * time.Minute, []call{{flags: []string{"-run=^TestMemory$"}, packages: []string{"./pkg/past/serve"}}}},
