@@ -122,8 +122,8 @@ func (s *Session) PlanScreen() *render.Screen {
 	return s.Screen()
 }
 
-// Unread returns why no member can be read.
-func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration) error {
+// Unread returns why no member can be read. If all of them answer now, it gives the caller's reasons.
+func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration, reasons ...error) error {
 	overview, errs := etcd.Observe(ctx, c.Sources(), timeout), []error{ctx.Err(), c.Refused(ctx), ErrNoVoter}
 	for i, m := range c.Members {
 		answers := slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Source == m.Name && v.Status != nil })
@@ -133,8 +133,8 @@ func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration) erro
 	}
 	for _, m := range overview.Members {
 		if m.Err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", m.Name, m.Err))
+			errs, reasons = append(errs, fmt.Errorf("%s: %w", m.Name, m.Err)), nil
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, reasons...)...)
 }

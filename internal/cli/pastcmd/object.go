@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -276,13 +277,14 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 	if client := cluster.Reader(ctx, t.Timeout); client != nil {
 		return past.Live{Client: client}, nil
 	}
+	var reasons []error
 	for i, m := range cluster.Members {
 		if m.Etcdctl == nil {
 			continue
 		}
 		through := past.Exec{Run: m.Etcdctl}
 		bounded, cancel := context.WithTimeout(ctx, t.Timeout)
-		_, _, err := through.Bounds(bounded)
+		_, err := past.Get(bounded, through, "x", 0)
 		cancel()
 		if err == nil {
 			err = cluster.CheckMember(ctx, i, t.Timeout)
@@ -291,8 +293,9 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 			return through, nil
 		}
 		t.Log.Info("trying another member", "instead of", m.Name, "because", err)
+		reasons = append(reasons, fmt.Errorf("%s: %s", m.Name, etcd.Shorten(err)))
 	}
-	return nil, cli.Unread(ctx, cluster, t.Timeout)
+	return nil, cli.Unread(ctx, cluster, t.Timeout, reasons...)
 }
 
 // sourceFlags returns the flags with which another command reads the same snapshot or archive.
