@@ -170,7 +170,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A": {exit: 1}, // the archive doesn't go back that far
 	"kubectl etcd at 2m --serve":                                                                    {goesOn: true, says: "kubectl-etcd-at-", age: 4 * time.Minute},
 	// Only with a kubeconfig, so top reads through etcdctl.
-	"kubectl etcd top":                         {env: certificatesInEnv, says: "free pages"},
+	"kubectl etcd top":                         {says: "free pages"},
 	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
 	"kubectl etcd top --archive archive --identity archive-key.txt --from 12h": {says: "GROWTH"},
 	// Commands from the documentation.

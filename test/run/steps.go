@@ -7,9 +7,9 @@ import (
 
 // journeys are the tests of test/e2e that make test runs. They cover the main tasks of a user:
 // status, backup, archive, restore in place, a lost node, replacing a member, working without
-// an API server, the agent, undelete and recover. Each further one costs up to a minute per change.
+// an API server, the agent, undelete, recover and top. Each further one costs up to a minute per change.
 const journeys = "^(TestStatusNeedsNothing|TestStatusThroughTheTunnel|TestBackupOfARunningCluster|TestArchiveJourney" +
-	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode|TestAgentJourney|TestQuickUndelete|TestQuickRecover)$"
+	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode|TestAgentJourney|TestQuickUndelete|TestQuickRecover|TestTopNeedsNothing)$"
 
 // past are the journeys of undelete, history, revert, diff and at; recovery and matrix are those of recover;
 // agents are those of the agent, and long the longest of the others.
