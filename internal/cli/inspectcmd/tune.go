@@ -253,7 +253,7 @@ func (o *tuneOptions) printPatches(reports []tuneReport) error {
 	screen := o.Screen()
 	for _, r := range reports {
 		if len(r.Changes()) == 0 {
-			o.Noticef("%s: nothing to change", r.Cluster)
+			o.Noticef("%s: %s", r.Cluster, withoutChanges(r))
 			continue
 		}
 		screen.Line(render.Cell{Text: "# " + r.Cluster + ": kubeadm's ClusterConfiguration"})

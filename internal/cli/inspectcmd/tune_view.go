@@ -96,14 +96,20 @@ func viewUnmeasured(s *render.Screen, r tuneReport, flags command.Flags) {
 	}
 }
 
+// withoutChanges returns the verdict on a report that suggests nothing. Its settings may not be known.
+func withoutChanges(r tuneReport) string {
+	if r.Level == tune.LevelKeep {
+		return "the settings fit; there is nothing to change"
+	}
+	return "no value is suggested"
+}
+
 func viewNext(s *render.Screen, r tuneReport, suggested bool, flags command.Flags) {
 	switch {
 	case !suggested:
 		s.Text(0, "note: what to set, flag by flag: --suggest; all details: -o wide", render.Dim)
-	case len(r.Changes()) == 0 && r.Level == tune.LevelKeep:
-		s.Line(render.Cell{Text: "the settings fit; there is nothing to change"})
 	case len(r.Changes()) == 0:
-		s.Line(render.Cell{Text: "no value is suggested"})
+		s.Line(render.Cell{Text: withoutChanges(r)})
 	case r.Timing == nil && r.needsPods: // --apply would measure, and set more than is shown
 	case r.canApply:
 		s.Line(render.Cell{Text: "to set these values: "}, render.Cell{Text: command.New(command.Kubernetes, "tune", "--apply").With(flags), Tone: render.Strong})
