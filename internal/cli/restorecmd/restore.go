@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -320,6 +321,9 @@ func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
 	way, args := o.KubeFlags(), o.sourceArgs(from, func(path string) string { return path })
 	if o.fromFile != "" {
 		args = args[1:] // the file is recover's argument
+		if info, err := os.Stat(o.fromFile); o.fromFile == "-" || err == nil && info.Mode().Type() == os.ModeNamedPipe {
+			args[0] = "FILE" // a pipe can't be read again
+		}
 	}
 	if o.spec.NamesDataDir() {
 		way = append(way, "--on-node")
