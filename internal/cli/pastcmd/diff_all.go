@@ -60,6 +60,9 @@ func (o *revertOptions) runAll(ctx context.Context) (err error) {
 	if list.StatusOnly = all - len(list.Differences); o.Format.Structured() {
 		return o.Format.Print(o.Out, render.Object{Kind: "Differences", Value: list})
 	}
+	if len(list.Differences) > 0 {
+		o.Noticef("comparing with revision %d", list.Revision)
+	}
 	screen := o.Screen()
 	viewDifferences(screen, list)
 	return screen.Flush()

@@ -87,7 +87,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.StringArrayVar(&o.manifests, "manifest", nil, "bring back the objects in this `FILE` or folder; - reads the standard input")
 	flags.BoolVar(&o.all, "all", false, "include what Kubernetes has cleaned up, such as finished Jobs")
 	flags.StringVarP(&o.labels, "selector", "l", "", "bring back the deleted objects that had these `LABELS`, such as app=web")
-	flags.BoolVarP(&o.everywhere, "all-namespaces", "A", false, "with --selector: bring back objects in all namespaces")
+	flags.BoolVarP(&o.everywhere, "all-namespaces", "A", false, "with --selector or --since: bring back objects in all namespaces")
 	o.addObject(flags, "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
