@@ -13,9 +13,12 @@ import (
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 const (
@@ -53,10 +56,31 @@ func Open(ctx context.Context, shells map[string]nodeprogram.Shell, program *nod
 	for _, name := range slices.Sorted(maps.Keys(shells)) {
 		r.Nodes = append(r.Nodes, &Node{name: name, send: through(shells[name], program.Path())})
 	}
-	if err := r.each(func(n *Node) error { return program.Copy(ctx, shells[n.name], func() {}) }); err != nil {
+	if err := r.each(func(n *Node) error { return r.install(ctx, n, program, shells[n.name]) }); err != nil {
 		return nil, err
 	}
 	return r, r.begin(ctx)
+}
+
+// install copies the program to a node. The API server may fail meanwhile, if an interrupted run is still restarting
+// its member.
+func (r *Rollout) install(ctx context.Context, n *Node, program *nodeprogram.Program, shell nodeprogram.Shell) error {
+	for began, said := time.Now(), false; ; etcd.Sleep(ctx, r.every) {
+		err := program.Copy(ctx, shell, func() {})
+		passing := errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded) ||
+			apierrors.IsInternalError(err) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
+		if !passing || ctx.Err() != nil || time.Since(began) > patience {
+			return err
+		}
+		if !said {
+			r.sayUnreached(n, began.Add(patience))
+			said = true
+		}
+	}
+}
+
+func (r *Rollout) sayUnreached(n *Node, until time.Time) {
+	r.notice(fmt.Sprintf("%s: no connection for now; trying until %s", n.name, until.Format("15:04 MST")))
 }
 
 // begin looks at all nodes, and waits for those that an earlier run has told to restart their member.
@@ -127,7 +151,7 @@ func (r *Rollout) ask(ctx context.Context, n *Node, q request, limit time.Durati
 		case time.Since(began) >= limit:
 			return fmt.Errorf("%w: %w", ErrUnreached, err)
 		case !said && time.Since(began) > patience/4:
-			r.notice(fmt.Sprintf("%s: no connection for now; trying until %s", n.name, began.Add(limit).Format("15:04 MST")))
+			r.sayUnreached(n, began.Add(limit))
 			said = true
 		}
 		etcd.Sleep(ctx, r.every)
