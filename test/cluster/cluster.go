@@ -270,6 +270,9 @@ func (c *Cluster) boot(ctx context.Context) error {
 	if err := c.createNetworks(ctx); err != nil {
 		return err
 	}
+	if err := c.fence(ctx); err != nil {
+		return err
+	}
 	if err := c.startBalancer(ctx); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -41,6 +42,15 @@ func pinNetwork(ctx context.Context, file string) error {
 	}
 	return run(ctx, "unshare", "--net="+file, "true")
 }
+
+// fence makes the nodes' addresses unreachable from the machine itself. When an API server fails, the plugin tries the
+// others at those addresses, and the default route would send that to a network that is not ours.
+func (c *Cluster) fence(ctx context.Context) error {
+	return run(ctx, "ip", "route", "replace", "unreachable", subnet+".0/24", "metric", c.fenceMetric())
+}
+
+// fenceMetric gives each cluster a route of its own.
+func (c *Cluster) fenceMetric() string { return strconv.Itoa(firstPort + c.state.Slot) }
 
 func (c *Cluster) createNetworks(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Join(c.dir, "netns"), 0o700); err != nil {
@@ -173,10 +183,10 @@ func (n *Node) others() []*Node {
 }
 
 // removeNetworks kills the remaining processes in the cluster's network namespaces, and unpins the
-// namespaces. The bridge and the veth pairs disappear with them.
+// namespaces. The bridge and the veth pairs disappear with them. Then it removes the fence.
 func (c *Cluster) removeNetworks(ctx context.Context) error {
 	pins, err := filepath.Glob(filepath.Join(c.dir, "netns", "*"))
-	if err != nil {
+	if err != nil || len(pins) == 0 {
 		return err
 	}
 	for _, pin := range pins {
@@ -188,7 +198,7 @@ func (c *Cluster) removeNetworks(ctx context.Context) error {
 			return fmt.Errorf("unmount %s: %w", pin, err)
 		}
 	}
-	return nil
+	return run(ctx, "ip", "route", "flush", "exact", subnet+".0/24", "type", "unreachable", "metric", c.fenceMetric())
 }
 
 // unmount removes every mount at path. It is not an error if there is none.

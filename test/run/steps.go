@@ -9,7 +9,7 @@ import (
 // status, backup, archive, restore in place, a lost node, replacing a member, working without
 // an API server, the agent, undelete, recover and top. Each further one costs up to a minute per change.
 const journeys = "^(TestStatusNeedsNothing|TestStatusThroughTheTunnel|TestBackupOfARunningCluster|TestArchiveJourney" +
-	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode|TestAgentJourney|TestQuickUndelete|TestQuickRecover|TestTopNeedsNothing)$"
+	"|TestRestoreInPlace|TestStatusWithOneNodeDown|TestReplaceMember|TestOnNode|TestAgentJourney|TestQuickUndelete|TestQuickRecover|TestTopNeedsNothing|TestNodesAreFenced)$"
 
 // past are the journeys of undelete, history, revert, diff and at; recovery and matrix are those of recover;
 // agents are those of the agent, and long the longest of the others.
