@@ -163,10 +163,6 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		t.Errorf("top of a folder with a snapshot: code %d\n%s", code, output)
 	}
 
-	if code, output := withStdin(t, whole, "restore", "-", "--out-dir", t.TempDir()); code != 0 || !strings.Contains(output, "recover FILE") {
-		t.Errorf("the next step after a pipe: code %d\n%s", code, output)
-	}
-
 	bare, volume := p.gzip(whole[:len(whole)-32]), t.TempDir()
 	if err := os.Mkdir(filepath.Join(volume, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)

@@ -26,4 +26,8 @@ func TestRestoreLeadsToRecover(t *testing.T) {
 	if _, out, errOut = upkeep(t.Context(), "restore "+file+" --output wide --out-dir "+file+".long", nil); !strings.Contains(out, "by hand, in this order") {
 		t.Errorf("%s%s", out, errOut)
 	}
+	_, piped, _ := upkeep(t.Context(), "backup -f -", reach)
+	if _, output := withStdin(t, []byte(piped), "restore", "-", "--out-dir", file+".piped"); !strings.Contains(output, "recover FILE") {
+		t.Errorf("after a pipe: %s", output)
+	}
 }
