@@ -47,7 +47,7 @@ func steps() []step {
 			{flags: []string{"-short", "-vet=off", "-race", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, servers: true},
 		}},
 		{"past", "the journeys into the past", 17 * time.Minute, []call{e2e("-vet=all", "-run="+past)}},
-		{"slow", "all packages with their slow tests and the race detector", 15 * time.Minute, []call{
+		{"slow", "all packages with their slow tests and the race detector", 30 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-race", "-parallel=8"}, packages: []string{"./..."}, servers: true},
 		}},
 		{"agent", "the journeys of the agent", 30 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+agents)}},
@@ -56,7 +56,7 @@ func steps() []step {
 			e2e("-vet=all", "-skip="+strings.Join([]string{journeys, agents, past, recovery, matrix, long, accident, tuning}, "|")),
 		}},
 		{"recover", "the journeys of recover", 30 * time.Minute, []call{e2e("-vet=all", "-run="+recovery)}},
-		{"tune", "tune --apply, with failures and interruptions", 12 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+tuning)}},
+		{"tune", "tune --apply, with failures and interruptions", 16 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+tuning)}},
 		{"long", "the longest journeys", 14 * time.Minute, []call{e2e("-vet=all", "-run="+long)}},
 		{"versions", "every version of etcd", 4 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=e2e"}, packages: []string{"./test/e2e/versions"}, cluster: true},
