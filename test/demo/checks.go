@@ -60,16 +60,20 @@ type tuneReport struct {
 		RTTs []struct {
 			From, To, Method string
 			P50              measure
+			Samples          int
 			Unreliable       bool
 		}
 	}
 }
 
+// enoughSamples is how many tune needs to base its advice on a measurement.
+const enoughSamples = 30
+
 // roundTrip returns the round trip between the leader and a member. reliable is false only if tune says so.
 func (r tuneReport) roundTrip(member string) (measured time.Duration, reliable bool) {
 	for _, rtt := range r.Facts.RTTs {
 		if rtt.Method == "readindex" && (rtt.From == member || rtt.To == member) {
-			return rtt.P50.Value.duration(), !rtt.Unreliable
+			return rtt.P50.Value.duration(), !rtt.Unreliable && rtt.Samples >= enoughSamples
 		}
 	}
 	return 0, true
