@@ -22,12 +22,12 @@ type pinned struct {
 	file  *os.File
 	size  int64
 	db    *snapshot.Database
-	pages map[extent][]byte
+	pages []extent
 }
 
 type extent struct {
 	offset int64
-	length int
+	data   []byte
 }
 
 func pin(ctx context.Context, path string) (*pinned, error) {
@@ -35,7 +35,7 @@ func pin(ctx context.Context, path string) (*pinned, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pinned{file: file, pages: map[extent][]byte{}}
+	p := &pinned{file: file}
 	info, err := file.Stat()
 	if err == nil {
 		p.size = info.Size()
@@ -48,12 +48,14 @@ func pin(ctx context.Context, path string) (*pinned, error) {
 }
 
 func (p *pinned) ReadAt(b []byte, offset int64) (int, error) {
-	if page, ok := p.pages[extent{offset, len(b)}]; ok {
-		return copy(b, page), nil
-	}
 	n, err := p.file.ReadAt(b, offset)
+	for _, page := range p.pages {
+		if from := max(offset, page.offset); from < min(offset+int64(n), page.offset+int64(len(page.data))) {
+			copy(b[from-offset:n], page.data[from-page.offset:])
+		}
+	}
 	if err == nil && p.db == nil {
-		p.pages[extent{offset, n}] = bytes.Clone(b)
+		p.pages = append(p.pages, extent{offset, bytes.Clone(b)})
 	}
 	return n, err
 }

@@ -41,7 +41,7 @@ type boltFile struct {
 	pageSize int64
 	meta     boltMeta
 	claimed  bitmap // pages that belong to the tree or the free list; nil outside of scan
-	buffers  [maxTreeDepth][]byte
+	windows  [maxTreeDepth]window
 }
 
 type boltMeta struct {
@@ -254,7 +254,7 @@ func (f *boltFile) last(ctx context.Context, b bucket) (key []byte, err error) {
 	}
 }
 
-// page reads a page with its overflow pages. Each depth has its own buffer, so that the pages above and the bounds that
+// page reads a page with its overflow pages. Each depth has its own window, so that the pages above and the bounds that
 // refer to them stay valid.
 func (f *boltFile) page(id uint64, depth int) (page, error) {
 	if depth >= maxTreeDepth {
@@ -285,18 +285,11 @@ func (f *boltFile) read(id, pages uint64, depth int) ([]byte, error) {
 	if id < 2 || id >= f.meta.high || pages > f.meta.high-id {
 		return nil, damaged("page %d and %d after it are outside the file's %d", id, pages-1, f.meta.high)
 	}
-	n := int64(pages) * f.pageSize
-	if int64(cap(f.buffers[depth])) < n {
-		f.buffers[depth] = make([]byte, n)
+	b, err := f.windows[depth].read(f.r, int64(id)*f.pageSize, int64(pages)*f.pageSize, f.meta.size())
+	if errors.Is(err, io.EOF) {
+		return nil, damaged("it is cut off inside page %d", id)
 	}
-	b := f.buffers[depth][:n]
-	if _, err := f.r.ReadAt(b, int64(id)*f.pageSize); err != nil {
-		if errors.Is(err, io.EOF) {
-			return nil, damaged("it is cut off inside page %d", id)
-		}
-		return nil, err
-	}
-	return b, nil
+	return b, err
 }
 
 func (f *boltFile) claim(id, pages uint64) error {

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
-	"hash/crc32"
 	"io"
 	"sort"
 	"strconv"
@@ -133,55 +131,17 @@ func (d *Database) small(ctx context.Context, name string) (map[string][]byte, e
 // those of a member at revision whose last compaction was compact. Everything else describes the
 // whole file. Errors are ErrOutside, ErrDamaged, and those of reading.
 //
-// The memory that it needs depends on the number of live keys, see liveSet, and on the largest
+// The memory that it needs depends on the number of keys, see scan, and on the largest
 // value.
 func (d *Database) ContentsAt(ctx context.Context, revision, compact int64) (etcd.Contents, error) {
 	if compact < d.finished || revision > d.Revision {
 		return etcd.Contents{}, fmt.Errorf("%w: from %d to %d, of a database from %d to %d", ErrOutside, compact, revision, d.finished, d.Revision)
 	}
-	found, err := d.scan(ctx, revision)
+	found, err := d.scan(ctx, revision, compact, nil)
 	if err != nil {
 		return etcd.Contents{}, err
 	}
-	return d.contents(ctx, found, found.set.selection(), compact)
-}
-
-func (d *Database) contents(ctx context.Context, found *scan, hashed selection, compact int64) (etcd.Contents, error) {
-	hash, err := d.hashKV(ctx, hashed, compact, nil)
-	return etcd.Contents{
-		Revision: found.set.at, CompactRevision: compact,
-		Keys: found.set.keys(), Records: int64(found.set.records),
-		Hash: found.hash.Sum32(), HashKV: hash, StorageVersion: string(d.meta[storageVersionKey]),
-		Kubernetes: found.kubernetes, Partial: found.kubernetes && !found.namespaces,
-	}, err
-}
-
-// scan is the result of one pass over the whole file.
-type scan struct {
-	set        *liveSet
-	used       bitmap      // pages
-	hash       hash.Hash32 // like etcdutl's, over every bucket's name, keys and values
-	last       int64       // revision of the previous record, or of the last compaction
-	missing    int64       // revisions above the compaction without a record
-	kubernetes bool
-	namespaces bool // there are keys of namespaces
-}
-
-// scan reads every page of the file once, and checks pages, keys and records.
-func (d *Database) scan(ctx context.Context, revision int64) (_ *scan, err error) {
-	s := &scan{set: newLiveSet(revision), hash: crc32.New(castagnoli), last: d.CompactRevision}
-	s.used, err = d.walkAll(ctx, func(name string) func(entry) error {
-		s.hash.Write([]byte(name))
-		return func(e entry) error {
-			s.hash.Write(e.key)
-			s.hash.Write(e.value)
-			if name == keyBucket {
-				return s.record(e)
-			}
-			return nil
-		}
-	})
-	return s, err
+	return d.contents(found), nil
 }
 
 // walkAll checks every page, and returns those that are in use or listed as free. For each bucket in order, it calls
@@ -198,21 +158,6 @@ func (d *Database) walkAll(ctx context.Context, visitor func(bucket string) func
 		}
 	}
 	return d.file.claimed, d.file.checkFreelist()
-}
-
-func (s *scan) record(e entry) error {
-	r, err := ParseRecord(e.key, e.value)
-	if err != nil {
-		return err
-	}
-	s.set.see(r)
-	s.kubernetes = s.kubernetes || isKubernetesKey(r.Key)
-	s.namespaces = s.namespaces || isNamespaceKey(r.Key)
-	if r.Revision > s.last && s.last > 0 { // each revision after the compaction should have a record
-		s.missing += r.Revision - s.last - 1
-	}
-	s.last = max(s.last, r.Revision)
-	return nil
 }
 
 // members returns the member list, sorted by ID.

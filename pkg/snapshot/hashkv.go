@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"hash/maphash"
 )
@@ -77,7 +76,6 @@ func (s *liveSet) kept() (bitmap, int) {
 
 // selection is what HashKV needs of a liveSet. It takes a bit for each record.
 type selection struct {
-	at      int64
 	records uint64
 	kept    bitmap
 	count   int // of kept
@@ -85,50 +83,51 @@ type selection struct {
 
 func (s *liveSet) selection() selection {
 	kept, count := s.kept()
-	return selection{s.at, s.records, kept, count}
+	return selection{s.records, kept, count}
 }
 
-// hashKV returns what a running member would answer to HashKV at a revision (kvHasher in
+func (s *selection) add(kept bool) {
+	if s.records%64 == 0 {
+		s.kept = append(s.kept, 0)
+	}
+	if kept {
+		s.kept.set(s.records)
+		s.count++
+	}
+	s.records++
+}
+
+func (s *selection) has(ordinal uint64) (bool, error) {
+	if ordinal >= s.records {
+		return false, damaged("it changed while it was read")
+	}
+	return s.kept.has(ordinal), nil
+}
+
+// kvHasher finds what a running member would answer to HashKV at a revision (kvHasher in
 // mvcc/hash.go): a crc32c over the bucket's name, the records after the compaction up to the
 // revision, and the older ones that the compaction would keep. It leaves out a tombstone at the
 // compaction, because older servers delete it and newer ones don't.
 //
 // Asked for the revision of its last compaction, a server answers from a cache, with the hash since
 // the previous compaction; its CompactRevision shows that. Revision 0 is not cached.
-func (d *Database) hashKV(ctx context.Context, set selection, compact int64, later Later) (uint32, error) {
-	h, add := newHashKV(set, compact)
-	err := d.file.walk(ctx, d.buckets[keyBucket], bounds{}, add)
-	if err == nil && later != nil {
-		err = later(func(key, value []byte) error { return add(entry{key: key, value: value}) })
-	}
-	return h.Sum32(), err
+type kvHasher struct {
+	at, compact int64
+	keepsAny    bool // the compaction would keep a record
+	sum         uint32
 }
 
-// newHashKV returns the hash of hashKV, and the func that takes all records in order.
-func newHashKV(set selection, compact int64) (hash.Hash32, func(entry) error) {
-	kept, n := set.kept, set.count
-	h := crc32.New(castagnoli)
-	h.Write([]byte(keyBucket))
-	var ordinal uint64
-	return h, func(e entry) error {
-		i := ordinal
-		ordinal++
-		if i >= set.records {
-			return damaged("it changed while it was read")
-		}
-		r, err := parseRevision(e.key)
-		if err != nil {
-			return err
-		}
-		switch {
-		case r.Revision > set.at, r.Revision == compact && r.Tombstone:
-			return nil
-		case r.Revision <= compact && n > 0 && !kept.has(i):
-			return nil
-		}
-		h.Write(e.key)
-		h.Write(e.value)
-		return nil
+func newKVHasher(at, compact int64, keepsAny bool) kvHasher {
+	return kvHasher{at, compact, keepsAny, crc32.Checksum([]byte(keyBucket), castagnoli)}
+}
+
+// add takes the next record, which was parsed from e.
+func (h *kvHasher) add(r Record, e entry, kept bool) {
+	switch {
+	case r.Revision > h.at, r.Revision == h.compact && r.Tombstone:
+	case r.Revision <= h.compact && h.keepsAny && !kept:
+	default:
+		h.sum = crc32.Update(crc32.Update(h.sum, castagnoli, e.key), castagnoli, e.value)
 	}
 }
 
@@ -139,7 +138,7 @@ func (d *Database) HashKVAs(ctx context.Context, f *File) (hashKV uint32, record
 		got, err := d.ContentsAt(ctx, f.Contents.Revision, f.Contents.CompactRevision)
 		return got.HashKV, got.Records, err
 	}
-	h, add := newHashKV(f.layout.hashed, f.Contents.CompactRevision)
+	h := newKVHasher(f.Contents.Revision, f.Contents.CompactRevision, f.layout.hashed.count > 0)
 	_, err = d.walkAll(ctx, func(name string) func(entry) error {
 		if name != keyBucket {
 			return func(entry) error { return nil }
@@ -150,29 +149,28 @@ func (d *Database) HashKVAs(ctx context.Context, f *File) (hashKV uint32, record
 			if err != nil || r.Revision > f.Contents.Revision {
 				return err
 			}
-			return add(e)
+			kept, err := f.layout.hashed.has(uint64(records - 1))
+			h.add(r, e, kept)
+			return err
 		}
 	})
-	return h.Sum32(), records, err
+	return h.sum, records, err
 }
 
 // Later calls each for the entries of the bucket "key" that follow those of a database, in order.
 type Later func(each func(key, value []byte) error) error
 
 // HashKVWith returns the HashKV that ContentsAt would find if the later entries were added to the database. It
-// changes nothing, and calls later twice. Errors are those of ContentsAt and of later.
+// changes nothing, and calls later several times. Errors are those of ContentsAt and of later.
 func (d *Database) HashKVWith(ctx context.Context, later Later, revision, compact int64) (uint32, error) {
 	if compact < d.finished {
 		return 0, fmt.Errorf("%w: from %d, of a database from %d", ErrOutside, compact, d.finished)
 	}
-	found, err := d.scan(ctx, revision)
+	found, err := d.scan(ctx, revision, compact, later)
 	if err != nil {
 		return 0, err
 	}
-	if err := later(func(key, value []byte) error { return found.record(entry{key: key, value: value}) }); err != nil {
-		return 0, err
-	}
-	return d.hashKV(ctx, found.set.selection(), compact, later)
+	return found.hashKV.sum, nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -69,8 +69,8 @@ type layout struct {
 // reads its contents. Errors wrap ErrNotSnapshot (or ErrNoChecksum if nothing else is wrong) or
 // ErrDamaged, or are about reading the file.
 //
-// It hashes the file while it reads its pages twice, and writes nothing. The memory that it needs depends on the number
-// of live keys, see liveSet, and on the largest value.
+// It hashes the file while it reads its pages, and writes nothing. The memory that it needs depends on the number
+// of keys, see scan, and on the largest value.
 func Open(ctx context.Context, path string) (*File, error) {
 	return open(ctx, path, checkSHA256)
 }
@@ -160,14 +160,11 @@ func verifyBeside(ctx context.Context, r io.ReaderAt, size int64, check check) (
 
 // verify checks the whole database, and reads everything that a restore needs.
 func (d *Database) verify(ctx context.Context) (*File, error) {
-	found, err := d.scan(ctx, d.Revision)
+	found, err := d.scan(ctx, d.Revision, d.CompactRevision, nil)
 	if err != nil {
 		return nil, err
 	}
-	f := &File{layout: &layout{meta: d.file.meta, used: found.used, hashed: found.set.selection()}}
-	if f.Contents, err = d.contents(ctx, found, f.layout.hashed, d.CompactRevision); err != nil {
-		return nil, err
-	}
+	f := &File{Contents: d.contents(found), layout: &layout{meta: d.file.meta, used: found.used, hashed: found.all}}
 	if f.Members, err = d.members(ctx); err != nil {
 		return nil, err
 	}

@@ -38,8 +38,8 @@ var mutants = []mutant{
 	},
 	{
 		"a tombstone at the compaction is kept", "pkg/snapshot/hashkv.go",
-		"case r.Revision > set.at, r.Revision == compact && r.Tombstone:\n\t\t\treturn nil\n\t\tcase r.Revision <= compact && n > 0 && !kept.has(i):",
-		"case r.Revision > set.at:\n\t\t\treturn nil\n\t\tcase r.Revision <= compact && n > 0 && !kept.has(i) && !(r.Revision == compact && r.Tombstone):",
+		"case r.Revision > h.at, r.Revision == h.compact && r.Tombstone:\n\tcase r.Revision <= h.compact && h.keepsAny && !kept:",
+		"case r.Revision > h.at:\n\tcase r.Revision <= h.compact && h.keepsAny && !kept && !(r.Revision == h.compact && r.Tombstone):",
 	},
 }
 

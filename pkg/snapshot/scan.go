@@ -1,0 +1,152 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+	"hash"
+	"hash/crc32"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// scan is the result of one pass over the whole file.
+//
+// Whether a record counts for HashKV depends on the later ones of its key. A finished compaction leaves one record of
+// each key: these are settled, and most of a database. So only the recent records are read in advance and need a liveSet.
+// A settled one takes 8 bytes, to prove that it is the only one.
+type scan struct {
+	settledBefore int64 // a revision
+
+	recent     *liveSet
+	recentKept selection
+	deleted    map[keyID]struct{} // by recent records; empty if no record is settled
+
+	settled        [256][]uint64 // hashes of the keys, in parts that are quick to grow and to sort
+	settledRecords uint64
+
+	all        selection
+	keys       int64
+	used       bitmap      // pages
+	hash       hash.Hash32 // like etcdutl's, over every bucket's name, keys and values
+	hashKV     kvHasher
+	last       int64 // revision of the previous record, or of the last compaction
+	missing    int64 // revisions above the compaction without a record
+	kubernetes bool
+	namespaces bool // there are keys of namespaces
+}
+
+// scan checks the pages, keys and records of the file, and then those of later, which may be nil.
+func (d *Database) scan(ctx context.Context, revision, compact int64, later Later) (*scan, error) {
+	if settledBefore := min(d.finished, revision); settledBefore > 0 {
+		if s, err := d.scanWith(ctx, settledBefore, revision, compact, later); err != nil || s.guessedRight() {
+			return s, err
+		}
+	}
+	return d.scanWith(ctx, 0, revision, compact, later)
+}
+
+func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compact int64, later Later) (*scan, error) {
+	s := &scan{settledBefore: settledBefore, recent: newLiveSet(revision), deleted: map[keyID]struct{}{}, hash: crc32.New(castagnoli), last: d.CompactRevision}
+	recent := bounds{lo: segment.AppendBackendKey(nil, segment.Revision(settledBefore), 0, false)}
+	d.file.claimed = newBitmap(d.file.meta.high)
+	err := d.file.walk(ctx, d.buckets[keyBucket], recent, s.preview)
+	if d.file.claimed = nil; err != nil {
+		return nil, fmt.Errorf("read bucket %q: %w", keyBucket, err)
+	}
+	if err := later.each(s.preview); err != nil {
+		return nil, err
+	}
+	s.recentKept, s.keys = s.recent.selection(), s.recent.keys()
+	s.hashKV = newKVHasher(revision, compact, settledBefore > 0 || s.recentKept.count > 0)
+	s.used, err = d.walkAll(ctx, func(name string) func(entry) error {
+		s.hash.Write([]byte(name))
+		return func(e entry) error {
+			s.hash.Write(e.key)
+			s.hash.Write(e.value)
+			if name == keyBucket {
+				return s.record(e)
+			}
+			return nil
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, later.each(s.record)
+}
+
+func (l Later) each(fn func(entry) error) error {
+	if l == nil {
+		return nil
+	}
+	return l(func(key, value []byte) error { return fn(entry{key: key, value: value}) })
+}
+
+// preview takes the recent records, in order.
+func (s *scan) preview(e entry) error {
+	r, err := ParseRecord(e.key, e.value)
+	if err != nil {
+		return err
+	}
+	s.recent.see(r)
+	if r.Tombstone && r.Revision <= s.recent.at && s.settledBefore > 0 {
+		s.deleted[s.recent.id(r.Key)] = struct{}{}
+	}
+	return nil
+}
+
+// record takes all records, in order.
+func (s *scan) record(e entry) error {
+	r, err := ParseRecord(e.key, e.value)
+	if err != nil {
+		return err
+	}
+	var kept bool
+	if r.Revision < s.settledBefore {
+		kept = s.settle(r)
+	} else if kept, err = s.recentKept.has(s.all.records - s.settledRecords); err != nil {
+		return err
+	}
+	s.all.add(kept)
+	s.hashKV.add(r, e, kept)
+	s.kubernetes = s.kubernetes || isKubernetesKey(r.Key)
+	s.namespaces = s.namespaces || isNamespaceKey(r.Key)
+	if r.Revision > s.last && s.last > 0 { // each revision after the compaction should have a record
+		s.missing += r.Revision - s.last - 1
+	}
+	s.last = max(s.last, r.Revision)
+	return nil
+}
+
+// settle takes a settled record, and reports whether it is its key's latest.
+func (s *scan) settle(r Record) (live bool) {
+	id := s.recent.id(r.Key)
+	part := &s.settled[byte(id[0])]
+	*part = append(*part, id[1])
+	s.settledRecords++
+	_, changed := s.recent.live[id]
+	_, deleted := s.deleted[id]
+	if live = !r.Tombstone && !changed && !deleted; live && len(r.Key) > 0 {
+		s.keys++
+	}
+	return live
+}
+
+// guessedRight reports whether what the pass had to assume is true: a record is kept, and no key has two settled ones.
+func (s *scan) guessedRight() bool {
+	return s.all.count > 0 && !slices.ContainsFunc(s.settled[:], func(part []uint64) bool {
+		slices.Sort(part)
+		return len(slices.Compact(part)) < len(part)
+	})
+}
+
+func (d *Database) contents(s *scan) etcd.Contents {
+	return etcd.Contents{
+		Revision: s.hashKV.at, CompactRevision: s.hashKV.compact,
+		Keys: s.keys, Records: int64(s.all.records),
+		Hash: s.hash.Sum32(), HashKV: s.hashKV.sum, StorageVersion: string(d.meta[storageVersionKey]),
+		Kubernetes: s.kubernetes, Partial: s.kubernetes && !s.namespaces,
+	}
+}
