@@ -110,7 +110,7 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 			break
 		}
 		for _, change := range slices.Backward(changes) {
-			if found == nil && change.Deleted && !exists {
+			if found == nil && !exists && (change.Deleted || terminating(change.Value)) {
 				if err := checkLastDeletion(ctx, a, c, bases, change, keys, scratchDir); err != nil {
 					return nil, err
 				}

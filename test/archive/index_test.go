@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -22,8 +23,8 @@ import (
 
 const shopKey = "/registry/namespaces/shop"
 
-// shopArchive returns an archive of six segments. The second changes the namespace shop, and the fifth deletes it.
-func shopArchive(t *testing.T) (*archived, *etcd.Client) {
+// shopArchive returns an archive of six segments. The second changes the namespace shop, and the fifth ends it.
+func shopArchive(t *testing.T, end clientv3.Op) (*archived, *etcd.Client) {
 	t.Helper()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client, a := cluster.Clients()[0], newArchived(t, t.TempDir())
@@ -40,7 +41,7 @@ func shopArchive(t *testing.T) (*archived, *etcd.Client) {
 		case 1:
 			put("b")
 		case 4:
-			if _, err := client.Raw().Delete(t.Context(), shopKey); err != nil {
+			if _, err := client.Raw().Do(t.Context(), end); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -71,7 +72,7 @@ func (a *archived) searchShop() (answer string, segments int) {
 // The answers are the same with the writer's index, a damaged one, none, and one that was added later.
 func TestIndex(t *testing.T) {
 	t.Parallel()
-	a, _ := shopArchive(t)
+	a, _ := shopArchive(t, clientv3.OpDelete(shopKey))
 	expect := func(index string, indexed bool) {
 		t.Helper()
 		const want = "changed [{.metadata.labels.team a b}]\ndeleted []\ngone in 9"
@@ -110,14 +111,20 @@ func TestIndex(t *testing.T) {
 // An object that only a later base has is newer than the one whose deletion the index leads to.
 func TestCreatedAgainInAGap(t *testing.T) {
 	t.Parallel()
-	a, client := shopArchive(t)
-	etcdtest.Put(t, client.Raw(), shopKey, string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}})))
-	options := backup.ArchiveOptions{Archive: a.writer(), Sources: sourcesOf([]*etcd.Client{client}), ScratchDir: t.TempDir(), Random: func() uint32 { return 7 }}
-	if _, err := backup.TakeBase(t.Context(), options); err != nil {
-		t.Fatal(err)
-	}
-	archive, list := a.timelines()
-	if found, err := past.FindArchivedDeletion(t.Context(), archive, list[0], shopKey, false, false, nil, t.TempDir()); !errors.Is(err, past.ErrNotDeleted) {
-		t.Errorf("got %+v, %v", found, err)
+	marked := registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: new(metav1.Now())}})
+	for name, end := range map[string]clientv3.Op{"deleted": clientv3.OpDelete(shopKey), "terminating": clientv3.OpPut(shopKey, string(marked))} {
+		a, client := shopArchive(t, end)
+		if _, err := client.Raw().Delete(t.Context(), shopKey); err != nil {
+			t.Fatal(err)
+		}
+		etcdtest.Put(t, client.Raw(), shopKey, string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}})))
+		options := backup.ArchiveOptions{Archive: a.writer(), Sources: sourcesOf([]*etcd.Client{client}), ScratchDir: t.TempDir(), Random: func() uint32 { return 7 }}
+		if _, err := backup.TakeBase(t.Context(), options); err != nil {
+			t.Fatal(err)
+		}
+		archive, list := a.timelines()
+		if found, err := past.FindArchivedDeletion(t.Context(), archive, list[0], shopKey, false, false, nil, t.TempDir()); !errors.Is(err, past.ErrNotDeleted) {
+			t.Errorf("%s: got %+v, %v", name, found, err)
+		}
 	}
 }
