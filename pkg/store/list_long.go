@@ -48,6 +48,8 @@ func (b *Bucket) listInRanges(ctx context.Context, folder string) ([]stored, err
 		return head, err
 	}
 	bounds := []string{head[len(head)-1].name} // everything up to it is in head
+	// One listing has the end that grows. Of two, the later one could have a new segment without the one before it.
+	starts = starts[:len(starts)-basesPerList]
 	for chunk := range slices.Chunk(starts, max(basesPerList, len(starts)/listsAtOnce+1)) {
 		if last := chunk[len(chunk)-1]; last > bounds[len(bounds)-1] {
 			bounds = append(bounds, last)

@@ -38,6 +38,9 @@ func TestListInRanges(t *testing.T) {
 			if !r.URL.Query().Has("start-after") {
 				return true
 			}
+			if after := r.URL.Query().Get("start-after"); after >= "t/seg-"+segment.Revision(10+10*(basesPerList+5)).String() {
+				t.Errorf("a listing begins after %s, where a writer may still add segments", after)
+			}
 			if ranges.Add(1); later != nil {
 				later(w, r)
 			}
