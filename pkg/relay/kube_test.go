@@ -272,6 +272,9 @@ func (k *kube) remove(w http.ResponseWriter, r *http.Request, name string) {
 	case pod == nil:
 		k.answer(w, http.StatusNotFound, notFound(name))
 		return
+	case options.GracePeriodSeconds == nil || *options.GracePeriodSeconds > 0: // this kubelet never confirms a deletion
+		k.answer(w, http.StatusOK, &metav1.Status{Status: metav1.StatusSuccess})
+		return
 	case options.Preconditions != nil && *options.Preconditions.UID != pod.UID:
 		k.answer(w, http.StatusConflict, &metav1.Status{Status: metav1.StatusFailure, Code: 409, Reason: metav1.StatusReasonConflict})
 		return

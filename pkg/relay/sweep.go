@@ -49,8 +49,9 @@ func isLeft(pod *corev1.Pod, now time.Time) bool {
 }
 
 // deletePod deletes a pod. If uid is not empty, another pod with the same name is not deleted.
+// Our pods have nothing to save, so the API server need not keep one until its kubelet has stopped it, which takes seconds.
 func deletePod(ctx context.Context, client Client, namespace, name string, uid types.UID) error {
-	options := metav1.DeleteOptions{}
+	options := metav1.DeleteOptions{GracePeriodSeconds: new(int64)}
 	if uid != "" {
 		options.Preconditions = &metav1.Preconditions{UID: &uid}
 	}
