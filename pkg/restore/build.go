@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/verify"
 	"go.uber.org/zap"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -209,6 +210,9 @@ func (b *builder) prove(ctx context.Context) error {
 			if err := sameFile(ctx, first.database(), w.database()); err != nil {
 				return fmt.Errorf("prove %s: %w", w.target.Name, err)
 			}
+		}
+		if err := durable.SyncTree(w.dir); err != nil { // etcd would end this process if its own sync found that the disk has failed
+			return fmt.Errorf("write %s: %w", w.target.Name, err)
 		}
 		if err := verifyLog(w.dir); err != nil {
 			return fmt.Errorf("verify %s: %w", w.target.Name, err)
