@@ -10,6 +10,7 @@
 package backup
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +129,11 @@ func saveOnce(ctx context.Context, a *attempt, target *durable.File) (*Report, e
 		return nil, fmt.Errorf("%w: %w", ErrWrite, err)
 	}
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	report, err := a.stream(ctx, func(context.Context) io.Writer { return io.MultiWriter(marked{target}, sum) })
+	buffered := bufio.NewWriterSize(marked{target}, 256<<10) // the kernel needs much less time for fewer writes
+	report, err := a.stream(ctx, func(context.Context) io.Writer { return io.MultiWriter(buffered, sum) })
+	if err == nil {
+		err = buffered.Flush()
+	}
 	if err != nil {
 		return nil, err
 	}
