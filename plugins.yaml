@@ -28,7 +28,6 @@ plugins:
     args:
       - -c
       - 'KUBECONFIG="$KUBECONFIG" kubectl etcd tune --suggest --context "$CONTEXT" --color always 2>&1 | less -RS'
-  # It needs a client certificate, as etcd-tail does.
   etcd-top:
     shortCut: Shift-G
     description: etcd top

@@ -69,7 +69,7 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 	own.StringVar(&t.relayImage, "relay-image", t.ReleaseImage, "container `IMAGE` for --relay; without one, this program is copied to the nodes")
 	own.StringVar(&t.Program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
 	own.BoolVar(&t.helper, "helper", false, "read a node's certificate and key into memory, through a temporary pod")
-	own.StringVar(&t.HelperImage, "helper-image", "", "container `IMAGE` for --helper; it must contain cat (default one that the node already has)")
+	own.StringVar(&t.HelperImage, "helper-image", "", "container `IMAGE` for temporary pods: --helper needs cat, others nsenter too (default one that the node already has)")
 	own.DurationVar(&t.Timeout, "timeout", 5*time.Second, "maximum `TIME` to wait for a member's answer")
 	own.VisitAll(func(f *pflag.Flag) {
 		f.Annotations = map[string][]string{TargetGroup: {"true"}}

@@ -1,6 +1,7 @@
 package restorecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -212,6 +213,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if !o.hasSource() {
 		return o.list(ctx)
 	}
+	began := time.Now()
 	from, err := o.open(ctx)
 	if err != nil {
 		return err
@@ -239,16 +241,16 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	name := cmp.Or(from.Label, plan.Snapshot.Path)
 	if o.dryRun {
+		plan.Snapshot.Path = name
 		return o.printPlan(plan)
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
 	if err != nil {
 		return err
 	}
-	if from.Label != "" {
-		report.Plan.Snapshot.Path = from.Label
-	}
+	report.Plan.Snapshot.Path, report.Duration = name, time.Since(began) // reading the backup is most of the work
 	return o.printReport(report, found, from)
 }
 

@@ -129,6 +129,11 @@ func viewRestore(s *render.Screen, r restored) {
 	} else {
 		s.Say(2, s.State("not proven", render.Warn), render.Cell{Text: ": the result's hash was not compared with the snapshot's"})
 	}
+	var dirs []string
+	for _, b := range r.Built {
+		dirs = append(dirs, b.Dir)
+	}
+	views.Fact(s, "written", "%s", strings.Join(dirs, ", "))
 	viewWarnings(s, &r.Plan)
 	if len(r.InPlace.Args) > 0 {
 		s.Line()
