@@ -1,6 +1,7 @@
 package past
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -120,6 +121,8 @@ func (r *Records) Append(ctx context.Context, scratchDir string, next func() (se
 		r.closers = append(r.closers, r.changes.Close)
 	}
 	defer r.sort()
+	changes := bufio.NewWriterSize(r.changes, 128<<10)
+	defer func() { err = cmp.Or(err, changes.Flush()) }()
 	next = restore.LeaveRoom(next, cmp.Or(scratchDir, os.TempDir()))
 	for {
 		record, err := next()
@@ -141,8 +144,8 @@ func (r *Records) Append(ctx context.Context, scratchDir string, next func() (se
 			if err != nil {
 				return err
 			}
-			r.add(parsed, r.changes.Size(), len(event.Record))
-			if _, err := r.changes.Write(event.Record); err != nil {
+			r.add(parsed, r.changes.Size()+int64(changes.Buffered()), len(event.Record))
+			if _, err := changes.Write(event.Record); err != nil {
 				return err
 			}
 		}

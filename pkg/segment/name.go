@@ -2,8 +2,8 @@ package segment
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -23,14 +23,31 @@ func (n Name) String() string {
 	return fmt.Sprintf("seg-%s-%s-%s-%s.kseg", n.First, n.Last, n.Time.UTC().Format(TimeLayout), n.Writer)
 }
 
-var namePattern = regexp.MustCompile(`^seg-([0-9a-f]{16})-([0-9a-f]{16})-([0-9]{8}T[0-9]{6}\.[0-9]{3}Z)-([0-9a-f]{8})\.kseg$`)
+// nameShape has an x for each hexadecimal digit of a name, and a 9 for each decimal one. A regular expression would take a
+// tenth of the time of a search in a long archive.
+const nameShape = "seg-xxxxxxxxxxxxxxxx-xxxxxxxxxxxxxxxx-99999999T999999.999Z-xxxxxxxx.kseg"
+
+func hasNameShape(s string) bool {
+	fits := len(s) == len(nameShape)
+	for i := 0; fits && i < len(s); i++ {
+		switch c, digit := s[i], s[i] >= '0' && s[i] <= '9'; nameShape[i] {
+		case 'x':
+			fits = digit || c >= 'a' && c <= 'f'
+		case '9':
+			fits = digit
+		default:
+			fits = c == nameShape[i]
+		}
+	}
+	return fits
+}
 
 // ParseName parses exactly the names that String returns.
 func ParseName(s string) (Name, error) {
-	part := namePattern.FindStringSubmatch(s)
-	if part == nil {
+	if !hasNameShape(s) {
 		return Name{}, fmt.Errorf("parse %q: not a segment's name", s)
 	}
+	part := strings.Split(strings.TrimSuffix(s, ".kseg"), "-")
 	first, err1 := strconv.ParseInt(part[1], 16, 64)
 	last, err2 := strconv.ParseInt(part[2], 16, 64)
 	if err1 != nil || err2 != nil || first < 1 || last < first {

@@ -88,7 +88,7 @@ func newClient(roots *x509.CertPool, limit time.Duration) *http.Client {
 	// It speaks only HTTP/1.1. With HTTP/2, the next attempt would use the same stalled connection.
 	base := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
-		MaxIdleConnsPerHost: 32, IdleConnTimeout: 90 * time.Second, ExpectContinueTimeout: time.Second, DisableCompression: true,
+		MaxIdleConnsPerHost: aheadSmall, IdleConnTimeout: 90 * time.Second, ExpectContinueTimeout: time.Second, DisableCompression: true,
 	}
 	return &http.Client{Transport: storeOnly{&stall.Transport{Base: base, Limit: limit}}, CheckRedirect: keepsMethod}
 }

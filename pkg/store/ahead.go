@@ -7,12 +7,12 @@ import (
 
 // How many segments ReadAhead reads at once, and their maximum total size in bytes.
 const (
-	aheadSegments = 16
+	aheadSegments = 32
 	aheadBytes    = 64 << 20
 )
 
 // aheadSmall is how many documents or indexes are read at once.
-const aheadSmall = 32
+const aheadSmall = 64
 
 // ReadAhead yields the result of get for each segment, in order. It prefetches the following segments, because each one
 // is a round trip in an object store. It stops at the first error. drop receives the results that the caller no longer

@@ -58,7 +58,7 @@ func storedName(o *blob.ListObject) string {
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
 	if b.dir != "" {
 		all, err := await(ctx, b.share, 0, func(progress func()) (all []*blob.ListObject, _ error) {
-			err := b.listFolder(folder, func(o *blob.ListObject) { all = append(all, o); progress() })
+			err := b.listFolder(ctx, folder, func(o *blob.ListObject) { all = append(all, o); progress() })
 			return all, err
 		})
 		for _, o := range all {
@@ -90,9 +90,9 @@ func (b *Bucket) isListed(ctx context.Context, key string) (listed bool, err err
 //
 // A folder that can't be read is listed, so that reading it fails. At the top it may belong to something else, and is
 // an error only if there is no other folder.
-func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
+func (b *Bucket) listFolder(ctx context.Context, folder string, each func(*blob.ListObject)) error {
 	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
-	entries, err := os.ReadDir(dir)
+	names, err := sortedNames(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = b.checkFolder()
 	}
@@ -101,11 +101,7 @@ func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
 	}
 	var denied error
 	found := false
-	for _, entry := range entries {
-		info, err := entry.Info()
-		if errors.Is(err, fs.ErrNotExist) { // renamed or pruned just now
-			continue
-		}
+	for entry, err := range statAll(ctx, dir, names) {
 		if err != nil {
 			return fmt.Errorf("list the archive: %w", err)
 		}
@@ -119,7 +115,7 @@ func (b *Bucket) listFolder(folder string, each func(*blob.ListObject)) error {
 			}
 			found = true
 		}
-		each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: info.Size(), ModTime: info.ModTime()})
+		each(&blob.ListObject{Key: folder + entry.Name(), IsDir: entry.IsDir(), Size: entry.Size(), ModTime: entry.ModTime()})
 	}
 	if found {
 		return nil
