@@ -29,7 +29,7 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 	}
 	bounded, cancel := context.WithTimeout(ctx, APITimeout)
 	defer cancel()
-	node, err := k.Client.CoreV1().Nodes().Get(bounded, pod.Node, metav1.GetOptions{})
+	node, err := k.Client.CoreV1().Nodes().Get(bounded, pod.Node, metav1.GetOptions{ResourceVersion: "0"})
 	if err != nil {
 		return nil, apiError(ctx, k.Host, err)
 	}
@@ -39,8 +39,8 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 	return s, nil
 }
 
-// copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The shell's pod takes seconds to
-// end, so the caller goes on, and calls gone to wait for that.
+// copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The caller goes on while the
+// shell's pod is deleted, and calls gone to wait for that.
 func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program) (gone func() error, err error) {
 	shell, err := k.Shell(ctx, pod, image)
 	if err != nil {

@@ -59,7 +59,7 @@ type Source struct {
 // reason.
 func Collect(ctx context.Context, s Sources) *Facts {
 	facts := &Facts{At: s.Now(), Sample: s.Sample, Deep: s.Deep, WithoutKubernetes: s.WithoutKubernetes}
-	members := make([]Member, len(s.Members))
+	began, members := time.Now(), make([]Member, len(s.Members))
 	var asked sync.WaitGroup
 	for i, source := range s.Members {
 		asked.Go(func() { members[i] = askMember(ctx, source, s.Timeout, cmp.Or(s.ReadTime, s.Timeout)) })
@@ -70,7 +70,7 @@ func Collect(ctx context.Context, s Sources) *Facts {
 		asked.Go(func() { facts.Kubernetes = s.Kubernetes(ctx) })
 	}
 	asked.Wait()
-	s.measureAgain(ctx, members, facts)
+	s.measureAgain(ctx, began, members, facts)
 	facts.Members = arrange(facts.Overview, s.Members, members)
 	if s.Deep {
 		hashAll(ctx, s, facts)

@@ -10,7 +10,7 @@ import (
 
 // measureAgain reads the metrics again, Sample after the first time. In that case, or if the members'
 // answers were unsteady, it also repeats the status requests.
-func (s Sources) measureAgain(ctx context.Context, members []Member, facts *Facts) {
+func (s Sources) measureAgain(ctx context.Context, began time.Time, members []Member, facts *Facts) {
 	var asked sync.WaitGroup
 	for i := range members {
 		members[i].Before = Unknown[*etcd.Metrics](lookedOnce)
@@ -20,7 +20,7 @@ func (s Sources) measureAgain(ctx context.Context, members []Member, facts *Fact
 	}
 	if s.Sample > 0 {
 		for i := range members {
-			asked.Go(func() { s.sample(ctx, s.Members[i], &members[i]) })
+			asked.Go(func() { s.sample(ctx, began, s.Members[i], &members[i]) })
 		}
 		if s.Kubernetes != nil && facts.Kubernetes != nil {
 			asked.Go(func() { s.sampleKubernetes(ctx, facts.Kubernetes) })
@@ -34,10 +34,11 @@ func (s Sources) measureAgain(ctx context.Context, members []Member, facts *Fact
 	asked.Wait()
 }
 
-// sample keeps the first metrics in m.Before, and reads new ones when Sample has passed.
-func (s Sources) sample(ctx context.Context, source Source, m *Member) {
+// sample keeps the first metrics in m.Before, and reads new ones when Sample has passed. It counts from when the first
+// request began, because the second takes as long to reach a distant member.
+func (s Sources) sample(ctx context.Context, began time.Time, source Source, m *Member) {
 	m.Before = m.Now
-	if !m.Now.Known() || !etcd.Sleep(ctx, time.Until(m.Now.Value.At.Add(s.Sample))) {
+	if !m.Now.Known() || !etcd.Sleep(ctx, max(time.Until(began.Add(s.Sample)), time.Until(m.Now.Value.At.Add(s.Sample/2)))) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)

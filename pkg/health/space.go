@@ -180,7 +180,7 @@ func judgeGrowth(f *Facts, limits Limits, o *outcome) {
 	grown := read(f.Members, o, f.growth)
 	for _, m := range grown {
 		if m.Value.bytes > 0 && m.Value.bytes >= limits.at("db-growth-least") {
-			judgeGrowing(m, limits, o)
+			judgeGrowing(m, f.Sample, limits, o)
 		}
 	}
 	if len(grown) > 0 {
@@ -211,7 +211,7 @@ func (f *Facts) growth(m Member) Fact[growth] {
 
 // judgeGrowing judges a database that has grown. In a short sample, that is only Info, because the next
 // compaction may free the space again.
-func judgeGrowing(m reading[growth], limits Limits, o *outcome) {
+func judgeGrowing(m reading[growth], sample time.Duration, limits Limits, o *outcome) {
 	g := m.Value
 	text := fmt.Sprintf("%s grew by %s in %s", m.Name(), etcd.Size(g.bytes), g.apart.Round(time.Second))
 	full := g.left / g.bytes * g.apart.Seconds()
@@ -220,7 +220,7 @@ func judgeGrowing(m reading[growth], limits Limits, o *outcome) {
 		return
 	}
 	text += fmt.Sprintf(": if that goes on, its quota is full in %s", time.Duration(full*float64(time.Second)).Round(time.Minute))
-	if g.apart < limits.seconds("db-growth-sample") {
+	if max(g.apart, sample) < limits.seconds("db-growth-sample") { // the second answer may have come sooner
 		o.info("%s", text)
 		o.fix("measure for longer: %s", command.New(command.Cluster, "health", "--check", "H22", "--sample", limits.seconds("db-growth-sample").String()))
 		return

@@ -80,8 +80,8 @@ func (b *archiveBench) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(os.Stdout, "restore of %d keys and %d events: %s (%s of CPU, %.0f MB of anonymous memory at most); a client's replay of the events alone: %s, %.1f times as long (with the base made ready besides: %s)\n",
-		b.keys, b.events, ours.Round(time.Millisecond), usage.Round(time.Millisecond), memory, replayed.Round(time.Millisecond), float64(replayed)/float64(ours), base.Round(time.Millisecond))
+	_, err = fmt.Fprintf(os.Stdout, "restore of %d keys and %d events: %s (%s of CPU, %.0f MB of anonymous memory at most); a client's replay: %s for the events and %s for the base, %.1f times as long\n",
+		b.keys, b.events, ours.Round(time.Millisecond), usage.Round(time.Millisecond), memory, replayed.Round(time.Millisecond), base.Round(time.Millisecond), float64(replayed+base)/float64(ours))
 	return err
 }
 
