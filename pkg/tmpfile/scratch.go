@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 )
 
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
@@ -19,8 +18,6 @@ type Scratch struct {
 	block cipher.Block
 	out   cipher.Stream
 	size  int64
-
-	sealed []byte // of the last Write
 }
 
 // NewScratch creates a Scratch in dir, or in the system's directory for temporary files if dir is empty.
@@ -48,9 +45,9 @@ func counterAt(block cipher.Block, n int64) cipher.Stream {
 
 // Write implements [io.Writer].
 func (s *Scratch) Write(p []byte) (int, error) {
-	s.sealed = slices.Grow(s.sealed[:0], len(p))[:len(p)]
-	s.out.XORKeyStream(s.sealed, p)
-	n, err := s.file.Write(s.sealed)
+	sealed := make([]byte, len(p))
+	s.out.XORKeyStream(sealed, p)
+	n, err := s.file.Write(sealed)
 	s.size += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write scratch file: %w", err)
