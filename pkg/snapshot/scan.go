@@ -25,9 +25,9 @@ type scan struct {
 
 	settled        [256][]uint64 // hashes of the keys, in parts that are quick to grow and to sort
 	settledRecords uint64
+	settledKeys    int64 // that are alive
 
 	all        selection
-	keys       int64
 	used       bitmap      // pages
 	hash       hash.Hash32 // like etcdutl's, over every bucket's name, keys and values
 	hashKV     kvHasher
@@ -47,18 +47,13 @@ func (d *Database) scan(ctx context.Context, revision, compact int64, later Late
 	return d.scanWith(ctx, 0, revision, compact, later)
 }
 
-func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compact int64, later Later) (*scan, error) {
+func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compact int64, later Later) (_ *scan, err error) {
 	s := &scan{settledBefore: settledBefore, recent: newLiveSet(revision), deleted: map[keyID]struct{}{}, hash: crc32.New(castagnoli), last: d.CompactRevision}
-	recent := bounds{lo: segment.AppendBackendKey(nil, segment.Revision(settledBefore), 0, false)}
-	d.file.claimed = newBitmap(d.file.meta.high)
-	err := d.file.walk(ctx, d.buckets[keyBucket], recent, s.preview)
-	if d.file.claimed = nil; err != nil {
-		return nil, fmt.Errorf("read bucket %q: %w", keyBucket, err)
+	if compact >= 0 {
+		if err := d.preview(ctx, s, later); err != nil {
+			return nil, err
+		}
 	}
-	if err := later.each(s.preview); err != nil {
-		return nil, err
-	}
-	s.recentKept, s.keys = s.recent.selection(), s.recent.keys()
 	s.hashKV = newKVHasher(revision, compact, settledBefore > 0 || s.recentKept.count > 0)
 	s.used, err = d.walkAll(ctx, func(name string) func(entry) error {
 		s.hash.Write([]byte(name))
@@ -75,6 +70,19 @@ func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compac
 		return nil, err
 	}
 	return s, later.each(s.record)
+}
+
+// preview reads the recent records in advance.
+func (d *Database) preview(ctx context.Context, s *scan, later Later) error {
+	d.file.claimed = newBitmap(d.file.meta.high)
+	defer func() { d.file.claimed = nil }()
+	recent := bounds{lo: segment.AppendBackendKey(nil, segment.Revision(s.settledBefore), 0, false)}
+	if err := d.file.walk(ctx, d.buckets[keyBucket], recent, s.preview); err != nil {
+		return fmt.Errorf("read bucket %q: %w", keyBucket, err)
+	}
+	err := later.each(s.preview)
+	s.recentKept = s.recent.selection()
+	return err
 }
 
 func (l Later) each(fn func(entry) error) error {
@@ -104,10 +112,15 @@ func (s *scan) record(e entry) error {
 		return err
 	}
 	var kept bool
-	if r.Revision < s.settledBefore {
+	switch {
+	case s.hashKV.compact < 0: // without a compaction every record counts, so none was read in advance
+		s.recent.see(r)
+	case r.Revision < s.settledBefore:
 		kept = s.settle(r)
-	} else if kept, err = s.recentKept.has(s.all.records - s.settledRecords); err != nil {
-		return err
+	default:
+		if kept, err = s.recentKept.has(s.all.records - s.settledRecords); err != nil {
+			return err
+		}
 	}
 	s.all.add(kept)
 	s.hashKV.add(r, e, kept)
@@ -129,7 +142,7 @@ func (s *scan) settle(r Record) (live bool) {
 	_, changed := s.recent.live[id]
 	_, deleted := s.deleted[id]
 	if live = !r.Tombstone && !changed && !deleted; live && len(r.Key) > 0 {
-		s.keys++
+		s.settledKeys++
 	}
 	return live
 }
@@ -145,7 +158,7 @@ func (s *scan) guessedRight() bool {
 func (d *Database) contents(s *scan) etcd.Contents {
 	return etcd.Contents{
 		Revision: s.hashKV.at, CompactRevision: s.hashKV.compact,
-		Keys: s.keys, Records: int64(s.all.records),
+		Keys: s.settledKeys + s.recent.keys(), Records: int64(s.all.records),
 		Hash: s.hash.Sum32(), HashKV: s.hashKV.sum, StorageVersion: string(d.meta[storageVersionKey]),
 		Kubernetes: s.kubernetes, Partial: s.kubernetes && !s.namespaces,
 	}

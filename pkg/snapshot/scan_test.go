@@ -114,8 +114,8 @@ func TestCompactedDatabaseIsReadOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found.keys != 2000 || len(found.recent.live) != 20 || from.bytes > len(data)*11/10 || from.calls > 200 {
-		t.Errorf("%d keys, %d in the map; %d reads of %d bytes, for a file of %d", found.keys, len(found.recent.live), from.calls, from.bytes, len(data))
+	if d.contents(found).Keys != 2000 || len(found.recent.live) != 20 || from.bytes > len(data)*11/10 || from.calls > 200 {
+		t.Errorf("%d keys, %d in the map; %d reads of %d bytes, for a file of %d", d.contents(found).Keys, len(found.recent.live), from.calls, from.bytes, len(data))
 	}
 }
 

@@ -4,16 +4,16 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -61,21 +61,21 @@ func (b *archiveBench) sizes(ctx context.Context) error {
 	return err
 }
 
-// restore compares our restore, in a separate process, with a client that replays the events.
+// restore compares the median of three restores, in a separate process, with a client that replays the events.
 func (b *archiveBench) restore(ctx context.Context) error {
-	out := filepath.Join(b.dir, "out.db")
-	c := exec.CommandContext(ctx, b.plugin, "export", "--archive", b.archive, "--identity", b.keyFile(), "--latest", "-f", out, "-o", "json")
-	c.Stderr = io.Discard
-	began := time.Now()
-	if err := c.Start(); err != nil {
-		return err
+	out, runs := filepath.Join(b.dir, "out"), make([]timing, 3)
+	export := one("export", b.plugin, "export", "--archive", b.archive, "--identity", b.keyFile(), "--latest", "-f", filepath.Join(out, "snapshot.db"))
+	for i := range runs {
+		err := empty(out)
+		if err == nil {
+			runs[i], err = export.time(ctx, out)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	peak := watchMemory(c.Process.Pid)
-	if err := c.Wait(); err != nil {
-		return fmt.Errorf("export: %w", err)
-	}
-	ours, memory := time.Since(began), peak()
-	usage := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	slices.SortFunc(runs, func(a, b timing) int { return cmp.Compare(a.wall, b.wall) })
+	ours, usage, memory := runs[1].wall, runs[1].cpu, runs[1].memory
 	replayed, base, err := b.replay(ctx)
 	if err != nil {
 		return err
