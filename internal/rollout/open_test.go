@@ -5,21 +5,35 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net/http"
+	"net/url"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
+	forbidden := &apierrors.StatusError{ErrStatus: metav1.Status{Code: http.StatusForbidden}}
 	for _, c := range []struct {
 		failure, want error
 		lasts         time.Duration
 	}{
 		{tunnel.ErrUnreachable, nil, time.Minute},
 		{tunnel.ErrUnreachable, tunnel.ErrUnreachable, time.Hour},
+		{tunnel.ErrDropped, nil, time.Minute},
+		{context.DeadlineExceeded, nil, time.Minute},
+		{&url.Error{Op: "Post", Err: errors.New("stream error: stream ID 33; INTERNAL_ERROR; received from peer")}, nil, time.Minute},
+		{apierrors.NewServiceUnavailable("not ready"), nil, time.Minute},
+		{apierrors.NewTooManyRequests("storage is (re)initializing", 1), nil, time.Minute},
+		{relay.ErrLate, nil, time.Minute},
+		{forbidden, forbidden, time.Minute},
 		{fs.ErrPermission, fs.ErrPermission, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -67,9 +70,7 @@ func Open(ctx context.Context, shells map[string]nodeprogram.Shell, program *nod
 func (r *Rollout) install(ctx context.Context, n *Node, program *nodeprogram.Program, shell nodeprogram.Shell) error {
 	for began, said := time.Now(), false; ; etcd.Sleep(ctx, r.every) {
 		err := program.Copy(ctx, shell, func() {})
-		passing := errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded) ||
-			apierrors.IsInternalError(err) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
-		if !passing || ctx.Err() != nil || time.Since(began) > patience {
+		if !mayPass(err) || ctx.Err() != nil || time.Since(began) > patience {
 			return err
 		}
 		if !said {
@@ -77,6 +78,15 @@ func (r *Rollout) install(ctx context.Context, n *Node, program *nodeprogram.Pro
 			said = true
 		}
 	}
+}
+
+// mayPass reports whether an error is one of those that an API server causes while its etcd is away.
+func mayPass(err error) bool {
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
+		return status.ErrStatus.Code >= http.StatusInternalServerError || status.ErrStatus.Code == http.StatusTooManyRequests
+	}
+	return errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, tunnel.ErrDropped) || errors.As(err, new(net.Error)) ||
+		errors.Is(err, relay.ErrLate) // the kubelet can't report the pod
 }
 
 func (r *Rollout) sayUnreached(n *Node, until time.Time) {

@@ -75,7 +75,7 @@ func (h *helper) run(ctx context.Context) (files *Files, err error) {
 }
 
 func (h *helper) start(ctx context.Context, i *instance) (err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", errLate, startLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
 	defer func() { err = h.undo(ctx, i, err) }()
 	if err := h.create(ctx, i, idlePod(i.name, helperName, h.options.Place, h.options.Image, h.options.Pull, helperLife)); err != nil {

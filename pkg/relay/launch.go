@@ -17,7 +17,7 @@ func LogLine(pin Pin) string { return podName + " key " + pin.String() }
 
 // launch starts a pod and waits until its relay is ready. On an error it deletes the pod.
 func (r *Relay) launch(ctx context.Context) (_ *instance, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", errLate, startLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
 	place := r.options.Place
 	i := newInstance(podName, place)

@@ -94,8 +94,8 @@ func (k podClient) undo(ctx context.Context, i *instance, err error) error {
 	return err
 }
 
-// errLate is the reason if a pod does not start in time.
-var errLate = errors.New("it does not run")
+// ErrLate is the reason if a pod does not start in time.
+var ErrLate = errors.New("it does not run")
 
 // get reads the pod. It returns ErrForeign if that is another pod with the same name. If its
 // UID is not known, because no answer to its creation arrived, the random name is enough.

@@ -17,6 +17,15 @@ const ShellName = "kubectl-etcd-recover"
 // shellLife is the time after which the kubelet stops a shell's pod, even if its caller has died.
 const shellLife = time.Hour
 
+// ErrNoShell is ErrNotStarted for the pod of a Shell.
+var ErrNoShell error = noShellError{}
+
+type noShellError struct{}
+
+func (noShellError) Error() string { return "the temporary pod did not start" }
+
+func (noShellError) Unwrap() error { return ErrNotStarted }
+
 // Shell runs scripts as root on a node, through a privileged pod. It starts a pod when it needs one, and another one if
 // that is gone, as it is after a restore. It is not safe for concurrent use.
 type Shell struct {
@@ -36,14 +45,14 @@ type Shell struct {
 func (s *Shell) Run(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
 	i, err := s.start(ctx)
 	if err != nil {
-		return fmt.Errorf("%w on %s: %w", ErrNotStarted, s.Node, err)
+		return fmt.Errorf("%w on %s: %w", ErrNoShell, s.Node, err)
 	}
 	return s.Exec(ctx, i.name, []string{"nsenter", "-t", "1", "-m", "-u", "-i", "--", "/bin/sh", "-c", script}, stdin, stdout)
 }
 
 // start returns a running pod.
 func (s *Shell) start(ctx context.Context) (*instance, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", errLate, startLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
 	k := newPodClient(s.Client, s.Logger)
 	if len(s.pods) > 0 {
