@@ -63,7 +63,7 @@ var sentinels = map[string]error{
 	"recover.ErrNoOldData": recover.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrNoKeys": registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,
 	"relay.ErrForeign": relay.ErrForeign, "relay.ErrTarget": relay.ErrTarget, "relay.ErrMember": relay.ErrMember,
-	"relay.ErrNotStarted": relay.ErrNotStarted, "relay.ErrClosed": relay.ErrClosed,
+	"relay.ErrNotStarted": relay.ErrNotStarted, "relay.ErrClosed": relay.ErrClosed, "relay.ErrLate": relay.ErrLate,
 	"restore.ErrExists":   restore.ErrExists,
 	"restore.ErrNoMember": restore.ErrNoMember, "restore.ErrMembers": restore.ErrMembers, "restore.ErrNoSpace": restore.ErrNoSpace,
 	"restore.ErrHash": restore.ErrHash, "restore.ErrRunning": restore.ErrRunning, "restore.ErrNoLog": restore.ErrNoLog,
@@ -108,6 +108,7 @@ var within = map[string]bool{
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"recovery.ErrGivenUp":   true, // recover adds its own hint
 	"source.ErrNoSigner":    true, // so does index
+	"relay.ErrLate":         true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":   true, // looked for elsewhere
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun
@@ -145,6 +146,15 @@ func TestEverySentinelHasAHint(t *testing.T) {
 				t.Errorf("%s has an empty hint", name)
 			}
 		}
+	}
+}
+
+// A privileged pod is no relay, so --helper can't replace it.
+func TestHintForAPrivilegedPod(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	hints := strings.Join(s.Explain(relay.ErrNoShell, "kubectl etcd tune").Hints, "\n")
+	if !strings.Contains(hints, "kubectl get events") || strings.Contains(hints, "--helper") {
+		t.Errorf("the hints are %q", hints)
 	}
 }
 
