@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// Checks divide by the sample, so the way to a distant member must not be added to it.
+// The way to a distant member is not added to the sample.
 func TestSampleOfADistantMember(t *testing.T) {
 	t.Parallel()
 	const second = time.Second

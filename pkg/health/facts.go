@@ -47,7 +47,7 @@ type Member struct {
 	// the first answers were unsteady. It is empty if the member did not answer.
 	Statuses []etcd.Status
 	List     Fact[[]etcd.Member] // this member's own member list
-	// Before and Now are its metrics, read Sample apart. Without a sample there is only
+	// Before and Now are its metrics, requested Sample apart. Without a sample there is only
 	// Now.
 	Before, Now Fact[*etcd.Metrics]
 	Vars        Fact[etcd.Vars]

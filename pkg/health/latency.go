@@ -172,7 +172,7 @@ func judgeApplying(f *Facts, limits Limits, o *outcome) {
 		}
 		text := fmt.Sprintf("%s: %.0f requests took 100ms or more to apply in the last %s", m.Name(), slow, f.Sample)
 		switch {
-		case slow >= limits.at("slow-applies")*f.Sample.Seconds():
+		case m.perSecond(slow) >= limits.at("slow-applies"):
 			o.warn("%s", text)
 		case slow > 0: // a single large list can cause this
 			o.info("%s", text)

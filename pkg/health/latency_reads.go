@@ -132,7 +132,7 @@ func judgeWatches(f *Facts, limits Limits, o *outcome) {
 		}
 		watchers, _ := m.now.Value("etcd_debugging_mvcc_watcher_total")
 		events, _ := m.growth("etcd_debugging_mvcc_events_total")
-		o.shows("%s: %.0f watchers, %.1f events a second", m.Name(), watchers, events/f.Sample.Seconds())
+		o.shows("%s: %.0f watchers, %.1f events a second", m.Name(), watchers, m.perSecond(events))
 		// A watcher that starts at an old revision counts as slow until it has caught up, so a single
 		// measurement is not enough.
 		slowBefore, _ := m.before.Value(slowWatchers)

@@ -16,7 +16,12 @@ const enough = 100
 type pages struct {
 	before *etcd.Metrics // nil if they were read only once
 	now    *etcd.Metrics
-	sample time.Duration // the time between them
+	sample time.Duration // the time between the requests for them
+}
+
+// perSecond returns a growth as a rate, by the time between the two answers.
+func (l pages) perSecond(grown float64) float64 {
+	return grown / cmp.Or(l.now.At.Sub(l.before.At), l.sample).Seconds()
 }
 
 // metered is a member with its metrics.
