@@ -58,7 +58,7 @@ func storedName(o *blob.ListObject) string {
 func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListObject)) error {
 	if b.dir != "" {
 		all, err := await(ctx, b.share, 0, func(progress func()) (all []*blob.ListObject, _ error) {
-			err := b.listFolder(ctx, folder, func(o *blob.ListObject) { all = append(all, o); progress() })
+			err := b.listFolder(ctx, folder, progress, func(o *blob.ListObject) { all = append(all, o); progress() })
 			return all, err
 		})
 		for _, o := range all {
@@ -90,7 +90,7 @@ func (b *Bucket) isListed(ctx context.Context, key string) (listed bool, err err
 //
 // A folder that can't be read is listed, so that reading it fails. At the top it may belong to something else, and is
 // an error only if there is no other folder.
-func (b *Bucket) listFolder(ctx context.Context, folder string, each func(*blob.ListObject)) error {
+func (b *Bucket) listFolder(ctx context.Context, folder string, progress func(), each func(*blob.ListObject)) error {
 	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
 	names, err := sortedNames(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -101,7 +101,7 @@ func (b *Bucket) listFolder(ctx context.Context, folder string, each func(*blob.
 	}
 	var denied error
 	found := false
-	for entry, err := range statAll(ctx, dir, names) {
+	for entry, err := range statAll(ctx, dir, names, progress) {
 		if err != nil {
 			return fmt.Errorf("list the archive: %w", err)
 		}

@@ -22,11 +22,12 @@ func sortedNames(dir string) ([]string, error) {
 
 // statAll describes files of a folder, in order, without those that are gone. It asks for several at once: two weeks have
 // over 100,000, and on a network share each may be a round trip.
-func statAll(ctx context.Context, dir string, names []string) iter.Seq2[fs.FileInfo, error] {
+func statAll(ctx context.Context, dir string, names []string, progress func()) iter.Seq2[fs.FileInfo, error] {
 	const perBatch, atOnce = 64, 8
 	stat := func(_ context.Context, batch []string) ([]fs.FileInfo, error) {
 		infos := make([]fs.FileInfo, 0, len(batch))
 		for _, name := range batch {
+			progress()
 			if info, err := os.Lstat(dir + string(os.PathSeparator) + name); err == nil {
 				infos = append(infos, info)
 			} else if !errors.Is(err, fs.ErrNotExist) { // or else it was renamed or pruned just now

@@ -12,7 +12,7 @@ const (
 	// shareLimit is how long a folder may make no progress. The kernel repeats requests to a share by itself, and with
 	// a hard mount it does so forever.
 	shareLimit = 3 * stallLimit
-	// maxStuck limits the calls that wait for a silent share, because each of them keeps a thread.
+	// maxStuck limits the calls that wait for a silent share, because each of them keeps a thread, and a listing a few.
 	maxStuck = 64
 )
 
