@@ -160,7 +160,7 @@ var PlainRules = rules{
 	is(etcd.ErrPermission, "log in as an etcd user with the role root: %s", rerun.Set("--etcd-user", rerun.User)),
 	is(tunnel.ErrRefused, "check whether etcd's pod runs: kubectl get pods -A -o wide | grep etcd"),
 	is(tunnel.ErrDropped, "run this again: %s", SameAgain),
-	is(relay.ErrNoShell, "see what failed: kubectl get events -n kube-system --field-selector type=Warning; then run this again: %s", SameAgain),
+	is(relay.ErrNoShell, "see what failed: kubectl get events -n kube-system --field-selector type=Warning; if it is the image, choose another: %s", rerun.Set("--helper-image", rerun.Image)),
 	is(relay.ErrNotStarted, "see what failed: kubectl get events -n kube-system --field-selector type=Warning; or use --helper instead of --relay: %s", useHelper),
 	is(relay.ErrForeign, "nothing was sent to that pod; use --helper instead of --relay: %s", useHelper),
 	is(relay.ErrMember, "check whether etcd's pod runs: kubectl get pods -A -o wide | grep etcd; if it does, try without the relay: %s", useHelper),

@@ -153,7 +153,7 @@ func TestEverySentinelHasAHint(t *testing.T) {
 func TestHintForAPrivilegedPod(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
 	hints := strings.Join(s.Explain(relay.ErrNoShell, "kubectl etcd tune").Hints, "\n")
-	if !strings.Contains(hints, "kubectl get events") || strings.Contains(hints, "--helper") {
+	if !strings.Contains(hints, "--helper-image IMAGE") || strings.Contains(hints, "--relay") {
 		t.Errorf("the hints are %q", hints)
 	}
 }
