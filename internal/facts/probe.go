@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// fewConnects is enough for a p50, and is all that a distant pair gets in each direction; manyConnects
+	// fewConnects is enough for a p50, and is all that a distant pair gets; manyConnects
 	// is enough for a p99 too.
-	fewConnects, manyConnects = 30, 100
-	// connectsLimit is the time limit per pair: at 100 ms, 30 connections take 1.5 s, and a
+	fewConnects, manyConnects = 40, 100
+	// connectsLimit is the time limit per pair: at 100 ms, 40 connections take 2 s, and a
 	// lost attempt adds 1 s.
 	connectsLimit = 30 * time.Second
 	// soon is the time within which fewConnects must finish for manyConnects to be run.
@@ -61,7 +61,7 @@ func connectsTo(ctx context.Context, member *connect.Member, addresses []string)
 			continue
 		}
 		if time.Since(began) < soon {
-			more, err := inTwoHalves(ctx, member, address, manyConnects-fewConnects)
+			more, err := member.Connects(ctx, address, manyConnects-fewConnects)
 			if err == nil {
 				took = append(took, more...)
 			}
