@@ -4,29 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
@@ -148,70 +140,7 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	case len(o.ssh) > 0:
 		return cli.AgainWithout(cli.Usagef("--ssh and --on-node can't be combined: leave out --on-node"), "--on-node")
 	}
-	node, journal, err := recover.Here()
-	if err != nil {
-		return ownersWay(err)
-	}
-	if o.Back && journal == nil {
-		o.Noticef("there is nothing to undo: this node has taken part in no recovery")
-		return nil
-	}
-	if !journal.UnderWay() { // otherwise the other nodes wait for this one
-		if err := recovery.ExamineNode(ctx, node, o.request(), o.overruled); err != nil {
-			return ownersWay(err, cli.OverrideHint)
-		}
-	}
-	o.Node = node
-	o.source.outDir = filepath.Join(o.Node.DataDir, "restored") // only temporary files, on this disk
-	switch {
-	case o.dryRun:
-		return o.check(ctx)
-	case o.Snapshot != "" || !o.source.hasSource():
-	case journal.UnderWay():
-		o.Noticef("%s", command.Textf("this node goes on with its recovery to revision %d; to choose another state, give up first: %s",
-			journal.State.Plan.Revision, command.New(command.Nothing, "recover", "undo", "--on-node")))
-	default:
-		if err := o.fetch(ctx, o.Node.SnapshotPath()); err != nil {
-			return err
-		}
-	}
-	if question := recovery.QuestionOnNode(journal, o.Options); question != recovery.NoQuestion {
-		if err = o.review(ctx); err == nil {
-			err = o.Agreed(ctx, o.questionText(question), o.yes)
-		}
-		if err != nil {
-			if o.Snapshot == o.Node.SnapshotPath() && !journal.UnderWay() {
-				err = errors.Join(err, os.Remove(o.Snapshot))
-			}
-			return err
-		}
-	}
-	o.Notice = func(text command.Text) { o.Noticef("%s", text) }
-	proof, err := o.work(ctx, o.Options)
-	if err != nil || proof == nil {
-		return ownersWay(err, cli.OverrideHint)
-	}
-	return o.printProof(proof)
-}
-
-// work does this node's part. The node that had the data then tests the control plane: a test from
-// one node is enough.
-func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *recover.Proof, err error) {
-	options.Etcd = o.connectOwn
-	if err := recover.Run(ctx, options); err != nil {
-		return nil, err
-	}
-	journal, err := recover.ReadJournal(recover.Kubernetes)
-	if err != nil || journal == nil || journal.State.Phase != recover.Done || journal.State.Plan.From != options.Node.Member {
-		return nil, err
-	}
-	options.Notice(command.Textf("testing the control plane"))
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.Log})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	return journal.Prove(ctx, c.Sources())
+	return o.recoverHere(ctx)
 }
 
 // ownersWay adds to an error the restore procedure of the tool that manages this
@@ -228,39 +157,6 @@ func ownersWay(err error, more ...command.Text) error {
 	return err
 }
 
-func (o *recoverOptions) check(ctx context.Context) (err error) {
-	o.Noticef("this node runs the member %s, with its data in %s", o.Node.Member, o.Node.DataDir)
-	if !o.source.hasSource() {
-		return nil
-	}
-	o.source.dryRun = true
-	from, err := o.source.open(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, from.Close()) }()
-	if from.File == nil {
-		return o.source.printArchivePlan(from)
-	}
-	o.warnOf(from.File.Warnings)
-	o.Noticef("the backup is intact, up to revision %d", from.File.Contents.Revision)
-	if o.Snapshot == "" { // the review needs a plain file; this one has no name, and is beside etcd's own data
-		plain, err := tmpfile.Create(restore.WorkDir(o.Node.DataDir))
-		if err != nil {
-			return err
-		}
-		defer tmpfile.Close(plain) //nolint:errcheck // a temporary file
-		if err := o.Node.CheckFree(from.File.Size); err != nil {
-			return fmt.Errorf("%w: %w", recover.ErrRefused, err)
-		}
-		if err := from.File.Copy(ctx, plain); err != nil {
-			return err
-		}
-		o.Snapshot = fmt.Sprintf("/proc/self/fd/%d", plain.Fd())
-	}
-	return o.review(ctx)
-}
-
 // warnOf prints what is wrong with a backup that can still be restored.
 func (o *recoverOptions) warnOf(warnings []string) {
 	for _, warning := range warnings {
@@ -271,63 +167,8 @@ func (o *recoverOptions) warnOf(warnings []string) {
 	}
 }
 
-// review warns about what this node's snapshot contains, or refuses it.
-func (o *recoverOptions) review(ctx context.Context) error {
-	if o.Snapshot == "" {
-		return nil
-	}
-	review, err := o.Node.Review(ctx, o.Snapshot)
-	if err != nil {
-		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
-	}
-	o.warnOf(review.Warnings)
-	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
-	for _, warning := range recovery.WarningsOnNode(left.Revision, review) {
-		o.warn(warning, review)
-	}
-	screen := o.PlanScreen()
-	viewReview(screen, review, o.HintFlags)
-	return errors.Join(screen.Flush(), o.refuseOwner(review.Owner))
-}
-
 func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
 	return ownersWay(recovery.CheckOwner(owner, o.OverrideOwner), cli.OverrideHint)
-}
-
-// fetch writes the state to restore into a snapshot file, and shows which changes
-// the restore undoes.
-func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	from, err := o.source.open(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, from.Close()) }()
-	o.warnOf(from.File.Warnings)
-	if err := o.Node.CheckFree(from.File.Size); err != nil {
-		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
-	}
-	file, err := durable.Create(path, true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if err := from.File.Copy(ctx, file); err != nil {
-		return err
-	}
-	if err := file.Commit(); err != nil {
-		return err
-	}
-	o.Snapshot, o.Highest = path, from.Highest()
-	if from.Plan == nil {
-		return nil
-	}
-	screen := o.PlanScreen()
-	viewMoment(screen, from.Plan, o.source.now())
-	viewLoss(screen, from.Loss, from.Plan.Revision, from.Plan.Newest)
-	return screen.Flush()
 }
 
 // printProof shows what works after the recovery.
@@ -367,18 +208,6 @@ func (o *recoverOptions) withLost(text string) string {
 		text += " The nodes of " + strings.Join(o.Lost, ", ") + " must be switched off, and stay so."
 	}
 	return text + " Continue?"
-}
-
-// connectOwn connects to this node's own member, with the node's certificates.
-func (o *recoverOptions) connectOwn(ctx context.Context) (*clientv3.Client, func() error, error) {
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.Log})
-	if err != nil {
-		return nil, nil, err
-	}
-	if own := c.Members[0]; own.Err != nil {
-		return nil, nil, errors.Join(own.Err, c.Close())
-	}
-	return c.Members[0].Client.Raw(), c.Close, nil
 }
 
 // newRecoverUndoCommand builds the command that goes back to the old data.
