@@ -2,6 +2,8 @@ package rollout
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"io/fs"
@@ -21,6 +23,7 @@ import (
 
 func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 	forbidden := &apierrors.StatusError{ErrStatus: metav1.Status{Code: http.StatusForbidden}}
+	untrusted := &url.Error{Op: "Post", Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}}
 	for _, c := range []struct {
 		failure, want error
 		lasts         time.Duration
@@ -34,6 +37,7 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 		{apierrors.NewTooManyRequests("storage is (re)initializing", 1), nil, time.Minute},
 		{relay.ErrLate, nil, time.Minute},
 		{forbidden, forbidden, time.Minute},
+		{untrusted, untrusted, time.Minute},
 		{fs.ErrPermission, fs.ErrPermission, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {

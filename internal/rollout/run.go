@@ -3,6 +3,7 @@ package rollout
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -84,6 +85,9 @@ func (r *Rollout) install(ctx context.Context, n *Node, program *nodeprogram.Pro
 func mayPass(err error) bool {
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return status.ErrStatus.Code >= http.StatusInternalServerError || status.ErrStatus.Code == http.StatusTooManyRequests
+	}
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		return false
 	}
 	return errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, tunnel.ErrDropped) || errors.As(err, new(net.Error)) ||
 		errors.Is(err, relay.ErrLate) // the kubelet can't report the pod
