@@ -54,7 +54,7 @@ func addCompletions(s *cli.Session, c *cobra.Command) {
 			panic("cmd: internal error: " + err.Error())
 		}
 	}
-	c.LocalNonPersistentFlags().VisitAll(visit)
+	c.Flags().VisitAll(visit) // its own: cobra adds the shared flags only to the command that runs
 	if !c.HasParent() {
 		c.PersistentFlags().VisitAll(visit)
 	}

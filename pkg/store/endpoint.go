@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // provider is what the name of a well-known S3 host says.
@@ -17,21 +18,23 @@ type provider struct {
 }
 
 // providerHosts match an optional bucket, and the host with its region. The first is AWS's.
-var providerHosts = []*regexp.Regexp{
-	hostPattern(`s3(?:[.-]([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com`),
-	hostPattern(`s3\.([a-z0-9-]+)\.backblazeb2\.com`),
-	hostPattern(`s3(?:\.([a-z0-9-]+))?\.wasabisys\.com`),
-	hostPattern(`([a-z0-9]+)\.your-objectstorage\.com`), // Hetzner
-	hostPattern(`([a-z0-9]+)\.digitaloceanspaces\.com`),
-	hostPattern(`[a-z0-9]+(?:\.eu|\.fedramp)?()\.r2\.cloudflarestorage\.com`),
-}
+var providerHosts = sync.OnceValue(func() []*regexp.Regexp {
+	return []*regexp.Regexp{
+		hostPattern(`s3(?:[.-]([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com`),
+		hostPattern(`s3\.([a-z0-9-]+)\.backblazeb2\.com`),
+		hostPattern(`s3(?:\.([a-z0-9-]+))?\.wasabisys\.com`),
+		hostPattern(`([a-z0-9]+)\.your-objectstorage\.com`), // Hetzner
+		hostPattern(`([a-z0-9]+)\.digitaloceanspaces\.com`),
+		hostPattern(`[a-z0-9]+(?:\.eu|\.fedramp)?()\.r2\.cloudflarestorage\.com`),
+	}
+})
 
 func hostPattern(host string) *regexp.Regexp {
 	return regexp.MustCompile(`^(?:([a-z0-9.-]+?)\.)??(` + host + `)$`)
 }
 
 func providerOf(host string) (provider, bool) {
-	for i, pattern := range providerHosts {
+	for i, pattern := range providerHosts() {
 		if m := pattern.FindStringSubmatch(strings.ToLower(host)); m != nil {
 			return provider{bucket: m[1], host: m[2], region: m[3], amazon: i == 0}, true
 		}
