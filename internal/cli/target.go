@@ -23,6 +23,11 @@ const programEnv = "KUBECTL_ETCD_PROGRAM"
 // NodeProgram returns the file to copy to nodes, given the value of --program. It is empty for the running program.
 func (s *Session) NodeProgram(flag string) string { return cmp.Or(flag, s.Getenv(programEnv)) }
 
+// AddProgram adds --program.
+func AddProgram(flags *pflag.FlagSet, file *string) {
+	flags.StringVar(file, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
+}
+
 // Target holds the flags that say which etcd to use and how to reach it. Every command's options
 // embed it. Its connect methods turn the flags into connect.Options and open the members.
 type Target struct {
@@ -67,7 +72,7 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 	own.StringVar(&t.user, "etcd-user", "", "etcd user as `NAME:PASSWORD`, or NAME with ETCDCTL_PASSWORD (or ETCDCTL_USER)")
 	own.BoolVar(&t.relay, "relay", false, "use the nodes' certificates through temporary pods; the keys stay on the nodes")
 	own.StringVar(&t.relayImage, "relay-image", t.ReleaseImage, "container `IMAGE` for --relay; without one, this program is copied to the nodes")
-	own.StringVar(&t.Program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
+	AddProgram(own, &t.Program)
 	own.BoolVar(&t.helper, "helper", false, "read a node's certificate and key into memory, through a temporary pod")
 	own.StringVar(&t.HelperImage, "helper-image", "", "container `IMAGE` for temporary pods: --helper needs cat, others nsenter too (default one that the node already has)")
 	own.DurationVar(&t.Timeout, "timeout", 5*time.Second, "maximum `TIME` to wait for a member's answer")

@@ -44,6 +44,10 @@ func TestHelp(t *testing.T) {
 			if !f.Hidden && !strings.Contains(all, "--"+f.Name) {
 				t.Errorf("help %v: --%s is missing", path, f.Name)
 			}
+			examples, flags, _ := strings.Cut(short, "\nFlags:\n")
+			if word := " --" + f.Name + " "; c.HasParent() && f.Annotations[cli.TargetGroup] == nil && strings.Contains(examples, word) && !strings.Contains(flags, word) {
+				t.Errorf("%v --help: --%s is used, but not explained", path, f.Name)
+			}
 		})
 		for _, child := range c.Commands() {
 			visit(child)

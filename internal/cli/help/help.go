@@ -38,14 +38,14 @@ func Screen(s *cli.Session, w io.Writer) *render.Screen {
 	return screen
 }
 
-// lessUsed are the flags that only "kubectl etcd help COMMAND" shows.
+// lessUsed are the flags that only "kubectl etcd help COMMAND" shows, unless an example of the short help has them.
 var lessUsed = []string{
 	"abort-at-quota", "agent-name", "agent-namespace", "archive-etcd", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
 	"overrule", "override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
-	"etcd-prefix", "from-wal-dir", "skip-hash-check",
+	"etcd-prefix", "from-wal-dir", "program", "skip-hash-check",
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.
@@ -73,7 +73,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
 		writeFlags(s, c)
 		WriteExitCodes(s)
 	default:
-		writeCommonFlags(s, c)
+		writeCommonFlags(s, c, strings.Fields(strings.Join(examples, " ")))
 	}
 }
 
@@ -175,12 +175,12 @@ func WriteSection(s *render.Screen, heading string, flags *pflag.FlagSet) {
 	}
 }
 
-// writeCommonFlags lists the common flags, and says how to see the others.
-func writeCommonFlags(s *render.Screen, c *cobra.Command) {
+// writeCommonFlags lists the common flags and those among the words of the examples, and says how to see the others.
+func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {
 	own, target := FlagsOf(c)
 	common := pflag.NewFlagSet("common", pflag.ContinueOnError)
 	own.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(lessUsed, f.Name) {
+		if !slices.Contains(lessUsed, f.Name) || slices.Contains(examples, "--"+f.Name) {
 			common.AddFlag(f)
 		}
 	})

@@ -114,7 +114,7 @@ func (o *recoverOptions) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.ssh, "ssh", nil, "reach the nodes by SSH at these `HOSTS`: root@node0,root@node1,… or root@{node}")
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().StringVar(&o.image, "image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
-	c.Flags().StringVar(&o.program, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them")
+	cli.AddProgram(c.Flags(), &o.program)
 }
 
 func (o *recoverOptions) addRunFlags(c *cobra.Command) {
