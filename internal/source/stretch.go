@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -177,9 +178,9 @@ func (a archive) openStretch(ctx context.Context, from, to Moment) (*Stretch, er
 // reachBack returns the plan for the same revision from the newest base that begins accepts, or else from the oldest one
 // that leads there.
 func (t *timeline) reachBack(ctx context.Context, plan *restore.ArchivePlan, begins func(store.Base) bool) *restore.ArchivePlan {
-	for contents := t.contents; !begins(plan.Chain.Base); {
-		contents = contents.Without([]store.Mark{plan.Chain.Base.Mark}, nil)
-		older, err := restore.PlanArchive(ctx, t.Archive, contents, restore.When{Revision: plan.Revision})
+	for contents := *t.contents; !begins(plan.Chain.Base); { // Without would copy all segments for each base
+		contents.Bases = slices.DeleteFunc(slices.Clone(contents.Bases), func(b store.Base) bool { return b.Mark == plan.Chain.Base.Mark })
+		older, err := restore.PlanArchive(ctx, t.Archive, &contents, restore.When{Revision: plan.Revision})
 		if err != nil || older.Chain.Base.Info.Last > plan.Chain.Base.Info.Last {
 			break
 		}

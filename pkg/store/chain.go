@@ -55,8 +55,9 @@ type run struct {
 // runs combines segments into runs. Among overlapping segments it takes the one that reaches furthest, and skips those
 // that are within others.
 func runs(sorted []Segment) (list []run) {
+	room := make([]Segment, 0, len(sorted)) // for all runs
 	for i := 0; i < len(sorted); {
-		r := run{first: sorted[i].First, last: sorted[i].Last, segments: []Segment{sorted[i]}}
+		r := run{first: sorted[i].First, last: sorted[i].Last, segments: append(room, sorted[i])}
 		i++
 		for i < len(sorted) && sorted[i].First <= r.last+1 {
 			best := sorted[i]
@@ -69,6 +70,7 @@ func runs(sorted []Segment) (list []run) {
 				r.last, r.segments = best.Last, append(r.segments, best)
 			}
 		}
+		room, r.segments = r.segments[len(r.segments):], slices.Clip(r.segments)
 		list = append(list, r)
 	}
 	return list

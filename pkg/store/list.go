@@ -71,7 +71,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Contents{Timeline: t, inFolder: a.bucket.dir != "", infoBytes: map[Mark]int64{}}
+	c := &Contents{Timeline: t, Segments: make([]Segment, 0, len(objects)), inFolder: a.bucket.dir != "", infoBytes: map[Mark]int64{}}
 	if t.Damage != nil {
 		c.Damaged = append(c.Damaged, t.Damage)
 	}
