@@ -58,6 +58,9 @@ func (e *Error) Error() string {
 	if e.Port == 0 {
 		what = "exec in " + e.Pod.String()
 	}
+	if kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) {
+		return what + ": the kubelet can't reach its API server, so it lets no one in"
+	}
 	if e.Remote != "" {
 		return fmt.Sprintf("%s: %s: %v", what, e.Remote, e.Err)
 	}
@@ -178,4 +181,10 @@ func aboutNode(message string) bool {
 // "Forbidden (user=kube-apiserver-kubelet-client, verb=create, resource=nodes, subresource(s)=[proxy])".
 func byKubelet(message string) bool {
 	return strings.Contains(message, "Forbidden (user=") && strings.Contains(message, "resource=nodes")
+}
+
+// kubeletCutOff reports whether the kubelet could not ask an API server if a request is allowed (its pkg/kubelet/server).
+// The message reads as if the user lacked a right, or as if the user's own API server had failed.
+func kubeletCutOff(message string) bool {
+	return strings.Contains(message, "Authorization error (user=") && strings.Contains(message, "resource=nodes")
 }

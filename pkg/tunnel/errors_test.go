@@ -28,6 +28,7 @@ func TestRemoteSentinel(t *testing.T) {
 }
 
 func TestErrorText(t *testing.T) {
+	const cutOff = "Authorization error (user=kube-apiserver-kubelet-client, verb=create, resource=nodes, subresource=proxy)"
 	tunnel := target{testPod, 2379}
 	for _, test := range []struct {
 		err  error
@@ -43,6 +44,11 @@ func TestErrorText(t *testing.T) {
 		{
 			target{pod: testPod}.refused("Internal error occurred: unable to upgrade connection: pod does not exist", false),
 			"exec in kube-system/etcd-a: Internal error occurred: unable to upgrade connection: pod does not exist: the pod is gone",
+		},
+		{tunnel.setupError(errors.New("500 " + cutOff)), "tunnel to kube-system/etcd-a:2379: the kubelet can't reach its API server, so it lets no one in"},
+		{
+			target{pod: testPod}.refused("Internal error occurred: unable to upgrade connection: "+cutOff, false),
+			"exec in kube-system/etcd-a: the kubelet can't reach its API server, so it lets no one in",
 		},
 		{target{pod: testPod}.error(ErrForbidden), "exec in kube-system/etcd-a: forbidden"},
 		{&ExitError{testPod, []string{"etcdctl", "x"}, 1, "no"}, "exec in kube-system/etcd-a: etcdctl ended with 1: no"},

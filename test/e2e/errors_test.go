@@ -9,11 +9,13 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,13 +97,31 @@ func TestAPIServerDown(t *testing.T) {
 
 // TestOneAPIServerDown: the kubeconfig leads to a dead API server first; the others serve.
 func TestOneAPIServerDown(t *testing.T) {
-	// node0's kubelet asks its own API server whether exec is allowed, and caches a yes for
-	// minutes, so fill that cache while the API server is still up.
+	// node0's kubelet asks its own API server whether exec is allowed. It keeps a yes for five minutes, however often
+	// that is used.
+	n := node(t, "node0")
+	forget := func() {
+		if err := errors.Join(n.Stop(t.Context(), cluster.Kubelet), n.Start(t.Context(), cluster.Kubelet)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	forget()
+	waitReady(t)
 	run(t, "status").wantExit(t, 0)
-	stop(t, cluster.APIServer, node(t, "node0"))
+	stop(t, cluster.APIServer, n)
 	got := run(t, "status")
 	got.wantExit(t, 0)
 	got.wantStdout(t, "3 of 3 members")
+
+	forget()
+	eventually(t, time.Minute, "status names the cause", func() error {
+		if got = run(t, "status"); !strings.Contains(got.stdout, "the kubelet can't reach its API server") {
+			return fmt.Errorf("exit %d: %s%s", got.code, got.stdout, got.stderr)
+		}
+		return nil
+	})
+	t.Log(got.stdout)
+	got.wantStdout(t, "degraded: node0")
 }
 
 func TestCertificatesThatDoNotDo(t *testing.T) {
