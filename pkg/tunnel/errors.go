@@ -128,6 +128,9 @@ func remoteSentinel(message string, got bool) error {
 	if what := absent(message); what != nil {
 		return what
 	}
+	if kubeletCutOff(message) {
+		return ErrUnreachable
+	}
 	if gone || !got && !broke {
 		return ErrRefused
 	}

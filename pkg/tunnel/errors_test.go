@@ -18,6 +18,7 @@ func TestRemoteSentinel(t *testing.T) {
 		{"unable to do port forwarding: socat not found", false, ErrRefused},
 		{"sandbox is not running", false, ErrRefused},
 		{"read tcp4 127.0.0.1:2379: read: connection reset by peer", false, ErrDropped},
+		{"Authorization error (user=x, verb=create, resource=nodes, subresource=proxy)", false, ErrUnreachable},
 		{"write: broken pipe", true, ErrDropped},
 		{"sandbox is not running", true, ErrDropped},
 	} {
