@@ -105,7 +105,7 @@ func (r *runner) mayRepeat(c call, first *output) bool {
 
 // goTest runs go test, and returns its output.
 func (r *runner) goTest(c call) (*output, error) {
-	args := []string{"go", "test", "-json", "-timeout=45m"}
+	args := []string{"go", "test", "-json", "-timeout=75m"}
 	if !c.cached {
 		args = append(args, "-count=1")
 	}

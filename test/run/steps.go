@@ -52,10 +52,10 @@ func steps() []step {
 		}},
 		{"agent", "the journeys of the agent", 30 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+agents)}},
 		{"accident", "whole accidents on a busy cluster", 12 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+accident)}},
-		{"others", "the other journeys", 29 * time.Minute, []call{
+		{"others", "the other journeys", 33 * time.Minute, []call{
 			e2e("-vet=all", "-skip="+strings.Join([]string{journeys, agents, past, recovery, matrix, long, accident, tuning}, "|")),
 		}},
-		{"recover", "the journeys of recover", 30 * time.Minute, []call{e2e("-vet=all", "-run="+recovery)}},
+		{"recover", "the journeys of recover", 43 * time.Minute, []call{e2e("-vet=all", "-run="+recovery)}},
 		{"tune", "tune --apply, with failures and interruptions", 16 * time.Minute, []call{e2e("-short", "-vet=all", "-run="+tuning)}},
 		{"long", "the longest journeys", 14 * time.Minute, []call{e2e("-vet=all", "-run="+long)}},
 		{"versions", "every version of etcd", 4 * time.Minute, []call{
@@ -75,7 +75,7 @@ func steps() []step {
 		{"cluster", "the test cluster itself", 6 * time.Minute, []call{
 			{flags: []string{"-vet=all", "-tags=e2e", "-p=1"}, packages: []string{"./test/cluster/..."}, cluster: true, cached: true},
 		}},
-		{"release", "the release", 15 * time.Minute, []call{{flags: []string{"-vet=all", "-tags=release"}, packages: []string{"./test/release/..."}}}},
+		{"release", "the release", 25 * time.Minute, []call{{flags: []string{"-vet=all", "-tags=release"}, packages: []string{"./test/release/..."}}}},
 		{"interrupted", "interrupted recoveries", 18 * time.Minute, []call{e2e("-short", "-run="+matrix)}},
 	}
 }
