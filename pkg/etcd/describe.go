@@ -95,3 +95,9 @@ func Size[N int | int64 | float64](n N) string {
 	}
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + " " + units[unit]
 }
+
+// hiddenByKubelet reports whether a tunnel has failed for a reason that says nothing about the member.
+func hiddenByKubelet(err error) bool {
+	var tunnel interface{ KubeletCutOff() bool }
+	return errors.As(err, &tunnel) && tunnel.KubeletCutOff()
+}

@@ -36,6 +36,11 @@ func silent(name string) reading {
 	return reading{source: Source{Name: name}, err: errors.New("connection refused"), timeout: time.Second}
 }
 
+// cutOffError is the error of a tunnel through a kubelet that has no API server.
+type cutOffError struct{ error }
+
+func (cutOffError) KubeletCutOff() bool { return true }
+
 // leaderless returns the reading of a member that knows no leader, so that no read was tried.
 func leaderless(id ID, n int) reading {
 	return change(healthy(id, n), func(r *reading) { r.status.Leader, r.passed = 0, false })
@@ -67,6 +72,8 @@ func TestVerdict(t *testing.T) {
 		{"one", []reading{healthy(1, 1)}, LevelOK, "healthy: 1 of 1 members, leader a; it is the only one", ""},
 		{"one of three silent", []reading{healthy(1, 3), healthy(2, 3), silent("etcd-c")}, LevelWarning,
 			"degraded: c is down; no further member may fail", ""},
+		{"one behind a kubelet without an API server", []reading{healthy(1, 3), healthy(2, 3), change(silent("etcd-c"), func(r *reading) { r.err = cutOffError{r.err} })}, LevelWarning,
+			"degraded: c can't be asked, because its kubelet has no API server; no further member may fail", ""},
 		{"one of five silent", []reading{healthy(1, 5), healthy(2, 5), healthy(3, 5), healthy(4, 5), silent("etcd-e")}, LevelWarning,
 			"degraded: e is down; 1 more can fail", ""},
 		{"two of three dead", []reading{

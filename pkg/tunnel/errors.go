@@ -58,7 +58,7 @@ func (e *Error) Error() string {
 	if e.Port == 0 {
 		what = "exec in " + e.Pod.String()
 	}
-	if kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) {
+	if e.KubeletCutOff() {
 		return what + ": the kubelet can't reach its API server, so it lets no one in"
 	}
 	if e.Remote != "" {
@@ -68,6 +68,9 @@ func (e *Error) Error() string {
 }
 
 func (e *Error) Unwrap() error { return e.Err }
+
+// KubeletCutOff reports whether the pod's kubelet can't reach its API server. The pod itself may work.
+func (e *Error) KubeletCutOff() bool { return kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) }
 
 // ExitError means that a command in a pod ended with an exit code other than 0.
 type ExitError struct {

@@ -120,8 +120,8 @@ func TestOneAPIServerDown(t *testing.T) {
 		}
 		return nil
 	})
-	t.Log(got.stdout)
-	got.wantStdout(t, "degraded: node0")
+	got.wantStdout(t, "degraded: node0 can't be asked", "status --on-node")
+	runWithCerts(t, "status").wantStdout(t, "degraded: node0 can't be asked")
 }
 
 func TestCertificatesThatDoNotDo(t *testing.T) {
