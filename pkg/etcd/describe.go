@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // maxError is the maximum length of the error in a row, in bytes.
@@ -96,8 +98,14 @@ func Size[N int | int64 | float64](n N) string {
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + " " + units[unit]
 }
 
-// hiddenByKubelet reports whether a tunnel has failed for a reason that says nothing about the member.
-func hiddenByKubelet(err error) bool {
+// HiddenByKubelet reports whether the member can't be asked for a reason that says nothing about it: its kubelet has no
+// API server. [PastKubelet] is the next step.
+func (v MemberView) HiddenByKubelet() bool {
 	var tunnel interface{ KubeletCutOff() bool }
-	return errors.As(err, &tunnel) && tunnel.KubeletCutOff()
+	return errors.As(v.Err, &tunnel) && tunnel.KubeletCutOff()
+}
+
+// PastKubelet is the advice for a member that is [MemberView.HiddenByKubelet].
+func PastKubelet() command.Text {
+	return command.Textf("check the API server on its node; to ask etcd itself, run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 }

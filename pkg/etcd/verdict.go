@@ -311,9 +311,8 @@ func (j *judgement) judgeMembers(members []MemberView) {
 				"member %s was added but never started", m.Name)
 		case m.NotAsked:
 			notAsked = append(notAsked, m.Name)
-		case hiddenByKubelet(m.Err):
-			j.add(Degraded, LevelWarning, command.Textf("check the API server on its node; to ask etcd itself, run there as root: %s", command.New(command.Nothing, "status", "--on-node")),
-				"%s can't be asked, because its kubelet has no API server", m.Name)
+		case m.HiddenByKubelet():
+			j.add(Degraded, LevelWarning, PastKubelet(), "%s can't be asked, because its kubelet has no API server", m.Name)
 		case m.Status == nil:
 			down = append(down, m.Name)
 		case listed && m.Member == nil && !m.learner():

@@ -161,7 +161,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 			notAsked++
 		} else if !m.View.Healthy {
 			o.shows("%s: %s", m.Name(), m.View.Error)
-			o.fix("start %s; if it is lost, replace it: %s", m.Name(), command.New(command.Cluster, "member", "replace", m.View.Argument()))
+			o.fix("%s", m.unlessHidden(command.Textf("start %s; if it is lost, replace it: %s", m.Name(), command.New(command.Cluster, "member", "replace", m.View.Argument()))))
 		}
 	}
 	switch margin := v.Healthy - v.Quorum; {
@@ -182,6 +182,14 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	default:
 		o.ok("%d more may fail", margin)
 	}
+}
+
+// unlessHidden returns the advice for a member that is down, unless only its kubelet keeps it from answering.
+func (m Member) unlessHidden(down command.Text) command.Text {
+	if m.View.HiddenByKubelet() {
+		return etcd.PastKubelet()
+	}
+	return down
 }
 
 func judgeUnstarted(f *Facts, _ Limits, o *outcome) {
@@ -227,7 +235,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	}
 	if why := m.silent(); why != "" && m.View.Source != "" {
 		o.warn("%s is a learner: it does not answer (%s), %s", m.Name(), why, where)
-		o.fix("start it, and don't promote it while it is down; if it is not needed, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))
+		o.fix("%s", m.unlessHidden(command.Textf("start it, and don't promote it while it is down; if it is not needed, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument()))))
 		return
 	}
 	age := "its uptime is unknown"

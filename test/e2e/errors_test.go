@@ -122,6 +122,13 @@ func TestOneAPIServerDown(t *testing.T) {
 	})
 	got.wantStdout(t, "degraded: node0 can't be asked", "status --on-node")
 	runWithCerts(t, "status").wantStdout(t, "degraded: node0 can't be asked")
+	if got = runWithCerts(t, "health", "--sample", "0"); strings.Contains(got.stdout, "member replace") || !strings.Contains(got.stdout, "status --on-node") {
+		t.Errorf("health takes the member for lost:\n%s", got.stdout)
+	}
+	got = runWithCerts(t, "member", "replace", "node0", "--dry-run")
+	if got.code == 0 || !strings.Contains(got.stdout+got.stderr, "may be running") {
+		t.Errorf("member replace takes the member for lost: exit %d:\n%s%s", got.code, got.stdout, got.stderr)
+	}
 }
 
 func TestCertificatesThatDoNotDo(t *testing.T) {
