@@ -10,7 +10,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
 // The keys that are read here, under the API server's usual prefix. keyPrefix.of moves them to the node's.
@@ -57,9 +56,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	shells := c.prefix.of(podKeys) + metav1.NamespaceSystem + "/" + relay.ShellName + "-" // left by an earlier recovery; they are privileged
-	err = each(ctx, client, shells, func(key string, _ []byte, _ int64) error { return c.change(ctx, clientv3.OpDelete(key)) })
-	if err != nil || own.Plan.GivenUp { // no controller has moved a pod since the old data was set aside
+	if err := c.dropShells(ctx); err != nil || own.Plan.GivenUp { // no controller has moved a pod since the old data was set aside
 		return err
 	}
 	old := r.openOld(ctx, own.Plan.Revision)
@@ -81,7 +78,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	if err := c.correctPods(ctx, old); err != nil || !newest || r.inUse() { // this node may be late
 		return err
 	}
-	return c.takeAttachments(ctx, old)
+	return errors.Join(c.takeAttachments(ctx, old), c.keepShells(ctx, old))
 }
 
 // openOld returns this node's old data, or nil unless it can be read and was written after a revision. Its own revision
