@@ -22,7 +22,7 @@ type Advanced struct {
 }
 
 // Advance is [SnapshotAtInPlace], [Prove] and [snapshot.OpenFile], overlapped on all cores. It may read changes beyond
-// the revision, and doesn't sync the file. changes is nil if there are none.
+// the revision. The caller still has to sync the file. changes is nil if there are none.
 func Advance(ctx context.Context, base *snapshot.File, revision int64, changes Changes, voters int) (*Advanced, error) {
 	if last := base.Contents.Revision; changes == nil && (revision == last || revision == 0) {
 		return &Advanced{base, &Moment{Revision: last, Base: last}, &Proof{Voters: voters, Reason: noHashes}}, nil
@@ -44,6 +44,7 @@ func Advance(ctx context.Context, base *snapshot.File, revision int64, changes C
 		return nil, err
 	}
 	group, ctx := errgroup.WithContext(ctx)
+	group.Go(file.Sync) // so that the caller's sync has only the sha256 left
 	group.Go(func() (err error) {
 		a.File, err = snapshot.OpenSealed(ctx, file)
 		return err

@@ -141,7 +141,8 @@ type replayer struct {
 	granted map[int64]bool    // leases recorded after that list
 
 	tx      *bolt.Tx
-	pending int // bytes written in tx
+	pending int    // bytes written in tx
+	key     []byte // a buffer; bbolt copies keys
 }
 
 func (w *replayer) run(ctx context.Context, changes Changes) error {
@@ -262,11 +263,11 @@ func (w *replayer) change(c segment.Change) error {
 		return err
 	}
 	for sub, event := range c.Events {
-		key := segment.AppendBackendKey(nil, c.Revision, sub, event.Tombstone)
-		if err := bucket.Put(key, event.Record); err != nil {
+		w.key = segment.AppendBackendKey(w.key[:0], c.Revision, sub, event.Tombstone)
+		if err := bucket.Put(w.key, event.Record); err != nil {
 			return err
 		}
-		w.pending += len(key) + len(event.Record)
+		w.pending += len(w.key) + len(event.Record)
 		w.Applied++
 	}
 	w.last, w.Lower, w.Upper = revision, c.Lower, c.Upper
