@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -17,14 +16,10 @@ import (
 )
 
 const (
-	// fewConnects is enough for a p50, and is all that a distant pair gets; manyConnects
-	// is enough for a p99 too.
-	fewConnects, manyConnects = 40, 100
-	// connectsLimit is the time limit per pair: at 100 ms, 40 connections take 2 s, and a
-	// lost attempt adds 1 s.
+	// connectsPerPair is enough for a p99.
+	connectsPerPair = 100
+	// connectsLimit is the time limit per pair. The connections take a second, and a lost attempt adds another.
 	connectsLimit = 30 * time.Second
-	// soon is the time within which fewConnects must finish for manyConnects to be run.
-	soon = time.Second
 )
 
 // connects measures the connection time from each member on whose node we have a process to every other member. All pairs
@@ -54,35 +49,13 @@ func connectsTo(ctx context.Context, member *connect.Member, addresses []string)
 	defer cancel()
 	missing = "its peer address is not known"
 	for _, address := range addresses {
-		began := time.Now()
-		took, err := inTwoHalves(ctx, member, address, fewConnects)
-		if err != nil {
-			missing = etcd.Shorten(err)
-			continue
+		took, err := member.Connects(ctx, address, connectsPerPair)
+		if err == nil {
+			return took, ""
 		}
-		if time.Since(began) < soon {
-			more, err := member.Connects(ctx, address, manyConnects-fewConnects)
-			if err == nil {
-				took = append(took, more...)
-			}
-		}
-		return took, ""
+		missing = etcd.Shorten(err)
 	}
 	return nil, missing
-}
-
-// inTwoHalves measures two series side by side, because a distant pair mostly waits.
-func inTwoHalves(ctx context.Context, member *connect.Member, address string, count int) ([]time.Duration, error) {
-	var (
-		took      [2][]time.Duration
-		failed    [2]error
-		measuring sync.WaitGroup
-	)
-	for i := range took {
-		measuring.Go(func() { took[i], failed[i] = member.Connects(ctx, address, count/2) })
-	}
-	measuring.Wait()
-	return slices.Concat(took[:]...), cmp.Or(failed[:]...)
 }
 
 // startLog is how much of the log is read; its beginning contains the settings.

@@ -17,7 +17,7 @@ import (
 
 // The time for the reads through a member. The long one is enough for 40 through a follower that is 300 ms away. The short
 // one is for a cluster whose round trips are measured by connections.
-const longReads, shortReads = time.Minute, 3 * time.Second
+const longReads, shortReads = time.Minute, 2 * time.Second
 
 // Tune measures the disks for the time of sample, and meanwhile the connections between the members. It also returns
 // what health has collected on the way.

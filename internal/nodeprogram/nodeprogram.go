@@ -98,6 +98,11 @@ func LoadForPod(file string) (*Program, error) {
 	return p, nil
 }
 
+// Prepare starts to compress the program, so that a later copy doesn't wait for that.
+func (p *Program) Prepare() {
+	go func() { _, _ = p.packed() }() // Replace gets the error again
+}
+
 // Path returns where a node keeps this build for pods. Each build has its own folder, so a pod never gets another
 // one, and the pods of a restored cluster find theirs.
 func (p *Program) Path() string { return path.Join(Home, p.sha256, name) }

@@ -47,6 +47,9 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 	if err := o.preflight(ctx, k.Client, rights); err != nil {
 		return nil, err
 	}
+	if program != nil {
+		program.Prepare()
+	}
 	c := &Cluster{Cluster: cluster, Transport: Relay, notice: o.Notice}
 	relays := make([]startedRelay, len(places))
 	shells := make([]func() error, len(places))

@@ -120,21 +120,6 @@ func (s *Server) probe(ctx context.Context, conn net.Conn, r request) {
 	_ = writeMessage(conn, answer)
 }
 
-// Connects opens count TCP connections to address, one after the other, and returns how long
-// each took: one network round trip. It sends no data, and stops at the first error.
-func Connects(ctx context.Context, address string, count int) ([]time.Duration, error) {
-	var all []time.Duration
-	for range count {
-		conn, took, err := connect(ctx, address)
-		if err != nil {
-			return nil, err
-		}
-		_ = conn.Close() // nothing was sent
-		all = append(all, took)
-	}
-	return all, nil
-}
-
 // connect opens a TCP connection and returns how long that took.
 func connect(ctx context.Context, address string) (net.Conn, time.Duration, error) {
 	dialer := net.Dialer{Timeout: setupLimit}

@@ -30,7 +30,7 @@ func FromConnects(from, to string, took []time.Duration, missing string) RTT {
 
 // judge sets how far the median may be off.
 func (r *RTT) judge(noise time.Duration) {
-	r.Confidence = "±" + say(noise)
+	r.Confidence = "±" + say(max(noise, 100*time.Microsecond)) // the smallest figure that say prints
 	if noise > max(*r.P50.Value*15/100, leastNoise) {
 		r.Unreliable = true
 		r.Confidence += ": unreliable, because the measurements vary as much"

@@ -60,9 +60,9 @@ func distances() []triangle {
 
 // TestTuneMeasuresDistances injects round trips between the nodes and compares what tune
 // prints, idle and under load: measured by connects for every pair, and by reads for pairs
-// with the leader. Each must be within 15 % or 2 ms, or be marked as unreliable. Under load
-// a process also waits for a core, which is a part of the round trip: 5 ms more are allowed
-// there.
+// with the leader. Connects must be within 10 % or 2 ms at the first attempt. Reads must be
+// within 15 % or 2 ms, or be marked as unreliable; under load they wait for a core, so 5 ms
+// more are allowed.
 func TestTuneMeasuresDistances(t *testing.T) {
 	flags := append([]string{"tune", "-o", "json", "--sample", "0"}, relayFlags(t)...)
 	t.Cleanup(func() { setDistances(t, triangle{}) })
@@ -74,7 +74,7 @@ func TestTuneMeasuresDistances(t *testing.T) {
 					defer underLoad(t)()
 				}
 				faults := measureDistances(t, injected, loaded, flags)
-				for more := 2; faults != nil && more > 0; more-- { // on two cores, another process may disturb a measurement
+				for more := 2; faults != nil && more > 0; more-- { // on two cores, another process may disturb the reads
 					t.Logf("once more, after %q", faults)
 					faults = measureDistances(t, injected, loaded, flags)
 				}
@@ -118,9 +118,10 @@ func measureDistances(t *testing.T, injected triangle, loaded bool, flags []stri
 			waits = 5 * time.Millisecond
 		}
 		switch {
-		case rtt.Method == "metric":
-		case rtt.Unreliable && !loaded && rtt.Method == "connect":
-			faults = append(faults, "nothing else goes on, and it is not to be relied upon: "+line)
+		case rtt.Method == "connect":
+			if rtt.Unreliable || (got-want).Abs() > max(want/10, 2*time.Millisecond) {
+				t.Error("too far off: " + line)
+			}
 		case rtt.Unreliable:
 		case got < want-allowed, got > want+allowed+waits:
 			faults = append(faults, "too far off: "+line)

@@ -30,7 +30,7 @@ func unsteady() map[string]string {
 	return map[string]string{
 		"TestMemberRefusals":        slowRead,
 		"TestExamples":              slowRead,
-		"TestTuneMeasuresDistances": "a busy machine adds milliseconds to the round trips that it measures",
+		"TestTuneMeasuresDistances": "a busy machine adds milliseconds to the round trips that it estimates from reads",
 		"TestDefragUnderLoad":       "on a busy machine, a member can pause for longer than the 7 s that etcd gives a write",
 	}
 }

@@ -15,7 +15,10 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strconv"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/wire"
 )
@@ -43,6 +46,28 @@ func run(ctx context.Context, args []string) error {
 	// A sleeping wire blocks one of the runtime's processors for up to 10 ms. With this many, each
 	// of six wires has enough, and no frame waits.
 	runtime.GOMAXPROCS(64)
+	if err := runFirst(); err != nil {
+		fmt.Fprintln(os.Stderr, "warning: a busy machine will add to the delays:", err)
+	}
 	wires := &wire.Wires{Open: wire.OpenTap, Sleep: wire.Sleep}
 	return wires.Serve(ctx, listener)
+}
+
+// runFirst gives the process a real-time priority, so that a frame doesn't wait for the cluster's processes. New threads
+// inherit it.
+func runFirst() error {
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		return err
+	}
+	for _, thread := range threads {
+		id, err := strconv.Atoi(thread.Name())
+		if err != nil {
+			return err
+		}
+		if err := unix.SchedSetAttr(id, &unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}, 0); err != nil {
+			return fmt.Errorf("set a real-time priority: %w", err)
+		}
+	}
+	return nil
 }
