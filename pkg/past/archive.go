@@ -36,13 +36,15 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 		return nil, fmt.Errorf("read base: %w", err)
 	}
 	reading := restore.ReadChain(ctx, a, plan.Timeline.ID, plan.Chain)
-	err = r.Append(ctx, scratchDir, func() (segment.Record, error) {
+	next, stop := restore.Changes(func() (segment.Record, error) {
 		record, err := reading.Next()
 		if change, ok := record.(segment.Change); ok && change.Revision > plan.Revision {
 			return nil, io.EOF
 		}
 		return record, err
-	})
+	}).Ahead()
+	err = r.Append(ctx, scratchDir, next)
+	stop()
 	if err := errors.Join(err, reading.Close()); err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
 	}

@@ -37,7 +37,7 @@ func Advance(ctx context.Context, base *snapshot.File, revision int64, changes C
 	if changes == nil {
 		changes = noChanges
 	}
-	next, stop := pipeline.Ahead(changes, func(r segment.Record) int { return int(sizeOf(r)) })
+	next, stop := changes.Ahead()
 	a := &Advanced{}
 	a.Moment, err = replay(ctx, base, revision, next, file)
 	if stop(); err != nil {
@@ -54,6 +54,11 @@ func Advance(ctx context.Context, base *snapshot.File, revision int64, changes C
 		return err
 	})
 	return a, group.Wait()
+}
+
+// Ahead returns the same changes, which another goroutine reads a little in advance. stop waits for it to end.
+func (c Changes) Ahead() (_ Changes, stop func()) {
+	return pipeline.Ahead(c, func(r segment.Record) int { return int(sizeOf(r)) })
 }
 
 // replay changes the base's database in file to the state at a revision.

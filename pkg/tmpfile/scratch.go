@@ -9,15 +9,17 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 )
 
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
 // content. Data can only be appended, but read at any offset.
 type Scratch struct {
-	file  *os.File
-	block cipher.Block
-	out   cipher.Stream
-	size  int64
+	file   *os.File
+	block  cipher.Block
+	out    cipher.Stream
+	size   int64
+	sealed []byte // a buffer for Write
 }
 
 // NewScratch creates a Scratch in dir, or in the system's directory for temporary files if dir is empty.
@@ -45,9 +47,9 @@ func counterAt(block cipher.Block, n int64) cipher.Stream {
 
 // Write implements [io.Writer].
 func (s *Scratch) Write(p []byte) (int, error) {
-	sealed := make([]byte, len(p))
-	s.out.XORKeyStream(sealed, p)
-	n, err := s.file.Write(sealed)
+	s.sealed = slices.Grow(s.sealed[:0], len(p))[:len(p)]
+	s.out.XORKeyStream(s.sealed, p)
+	n, err := s.file.Write(s.sealed)
 	s.size += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write scratch file: %w", err)
