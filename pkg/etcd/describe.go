@@ -107,5 +107,5 @@ func (v MemberView) HiddenByKubelet() bool {
 
 // PastKubelet is the advice for a member that is [MemberView.HiddenByKubelet].
 func PastKubelet() command.Text {
-	return command.Textf("check the API server on its node; to ask etcd itself, run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
+	return command.Textf("check etcd and the API server on its node; to ask etcd itself, run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 }

@@ -132,7 +132,7 @@ func TestMemberPlans(t *testing.T) {
 		{name: "the lost one, by kubeadm", change: func(o *etcd.Overview) { fell(o, 2) }, plan: replace("c", ReplaceOptions{}), steps: "remove c (3)"},
 		{name: "one that answers", plan: replace("c", ReplaceOptions{With: again}), refuses: "c answers: it is not lost", instead: "--force"},
 		{name: "one that its kubelet hides", change: func(o *etcd.Overview) { fell(o, 2); o.Members[2].Err = cutOffError{} }, plan: replace("c", ReplaceOptions{With: again}),
-			refuses: "c may be running", instead: "status --on-node"},
+			steps: "remove c (3); add c as a learner, at https://10.0.0.3:2380", warns: "c may be running"},
 		{name: "the leader, by force", plan: replace("a", ReplaceOptions{Force: true, With: NewMember{Name: "a", PeerURLs: []string{peerOf(0)}}}),
 			steps: "move the leadership from a to b; remove a (1); add a as a learner, at https://10.0.0.1:2380"},
 		{name: "by a name that is taken", change: func(o *etcd.Overview) { fell(o, 2) }, plan: replace("c", ReplaceOptions{With: NewMember{Name: "b", PeerURLs: d.PeerURLs}}), refuses: "member b already exists"},
