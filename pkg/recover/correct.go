@@ -78,6 +78,9 @@ func (r *run) correct(ctx context.Context) (err error) {
 	if err := c.correctPods(ctx, old); err != nil || !newest || r.inUse() { // this node may be late
 		return err
 	}
+	if used, err := c.used(ctx); used || err != nil { // the other nodes may have finished, and no longer answer
+		return err
+	}
 	return errors.Join(c.takeAttachments(ctx, old), c.keepShells(ctx, old))
 }
 
@@ -115,6 +118,13 @@ func (c corrector) change(ctx context.Context, op clientv3.Op) error {
 	asRestored := clientv3.Compare(clientv3.ModRevision(string(op.KeyBytes())), "<", c.restored+1)
 	_, err := c.client.Txn(ctx).If(asRestored).Then(op).Commit()
 	return err
+}
+
+// used reports whether a kubelet has written to the new cluster. From then on, a key that is missing may have been deleted
+// there, and must not come back.
+func (c corrector) used(ctx context.Context) (bool, error) {
+	silent, all, err := silentNodes(ctx, c.client, c.prefix, c.restored)
+	return len(silent) < all, err
 }
 
 // pod identifies a pod.

@@ -80,3 +80,23 @@ func TestCorrectEnds(t *testing.T) {
 		t.Errorf("it ends with %v", err)
 	}
 }
+
+// TestUsed: a node that comes late sees in etcd itself that Kubernetes runs again.
+func TestUsed(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	restored, err := client.Put(t.Context(), leaseKeys+"node0", "restored")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := corrector{client: client, restored: restored.Header.Revision}
+	for _, step := range []struct {
+		written string
+		want    bool
+	}{{podKeys + "default/corrected", false}, {leaseKeys + "node1", true}} {
+		write(t, client, step.written)
+		if got, err := c.used(t.Context()); got != step.want || err != nil {
+			t.Errorf("after a write to %s: %t, %v", step.written, got, err)
+		}
+	}
+}

@@ -27,7 +27,7 @@ func (noShellError) Error() string { return "the temporary pod did not start" }
 func (noShellError) Unwrap() error { return ErrNotStarted }
 
 // Shell runs scripts as root on a node, through a privileged pod. It starts a pod when it needs one, and another one if
-// that is gone, as it is after a restore. It is not safe for concurrent use.
+// that is gone, as it may be after a restore. It is not safe for concurrent use.
 type Shell struct {
 	Namespace, Node string
 	// Image must contain cat and nsenter. It is only pulled if Pull is set.
