@@ -22,7 +22,7 @@ type Member struct {
 	// MetricsPage reads a page from the member's metrics URL, which needs no certificate. It is nil if
 	// the URL can't be reached.
 	MetricsPage func(ctx context.Context, path string) (etcd.Page, error)
-	// Connects opens count TCP connections from the member's node to a peer, one after the other, and
+	// Connects opens count TCP connections from the member's node to a peer, and
 	// returns how long each took. It is nil if we have no process on that node.
 	Connects func(ctx context.Context, peer string, count int) ([]time.Duration, error)
 }
