@@ -85,6 +85,10 @@ func fromReads(leader, follower Reads) RTT {
 	}
 	estimate := max(follower.consensus()-leader.consensus(), 0)
 	rtt.P50 = Known(estimate)
+	if rtt.Samples < enoughSamples { // so few don't show how much they vary
+		rtt.Unreliable, rtt.Confidence = true, "unreliable, because there are too few reads"
+		return rtt
+	}
 	rtt.judge(together(leader.noise(), follower.noise()))
 	return rtt
 }

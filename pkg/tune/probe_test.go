@@ -160,3 +160,15 @@ func TestFromReadsOnABusyCluster(t *testing.T) {
 		}
 	}
 }
+
+// A single read doesn't differ from any other, which must not pass for accuracy.
+func TestFewReadsAreUnreliable(t *testing.T) {
+	one := func(d time.Duration) []time.Duration { return []time.Duration{d} }
+	got := FromReads([]Reads{
+		{Member: "a", Leader: true, Linearizable: one(100 * ms), Serializable: one(ms)},
+		{Member: "b", Linearizable: one(380 * ms), Serializable: one(ms)},
+	})
+	if len(got) != 1 || !got[0].Unreliable || got[0].Confidence != "unreliable, because there are too few reads" {
+		t.Errorf("got %+v", got)
+	}
+}
