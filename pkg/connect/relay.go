@@ -72,13 +72,15 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 					return conn, err
 				},
 			}
-			if program != nil {
-				options.Image, options.Program = m.Pod.Image, program.Path()
-				if shells[i], m.Err = k.copyProgram(ctx, *m.Pod, o.HelperImage, program); m.Err != nil {
-					return
-				}
+			if program == nil {
+				relays[i], m.Err = o.startRelay(ctx, options)
+				return
 			}
-			relays[i], m.Err = o.startRelay(ctx, options)
+			options.Image, options.Program = m.Pod.Image, program.Path()
+			relays[i], m.Err = o.startBeside(ctx, options, func(copying func()) (err error) {
+				shells[i], err = k.copyProgram(ctx, *m.Pod, o.HelperImage, program, copying)
+				return err
+			})
 		})
 	}
 	starting.Wait()
@@ -106,6 +108,36 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 		return nil, errors.Join(err, errors.Join(failures...), c.Close())
 	}
 	return c, nil
+}
+
+// startBeside starts a relay while provide makes sure that its node has the program, which saves the time of a pod's start.
+// If provide has to copy the program, it calls copying first. Then the relay is started again after the copy, because its
+// kubelet looks for a missing file ever more rarely.
+func (o *opener) startBeside(ctx context.Context, options relay.Options, provide func(copying func()) error) (startedRelay, error) {
+	var (
+		first    startedRelay
+		failed   error
+		starting sync.WaitGroup
+		copied   bool
+	)
+	early, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	starting.Go(func() { first, failed = o.startRelay(early, options) })
+	err := provide(func() { copied = true; giveUp() })
+	if err != nil {
+		giveUp()
+	}
+	starting.Wait()
+	if err == nil && !copied {
+		return first, failed
+	}
+	if failed == nil {
+		err = errors.Join(err, first.Close(ctx))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return o.startRelay(ctx, options)
 }
 
 // shownCertificates has the certificates that a relay reported for its last connection to the member.

@@ -219,3 +219,43 @@ func TestAddressesOf(t *testing.T) {
 		t.Errorf("nothing is known: %v", got)
 	}
 }
+
+// TestStartBeside: only a relay that runs the checked program is used, and no other one is left.
+func TestStartBeside(t *testing.T) {
+	errCopy := errors.New("no room")
+	for name, c := range map[string]struct {
+		missing, copies bool // without the file, a relay doesn't start
+		fails           error
+		closed          []int // of each relay that has started
+	}{
+		"the node has the program":        {closed: []int{0}},
+		"it has none":                     {missing: true, copies: true, closed: []int{0}},
+		"it has another file":             {copies: true, closed: []int{1, 0}},
+		"the check fails":                 {fails: errCopy, closed: []int{1}},
+		"the check fails, it has no file": {missing: true, fails: errCopy},
+	} {
+		var started []*fakeRelay
+		o := &opener{startRelay: func(ctx context.Context, _ relay.Options) (startedRelay, error) {
+			if c.missing {
+				c.missing = false
+				<-ctx.Done()
+				return nil, relay.ErrNotStarted
+			}
+			started = append(started, &fakeRelay{})
+			return started[len(started)-1], nil
+		}}
+		got, err := o.startBeside(t.Context(), relay.Options{}, func(copying func()) error {
+			if c.copies {
+				copying()
+			}
+			return c.fails
+		})
+		var closed []int
+		for _, r := range started {
+			closed = append(closed, r.closed)
+		}
+		if !errors.Is(err, c.fails) || !slices.Equal(closed, c.closed) || (got == nil) != (err != nil) || err == nil && got != started[len(started)-1] {
+			t.Errorf("%s: got %v, %v; closed %v", name, got, err, closed)
+		}
+	}
+}

@@ -40,13 +40,13 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 }
 
 // copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The caller goes on while the
-// shell's pod is deleted, and calls gone to wait for that.
-func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program) (gone func() error, err error) {
+// shell's pod is deleted, and calls gone to wait for that. copying is called before a transfer.
+func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program, copying func()) (gone func() error, err error) {
 	shell, err := k.Shell(ctx, pod, image)
 	if err != nil {
 		return nil, err
 	}
-	if err := program.Copy(ctx, shell.Run, func() {}); err != nil {
+	if err := program.Copy(ctx, shell.Run, copying); err != nil {
 		return nil, fmt.Errorf("copy this program to %s: %w", pod.Node, errors.Join(err, shell.Close(ctx)))
 	}
 	closed := make(chan error, 1)
