@@ -24,7 +24,7 @@ type Proof struct {
 	Reason string `json:"reason,omitempty"` // why it is not proven
 }
 
-const noHashes = "the archive has none up to this revision"
+const noHashes = "none had been stored when this revision was backed up"
 
 // ErrHash means that a snapshot's hash differs from that of its source.
 var ErrHash = errors.New("the restored data differs from the original")
