@@ -64,7 +64,7 @@ func distances() []triangle {
 // within 15 % or 2 ms, or be marked as unreliable; under load they wait for a core, so 5 ms
 // more are allowed.
 func TestTuneMeasuresDistances(t *testing.T) {
-	flags := append([]string{"tune", "-o", "json", "--sample", "0"}, relayFlags(t)...)
+	byConnects, byReads := relayFlags(t), certFlags() // through relays, tune takes too few reads to use them
 	t.Cleanup(func() { setDistances(t, triangle{}) })
 	for _, injected := range distances() {
 		setDistances(t, injected)
@@ -73,10 +73,13 @@ func TestTuneMeasuresDistances(t *testing.T) {
 				if loaded {
 					defer underLoad(t)()
 				}
-				faults := measureDistances(t, injected, loaded, flags)
+				for _, fault := range measureDistances(t, injected, loaded, "connect", byConnects) {
+					t.Error(fault)
+				}
+				faults := measureDistances(t, injected, loaded, "readindex", byReads)
 				for more := 2; faults != nil && more > 0; more-- { // on two cores, another process may disturb the reads
 					t.Logf("once more, after %q", faults)
-					faults = measureDistances(t, injected, loaded, flags)
+					faults = measureDistances(t, injected, loaded, "readindex", byReads)
 				}
 				for _, fault := range faults {
 					t.Error(fault)
@@ -97,39 +100,35 @@ func setDistances(t *testing.T, injected triangle) {
 	}
 }
 
-func measureDistances(t *testing.T, injected triangle, loaded bool, flags []string) (faults []string) {
+func measureDistances(t *testing.T, injected triangle, loaded bool, method string, flags []string) (faults []string) {
 	t.Helper()
-	got := run(t, flags...)
+	got := run(t, append([]string{"tune", "-o", "json", "--sample", "0"}, flags...)...)
 	got.wantExit(t, 0)
 	var list advice
 	got.decode(t, &list)
-	count := map[string]int{}
+	count := 0
 	for _, rtt := range list.Items[0].Facts.RTTs {
-		want := injected.between(rtt.From, rtt.To)
-		if rtt.P50.Value == nil {
-			t.Logf("%s to %s by %s: %s", rtt.From, rtt.To, rtt.Method, rtt.P50.NotMeasured)
+		if rtt.Method != method || rtt.P50.Value == nil {
 			continue
 		}
-		got := time.Duration(*rtt.P50.Value * float64(time.Second))
+		count++
+		want, got := injected.between(rtt.From, rtt.To), time.Duration(*rtt.P50.Value*float64(time.Second))
 		line := fmt.Sprintf("%s to %s: %v injected, %v by %s of %d, %s", rtt.From, rtt.To, want, got.Round(10*time.Microsecond), rtt.Method, rtt.Samples, rtt.Confidence)
 		t.Log(line)
 		allowed, waits := max(want*15/100, 2*time.Millisecond), time.Duration(0)
 		if loaded {
 			waits = 5 * time.Millisecond
 		}
-		switch {
-		case rtt.Method == "connect":
-			if rtt.Unreliable || (got-want).Abs() > max(want/10, 2*time.Millisecond) {
-				t.Error("too far off: " + line)
-			}
-		case rtt.Unreliable:
-		case got < want-allowed, got > want+allowed+waits:
+		off := !rtt.Unreliable && (got < want-allowed || got > want+allowed+waits)
+		if method == "connect" {
+			off = rtt.Unreliable || (got-want).Abs() > max(want/10, 2*time.Millisecond)
+		}
+		if off {
 			faults = append(faults, "too far off: "+line)
 		}
-		count[rtt.Method]++
 	}
-	if count["connect"] != 6 || count["readindex"] != 2 {
-		t.Errorf("measured %v, want each pair both ways by connects, and two by reads", count)
+	if want := map[string]int{"connect": 6, "readindex": 2}[method]; count != want {
+		t.Errorf("%d round trips were measured by %s, want %d", count, method, want)
 	}
 	for _, m := range list.Items[0].Facts.Members { // the line that each member logged when it started
 		if got := m.Logged["heartbeat-interval"].Value; got != "100" {
