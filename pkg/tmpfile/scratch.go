@@ -1,6 +1,7 @@
 package tmpfile
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -9,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 )
 
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
@@ -19,7 +19,7 @@ type Scratch struct {
 	block  cipher.Block
 	out    cipher.Stream
 	size   int64
-	sealed []byte // a buffer for Write
+	buffer *bytes.Buffer // for Write; a slice would make Scratch incomparable
 }
 
 // NewScratch creates a Scratch in dir, or in the system's directory for temporary files if dir is empty.
@@ -34,7 +34,7 @@ func NewScratch(dir string) (*Scratch, error) {
 	if err != nil {
 		return nil, errors.Join(err, Close(file))
 	}
-	return &Scratch{file: file, block: block, out: counterAt(block, 0)}, nil
+	return &Scratch{file: file, block: block, out: counterAt(block, 0), buffer: &bytes.Buffer{}}, nil
 }
 
 // counterAt returns a stream in AES's counter mode that begins at block n. The counter can begin at 0,
@@ -47,9 +47,10 @@ func counterAt(block cipher.Block, n int64) cipher.Stream {
 
 // Write implements [io.Writer].
 func (s *Scratch) Write(p []byte) (int, error) {
-	s.sealed = slices.Grow(s.sealed[:0], len(p))[:len(p)]
-	s.out.XORKeyStream(s.sealed, p)
-	n, err := s.file.Write(s.sealed)
+	s.buffer.Grow(len(p))
+	sealed := s.buffer.AvailableBuffer()[:len(p)]
+	s.out.XORKeyStream(sealed, p)
+	n, err := s.file.Write(sealed)
 	s.size += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write scratch file: %w", err)
