@@ -41,14 +41,12 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 		if program, err = nodeprogram.LoadForPod(o.Program); err != nil {
 			return nil, err
 		}
+		program.Prepare()
 		rights = append(rights, needs(Exec, cluster.Namespace)...)
 		o.Notice("there is no image for the relay, so a temporary privileged pod puts this program into " + nodeprogram.Home + " on each node")
 	}
 	if err := o.preflight(ctx, k.Client, rights); err != nil {
 		return nil, err
-	}
-	if program != nil {
-		program.Prepare()
 	}
 	c := &Cluster{Cluster: cluster, Transport: Relay, notice: o.Notice}
 	relays := make([]startedRelay, len(places))
@@ -112,7 +110,7 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 
 // startBeside starts a relay while provide makes sure that its node has the program, which saves the time of a pod's start.
 // If provide has to copy the program, it calls copying first. Then the relay is started again after the copy, because its
-// kubelet looks for a missing file ever more rarely.
+// kubelet waits longer after each try to mount a missing file.
 func (o *opener) startBeside(ctx context.Context, options relay.Options, provide func(copying func()) error) (startedRelay, error) {
 	var (
 		first    startedRelay

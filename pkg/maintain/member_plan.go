@@ -163,7 +163,7 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 		p.refuse(command.Textf("add its address to --endpoints; or, if you know that it is lost: %s", rerun.Add("--force")), "%s was not asked, so it may be running", listName(view))
 	}
 	if view.HiddenByKubelet() { // not refused: a lost member takes its node's API server with it
-		p.warn("%s may be running: it can't be asked, because its kubelet has no API server; if you are not sure, answer no, and %s", listName(view), etcd.PastKubelet())
+		p.warn("%s may be running: it can't be asked, because its kubelet has no API server. If you are not sure, answer no; %s", listName(view), etcd.PastKubelet())
 	}
 	if options.With.Name == "" && len(options.With.PeerURLs) > 0 {
 		p.refuse(command.Textf("choose a name for the new member: %s", rerun.Set("--name", rerun.Member)), "%s never started, so its name is unknown", listName(view))

@@ -213,7 +213,7 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 			views.Proof(s, &p, p.Revision)
 		}
 		if len(v.Proofs) == 0 {
-			views.Fact(s, "hashes", "none to compare with: the writer has stored none; it does so after compactions")
+			views.Fact(s, "hashes", "none to compare with: the writer has not stored any yet")
 		}
 	}
 }
