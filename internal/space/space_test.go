@@ -2,6 +2,7 @@ package space
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -123,6 +124,8 @@ func TestTotalsEqualAnIndependentCount(t *testing.T) {
 			}
 			m, path := memberOf(t, s), s.Save(t)
 			keys, free := countWithBolt(t, s, path, compacted)
+			// etcd commits once more when a snapshot begins, so the file may have more pages than the status said.
+			sizes := map[string]int64{"live": m.Status.DBSize, "file": must(os.Stat(path))(t).Size() - sha256.Size}
 			foreign := map[string]Count{"/app/jobs/*": sum(keys, "/app/"), `"\xff\xfe/*"`: sum(keys, "\xff")}
 			if compacting {
 				foreign["(no prefix)"] = sum(keys, "compact_rev_key")
@@ -155,8 +158,8 @@ func TestTotalsEqualAnIndependentCount(t *testing.T) {
 					t.Errorf("%s: the largest objects are %+v", name, r.Rows)
 				}
 				d := r.Database
-				if d.Live+d.History+d.Free+d.Other != d.Size || d.Live != r.Total.Bytes || d.Size != m.Status.DBSize || name == "file" && d.Free != free {
-					t.Errorf("%s: %+v, want a size of %d with %d free", name, d, m.Status.DBSize, free)
+				if d.Live+d.History+d.Free+d.Other != d.Size || d.Live != r.Total.Bytes || d.Size != sizes[name] || name == "file" && d.Free != free {
+					t.Errorf("%s: %+v, want a size of %d with %d free", name, d, sizes[name], free)
 				}
 			}
 		})
