@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -47,17 +48,22 @@ func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, 
 		return nil, err
 	}
 	defer t.Close() //nolint:errcheck // only read
-	var now *past.KeyValue
+	exists := false // a deletion that has not ended is the one to find
 	if a.Etcd != nil {
-		if now, err = past.Get(ctx, a.Etcd.Source, key, 0); err != nil {
+		if exists, err = intact(ctx, a.Etcd.Source, key, 0); err != nil {
 			return nil, err
 		}
 	}
-	records, revision, err := past.OpenDeleted(ctx, t.Archive, t.contents, key, now != nil, a.Keys, scratch)
+	records, revision, err := past.OpenDeleted(ctx, t.Archive, t.contents, key, exists, a.Keys, scratch)
 	if err != nil {
 		return nil, err
 	}
-	return &State{Source: past.Decrypt(records, a.Keys), Revision: revision, close: records.Close}, nil
+	state := &State{Source: past.Decrypt(records, a.Keys), Revision: revision, close: records.Close}
+	// A deletion that no segment has may be in the base's own history. If not, the plan says what is missing.
+	if err := state.backToIntact(ctx, key); err != nil && !errors.Is(err, past.ErrNotDeleted) {
+		return nil, errors.Join(err, state.Close())
+	}
+	return state, nil
 }
 
 func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {

@@ -35,14 +35,14 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 }
 
 // forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that
-// exists doesn't count: an archive may have one from weeks ago, which the user doesn't mean.
+// is intact doesn't count: an archive may have one from weeks ago, which the user doesn't mean.
 func (e *Etcd) forgot(ctx context.Context, m Moment, cause error) bool {
 	switch notDeleted := errors.Is(cause, past.ErrNotDeleted); {
 	case notDeleted && m.IsZero():
 		return true
 	case notDeleted && m.deleted != "":
-		now, err := past.Get(ctx, e.Source, m.deleted, 0)
-		return err == nil && now == nil
+		exists, err := intact(ctx, e.Source, m.deleted, 0)
+		return err == nil && !exists
 	}
 	return errors.Is(cause, past.ErrForgotten)
 }

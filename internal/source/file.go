@@ -10,7 +10,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
@@ -44,7 +43,9 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 	case m.hasTime():
 		state.Revision, _, err = s.revisionAt(ctx, state, m.at)
 	case m.deleted != "":
-		state.Revision, err = lastIntact(ctx, state, m.deleted)
+		if _, state.Revision, err = state.Bounds(ctx); err == nil {
+			err = state.backToIntact(ctx, m.deleted)
+		}
 	case m.latest:
 		_, state.Revision, err = state.Bounds(ctx)
 	}
@@ -69,28 +70,6 @@ func (s Spec) revisionAt(ctx context.Context, database past.Source, at time.Time
 	}
 	revision, err = clock.RevisionAt(ctx, at)
 	return revision, clock.Now, err
-}
-
-// lastIntact returns the last revision of a database at which the object of a key exists and is not being deleted.
-func lastIntact(ctx context.Context, database past.Source, key string) (int64, error) {
-	_, head, err := database.Bounds(ctx)
-	if err != nil {
-		return 0, err
-	}
-	there, err := past.Get(ctx, database, key, head)
-	if err != nil {
-		return 0, err
-	}
-	if there != nil {
-		if object, _ := registry.Metadata(there.Value); object == nil || object.DeletionTimestamp == nil { // nil: encrypted
-			return head, nil
-		}
-	}
-	deletion, err := past.FindDeletion(ctx, database, key)
-	if err != nil {
-		return 0, err
-	}
-	return deletion.Whole, nil
 }
 
 // revisionIn returns the revision that a restore of a database goes back to for a time. name is for notices.
