@@ -1,6 +1,6 @@
 // Package bringback runs an undelete from its first plan to its last check. Package undelete has the single steps.
 //
-// A [Planner] makes the plan, and waits for a namespace or a definition that is still being deleted. [Run.Write] writes the objects in
+// A [Planner] makes the plan, and waits for what is still being deleted. [Run.Write] writes the objects in
 // the right order, ahead of Kubernetes' garbage collector. [Run.Check] then watches them, and writes again what the
 // collector has deleted. The package prints nothing: it reports an [Event].
 package bringback
@@ -31,15 +31,15 @@ type Planner struct {
 	Waited *undelete.Waited
 }
 
-// Waiting is what it takes to wait for a namespace or a definition that is still being deleted.
+// Waiting is what it takes to wait for objects that are still being deleted.
 type Waiting struct {
 	undelete.Wait
 	DryRun bool // it plans as if the deletion had ended
 }
 
-// First makes the first plan. If the target is a namespace or a definition that is still being deleted, it waits until that
-// is gone. For another single object, or if waiting is nil, it returns [undelete.ErrTerminating] instead. It also waits for
-// other objects of the plan. What has not gone by the end of that wait is named in the plan.
+// First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
+// it is gone, for others only a while. What has not gone by then is named in the plan. If the target is a single object
+// that is still being deleted, and waiting is nil or would not bring it back, the error is [undelete.ErrTerminating].
 func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
 	if p.Choice != nil {
 		return p.firstOfSeveral(ctx, waiting)
@@ -56,8 +56,10 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 		return plan, err
 	case err == nil:
 		return p.afterGoing(ctx, plan, waiting)
-	case !errors.Is(err, undelete.ErrTerminating) || !(undelete.Object{Object: p.Target.Object}).HoldsOthers():
+	case !errors.Is(err, undelete.ErrTerminating):
 		return plan, err
+	case !p.holdsOthers():
+		return p.afterTarget(ctx, plan, waiting)
 	}
 	p.Going = p.Target.Object
 	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting); err != nil {
@@ -67,6 +69,27 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 		return undelete.PlanFrom(ctx, p.Waited.Source, p.Target, p.Waited.Revision)
 	}
 	return p.plan(ctx, p.Waited.Revision)
+}
+
+func (p *Planner) holdsOthers() bool { return undelete.Object{Object: p.Target.Object}.HoldsOthers() }
+
+// afterTarget is afterGoing for a target that is itself still being deleted. plan is nil if no moment was given.
+func (p *Planner) afterTarget(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
+	if plan == nil {
+		deletion, err := past.FindDeletion(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target.Key())
+		if err != nil {
+			return nil, err
+		}
+		if plan, err = p.plan(ctx, deletion.Whole); err != nil {
+			return nil, err
+		}
+	}
+	if going, _ := plan.Going(); !slices.Contains(going, p.Target.Object) { // it has gone just now, or can't come back
+		if err := undelete.CheckTerminating(ctx, p.Etcd, p.Target); err != nil {
+			return nil, err
+		}
+	}
+	return p.afterGoing(ctx, plan, waiting)
 }
 
 // afterGoing waits for those objects of a plan that are still being deleted, such as the claim of an owner that is gone.
@@ -112,7 +135,7 @@ func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, err
 			return nil, err
 		}
 		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
-	case p.Waited != nil && p.Going == p.Target.Object:
+	case p.Waited != nil && p.Going == p.Target.Object && p.holdsOthers():
 		// Memory lacks what a namespace owned in other namespaces, so the history comes first.
 		plan, err := undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Waited.Target(), revision)
 		if err == nil {

@@ -23,6 +23,7 @@ func TestObstacles(t *testing.T) {
 	t.Run("encrypted Secrets with an owner", c.ownedSecrets)
 	t.Run("a finalizer without its operator", c.finalizer)
 	t.Run("a claim that a Pod uses", c.usedClaim)
+	t.Run("such a claim, by its name", c.namedClaim)
 	t.Run("an APIService without its server", c.deadAPI)
 	t.Run("a webhook without its server", c.deadWebhook)
 }
@@ -127,30 +128,48 @@ func (c cluster) deadWebhook(t *testing.T) {
 	c.wantUIDs(t, before, objects...)
 }
 
+// claimInUse creates a claim, its volume, a Pod that uses it and that Pod's node, all with one name.
+func (c cluster) claimInUse(t *testing.T, name, owner string) {
+	t.Helper()
+	c.create(t, `{apiVersion: v1, kind: PersistentVolume, metadata: {name: %[1]s}, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce],
+  persistentVolumeReclaimPolicy: Delete, csi: {driver: disk.example, volumeHandle: %[1]s}, claimRef: {namespace: default, name: %[1]s}}}`, name)
+	c.create(t, `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: %[1]s, ownerReferences: [%[2]s]},
+  spec: {volumeName: %[1]s, storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`, name, owner)
+	c.create(t, `{apiVersion: v1, kind: Node, metadata: {name: %s}}`, name)
+	c.create(t, `{apiVersion: v1, kind: Pod, metadata: {name: %[1]s}, spec: {nodeName: %[1]s, tolerations: [{operator: Exists}],
+  containers: [{name: db, image: db}], volumes: [{name: data, persistentVolumeClaim: {claimName: %[1]s}}]}}`, name)
+	c.Kubectl(t, "", "wait", "pv/"+name, "pvc/"+name, "--for=jsonpath={.status.phase}=Bound", "--timeout=110s")
+}
+
 // The owner is gone at once, and its claim waits for a Pod that nothing deletes.
 func (c cluster) usedClaim(t *testing.T) {
 	uid := c.create(t, `{apiVersion: v1, kind: ConfigMap, metadata: {name: db}}`)
-	c.create(t, `{apiVersion: v1, kind: PersistentVolume, metadata: {name: used}, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce],
-  persistentVolumeReclaimPolicy: Delete, csi: {driver: disk.example, volumeHandle: used}, claimRef: {namespace: default, name: used}}}`)
-	c.create(t, `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: used, ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: db, uid: %s}]},
-  spec: {volumeName: used, storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`, uid)
-	c.create(t, `{apiVersion: v1, kind: Node, metadata: {name: node0}}`)
-	c.create(t, `{apiVersion: v1, kind: Pod, metadata: {name: user}, spec: {nodeName: node0, tolerations: [{operator: Exists}],
-  containers: [{name: db, image: db}], volumes: [{name: data, persistentVolumeClaim: {claimName: used}}]}}`)
-	c.Kubectl(t, "", "wait", "pv/used", "pvc/used", "--for=jsonpath={.status.phase}=Bound", "--timeout=110s")
-	objects := []string{"configmap/db", "pvc/used"}
-	before := c.uids(t, objects...)
-	c.Kubectl(t, "", "delete", "configmap/db")
-	c.Kubectl(t, "", "wait", "pvc/used", "--for=jsonpath={.metadata.deletionTimestamp}", "--timeout=110s")
+	c.claimInUse(t, "used", `{apiVersion: v1, kind: ConfigMap, name: db, uid: `+uid+`}`)
+	c.undoWithClaim(t, "configmap/db", "used", "persistentvolumeclaims default/used is missing: it is still being deleted")
+}
 
-	out, err := c.try(t, "undelete", "configmap/db", "--yes")
+func (c cluster) namedClaim(t *testing.T) {
+	c.claimInUse(t, "named", "")
+	c.undoWithClaim(t, "pvc/named", "named", "still deleted: persistentvolumeclaims default/named: it is still being deleted")
+}
+
+// undoWithClaim deletes a target, which takes a claim of claimInUse with it. The first undelete only saves the disk.
+func (c cluster) undoWithClaim(t *testing.T, target, claim, failure string) {
+	t.Helper()
+	objects := []string{target, "pvc/" + claim}
+	before := c.uids(t, objects...)
+	c.Kubectl(t, "", "delete", target, "--wait=false")
+	c.Kubectl(t, "", "wait", "pvc/"+claim, "--for=jsonpath={.metadata.deletionTimestamp}", "--timeout=110s")
+
+	out, err := c.try(t, "undelete", target, "--yes")
 	if err == nil {
 		t.Error("it succeeds without the claim")
 	}
-	contains(t, out, "persistentvolumeclaims default/used is missing: it is still being deleted")
-	contains(t, c.Kubectl(t, "", "get", "pv/used"), "Retain")
-	c.Kubectl(t, "", "delete", "pod/user", "--force")
-	c.Kubectl(t, "", "wait", "pvc/used", "--for=delete", "--timeout=110s")
-	c.run(t, "undelete", "configmap/db", "--yes")
+	contains(t, out, failure)
+	contains(t, c.Kubectl(t, "", "get", "pv/"+claim), "Retain")
+	c.Kubectl(t, "", "delete", "pod/"+claim, "--force")
+	c.Kubectl(t, "", "wait", "pvc/"+claim, "--for=delete", "--timeout=110s")
+	c.run(t, "undelete", target, "--yes")
 	c.wantUIDs(t, before, objects...)
+	c.Kubectl(t, "", "wait", "pv/"+claim, "--for=jsonpath={.status.phase}=Bound", "--timeout=60s")
 }

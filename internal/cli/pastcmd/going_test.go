@@ -69,6 +69,30 @@ func TestDependentThatIsStillGoing(t *testing.T) {
 	s.says(0, "undelete sts/db -n default --dry-run --from-file "+file, "1 configmap, 1 persistentvolumeclaim, 1 statefulset")
 }
 
+func TestNamedClaimThatIsStillGoing(t *testing.T) {
+	s := newStage(t)
+	const claim, below = "persistentvolumeclaims/default/data", "configmaps/default/of-data"
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put(claim)
+	s.put(below, ownedBy(claim))
+	s.put("clusterroles/reader")
+	at := s.remove("clusterroles/reader")
+	s.run(0, "backup", "-f", file)
+	s.mark(claim)
+	archive := s.newArchive()
+	for _, args := range []string{"", "--from-file " + file, "--archive " + archive, fmt.Sprint("--at ", at)} {
+		s.says(0, "undelete pvc/data -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim", "persistentvolumeclaim default/data is still being deleted")
+	}
+	s.undoWhile(undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "default", Name: "data"}), func() {
+		s.remove(claim, below)
+		s.compact()
+	})
+	s.want(true, claim, below)
+
+	s.mark(claim, `"uid": "other"`) // the backup lacks this one, so its deletion must not be ended
+	s.says(1, "undelete pvc/data -n default --yes --from-file "+file, "see what it waits for")
+}
+
 func TestTwoNamespacesThatAreStillGoing(t *testing.T) {
 	s := newStage(t)
 	all := []string{"configmaps/a/first", "configmaps/b/last", "namespaces/a", "namespaces/b"}
@@ -130,6 +154,7 @@ func TestNoWaitForWhatCannotComeBack(t *testing.T) {
 	for _, args := range []string{"--since 1", "configmaps -A"} {
 		s.says(1, "undelete -l app=web "+args, "still deleted: configmaps shop/held: namespace shop is being deleted")
 	}
+	s.says(1, "undelete configmap/held -n shop", "it is still being deleted")
 	s.says(1, fmt.Sprint("undelete ns/shop --at ", at), "choose a time before its deletion")
 	s.compact()
 	s.mark("configmaps/shop/held", held) // its operator reports a failure

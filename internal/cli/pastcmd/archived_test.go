@@ -1,0 +1,55 @@
+package pastcmd
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+)
+
+// newArchive starts an archive with a base of the present state.
+func (s *stage) newArchive() string {
+	s.t.Helper()
+	archive := filepath.Join(s.home, "archive")
+	s.run(0, "backup", "--archive", archive, "--archive-name", "a", "--no-encryption")
+	return archive
+}
+
+// A deletion may be stuck for longer than etcd remembers. An earlier object of that name is not the one to bring back.
+func TestStuckDeletionFromAnArchive(t *testing.T) {
+	s := newStage(t)
+	const claim, other = "persistentvolumeclaims/default/data", `"uid": "other"`
+	s.put("namespaces/shop", other)
+	s.put("secrets/shop/of-the-first")
+	s.put(claim, other)
+	archive := s.newArchive()
+	s.mark("namespaces/shop", other)
+	s.remove("secrets/shop/of-the-first", "namespaces/shop", claim)
+	s.put("namespaces/shop")
+	s.put("configmaps/shop/of-the-second")
+	s.put(claim)
+	s.mark("namespaces/shop")
+	s.mark(claim)
+	s.capture(archive, s.remove("configmaps/shop/of-the-second"))
+	s.compact()
+	s.environment[cli.ArchiveEnv] = archive
+	for _, from := range []string{"--archive " + archive, ""} {
+		s.says(0, "undelete ns/shop --dry-run "+from, "1 configmap, 1 namespace", "is still being deleted")
+		s.says(0, "undelete pvc/data -n default --dry-run "+from, "1 persistentvolumeclaim", "is still being deleted")
+	}
+}
+
+// The first backup was taken just after the accident.
+func TestDeletionInsideABase(t *testing.T) {
+	s := newStage(t)
+	all := []string{"configmaps/shop/settings", "namespaces/shop"}
+	s.put(all[1])
+	s.put(all[0])
+	s.mark(all[1])
+	s.remove(all...)
+	archive := s.newArchive()
+	s.compact()
+	s.says(0, "undelete ns/shop --archive "+archive+atOnce)
+	s.want(true, all...)
+	s.says(1, "undelete ns/never --archive "+archive, "it did not exist at revision")
+}
