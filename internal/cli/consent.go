@@ -14,6 +14,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
+// ErrCancelled means that the user has answered no.
+var ErrCancelled = errors.New("cancelled; nothing was changed")
+
 // AddYes adds --yes and -y to a command that asks before it acts.
 func AddYes(flags *pflag.FlagSet, yes *bool) {
 	flags.BoolVarP(yes, "yes", "y", false, "don't ask for confirmation")
@@ -56,7 +59,7 @@ func (s *Session) Agreed(ctx context.Context, question string, yes bool) error {
 	}
 	ok, err := s.Confirm(ctx, question)
 	if err == nil && !ok {
-		err = errors.New("cancelled; nothing was changed")
+		err = ErrCancelled
 	}
 	return err
 }

@@ -86,7 +86,7 @@ var sentinels = map[string]error{
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
 	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "recovery.ErrGivenUp": recovery.ErrGivenUp,
 	"nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
-	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter,
+	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"unpack.ErrTooLarge": unpack.ErrTooLarge, "restore.ErrDatabase": restore.ErrDatabase,
 	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
@@ -113,6 +113,7 @@ var within = map[string]bool{
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun
 	"undelete.ErrCollector": true, // a note
+	"cli.ErrCancelled":      true, // the user's own answer needs no hint
 }
 
 // Whatever goes wrong, a hint gives the next step.

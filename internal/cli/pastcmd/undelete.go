@@ -192,7 +192,7 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
 	err := bringback.Admit(ctx, plan, u.mode, o.rehearse)
 	if refused, ok := errors.AsType[*bringback.RefusedError](err); ok {
-		return cli.WithHint(fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", nameOfTarget(plan.Target), refused.Reason),
+		return cli.WithHint(fmt.Errorf("%s, because the API server refused %s in a dry run: %s", u.nothingDone(), nameOfTarget(plan.Target), refused.Reason),
 			"remove the cause, then run this again: %s", cli.SameAgain)
 	}
 	if err != nil {

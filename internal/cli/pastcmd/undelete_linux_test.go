@@ -31,3 +31,19 @@ func TestUndeleteWrapsItsNotes(t *testing.T) {
 		t.Errorf("%d notes, want 2", notes)
 	}
 }
+
+// A wait changes volumes, and may remove objects.
+func TestNoAfterAWait(t *testing.T) {
+	for want, waited := range map[string]*undelete.Waited{"cancelled; nothing was changed": nil, "cancelled; nothing was brought back": {}} {
+		inner, outer := clitest.OpenTerminal(t)
+		s, _, _ := clitest.NewSession(nil)
+		s.In, s.ErrOut = inner, inner
+		if _, err := outer.WriteString("n\n"); err != nil {
+			t.Fatal(err)
+		}
+		u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, cluster: &connect.Cluster{}, waited: waited}
+		if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1)}); err == nil || err.Error() != want {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}

@@ -77,7 +77,11 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 	if at := plan.DeletedAt; at != nil && !u.spec.NamesBackup() {
 		u.NoticeWrapped("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(cli.CompactionInterval)))
 	}
-	return u.Agreed(ctx, "Bring the deleted objects back?", u.yes)
+	err := u.Agreed(ctx, "Bring the deleted objects back?", u.yes)
+	if errors.Is(err, cli.ErrCancelled) {
+		return errors.New("cancelled; " + u.nothingDone())
+	}
+	return err
 }
 
 // bringBack writes the objects, shows the result, and checks that they stay.

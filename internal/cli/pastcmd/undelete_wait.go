@@ -65,6 +65,14 @@ func (u *undeleter) mayRemove(ctx context.Context, blockers []undelete.Blocker) 
 	return true
 }
 
+// nothingDone describes an end before the write. A wait may have changed volumes and removed blockers by then.
+func (u *undeleter) nothingDone() string {
+	if u.waited != nil && !u.dryRun {
+		return "nothing was brought back"
+	}
+	return "nothing was changed"
+}
+
 // nameChanges names what the command has changed while it waited, and has not changed back.
 func (u *undeleter) nameChanges() {
 	stopped := (u.waiting || u.waited != nil || u.planned && !u.dryRun) && !u.written
