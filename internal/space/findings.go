@@ -145,13 +145,13 @@ func (j judge) resource(row Row) Finding {
 		name, noun = "the keys "+name, "key"
 	}
 	helm := row.Resource == "secrets" && 2*j.weigh(j.helm) > f.bytes
-	f.Remedy = remedyFor(f.Group, helm)
+	f.Remedy = j.remedyFor(f.Group, helm)
 	switch history := j.history(row.Count); {
 	case j.growth:
 		f.Summary = fmt.Sprintf("%s grew by %s: from %d to %s", name, etcd.Size(f.bytes), row.Objects-row.AddedObjects, etcd.Count(row.Objects, noun))
 	case history > row.Bytes:
 		f.Summary = fmt.Sprintf("%s take %s: mostly history of %s", name, j.part(f.bytes, j.scale > 1), etcd.Count(row.Writes, "write"))
-		f.Remedy = command.Textf("delete the history: %s; see who writes: %s", j.r.Compact(), again(ByClient))
+		f.Remedy = j.andSee(command.Textf("delete the history: %s", j.r.Compact()), "see who writes", ByClient)
 	default:
 		f.Summary = fmt.Sprintf("%s take %s: %s", name, j.part(f.bytes, j.scale > 1 && history > 0), etcd.Count(row.Objects, noun))
 	}
@@ -168,7 +168,7 @@ func (j judge) resource(row Row) Finding {
 }
 
 // remedyFor says how to have less of a resource.
-func remedyFor(g Group, helm bool) command.Text {
+func (j judge) remedyFor(g Group, helm bool) command.Text {
 	switch plural, group, _ := strings.Cut(g.Resource, "."); {
 	case g.Resource == "events":
 		return command.Textf("fix what reports them, shorten the API servers' --event-ttl, or move Events to a second etcd with --etcd-servers-overrides")
@@ -181,11 +181,16 @@ func remedyFor(g Group, helm bool) command.Text {
 	case g.Resource == "jobs":
 		return command.Textf("let Kubernetes delete finished Jobs: set their spec.ttlSecondsAfterFinished")
 	}
-	return command.Textf("delete those that you don't need; list the largest: %s", again(ByObject))
+	return j.andSee(command.Textf("delete those that you don't need"), "list the largest", ByObject)
 }
 
-// again returns the user's command with other rows.
-func again(by By) rerun.Line { return rerun.Set("--by", rerun.From(&by)) }
+// andSee adds the user's command with other rows to a remedy, unless the report has these rows.
+func (j judge) andSee(remedy command.Text, purpose string, by By) command.Text {
+	if j.By == by {
+		return remedy
+	}
+	return command.Textf("%s; %s: %s", remedy, purpose, rerun.Set("--by", rerun.From(&by)))
+}
 
 // Defrag is the command that returns free pages to the disk.
 var Defrag = command.New(command.Cluster, "defrag")
