@@ -304,6 +304,9 @@ func notInLocation(f Failure) []command.Text {
 	if !f.is(store.ErrNotFound) {
 		return nil
 	}
+	if folder, ok := errors.AsType[*fs.PathError](f.Err); ok && errors.Is(folder, store.ErrNotFound) { // listing it would fail too
+		return Texts("mount the disk or share with this folder, or correct the path: %s", rerun.Set("--archive", rerun.Dir))
+	}
 	return Texts("correct the location or the name; to see what the location contains: %s", seeLocation(f.flags))
 }
 

@@ -87,7 +87,7 @@ func openFolder(dir string, create bool, access Access) (*Bucket, error) {
 	}
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("folder %s: %w", dir, ErrNotFound)
+		return nil, &os.PathError{Op: "folder", Path: dir, Err: ErrNotFound}
 	case err != nil:
 		return nil, fmt.Errorf("look at the archive's folder: %w", err)
 	case !info.IsDir():
