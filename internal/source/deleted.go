@@ -27,5 +27,9 @@ func (s *State) backToIntact(ctx context.Context, key string) error {
 		return err
 	}
 	s.Revision = deletion.Whole
-	return nil
+	whole, err := past.Get(ctx, s, key, s.Revision)
+	if err != nil || whole == nil {
+		return err
+	}
+	return past.CheckStartKnown(*whole)
 }

@@ -98,7 +98,6 @@ func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key s
 func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Contents, key string, exists, all bool, keys registry.Keys, scratchDir string) (*Deletion, error) {
 	var found *Deletion
 	var until time.Time // the deletion began no earlier than this
-	marked := strings.Contains(key, "/namespaces/") || strings.Contains(key, "/customresourcedefinitions/")
 	segments, i, read := a.MayChange(ctx, c.Timeline, c.Cover(), key), 0, int64(0)
 	slices.Reverse(segments)
 	bases := slices.DeleteFunc(slices.Clone(c.Bases), func(b store.Base) bool { return b.Refused != nil })
@@ -120,7 +119,7 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 			switch {
 			case found == nil && change.Deleted:
 				found, until = &Deletion{Whole: change.ModRevision - 1, Gone: change.ModRevision}, at.Time.Add(-10*time.Minute)
-				if marked {
+				if emptiedFirst(key) {
 					until = time.Time{} // their deletion may take days
 				}
 			case found == nil && exists: // it was created again later
@@ -128,8 +127,8 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 				found, until = &Deletion{Whole: change.ModRevision - 1, Last: &change.KeyValue}, time.Time{}
 			case found == nil:
 				return nil, fmt.Errorf("%w in the archive's changes: they end before it", ErrNotDeleted)
-			case marked && registry.EncryptionKey(change.Value) != "":
-				return nil, fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", registry.ErrEncrypted)
+			case CheckStartKnown(change.KeyValue) != nil:
+				return nil, CheckStartKnown(change.KeyValue)
 			case change.Deleted, !terminating(change.Value):
 				return found, nil
 			default:
@@ -143,13 +142,13 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 			}
 		}
 		if n := len(bases); found == nil && n > 0 && read > bases[n-1].Info.StoredSize && at.First <= bases[n-1].Info.Last+1 {
-			created, err := createdIn(ctx, a, c.Timeline, bases[n-1], key, keys, scratchDir)
+			created, intact, err := createdIn(ctx, a, c.Timeline, bases[n-1], key, keys, scratchDir)
 			switch {
 			case errors.Is(err, store.ErrDamaged): // try the base before it
 				bases = bases[:n-1]
 			case err != nil:
 				return nil, err
-			case created == 0:
+			case !intact:
 				bases = nil
 			case exists: // any deletion was before this creation
 				return FindArchivedDeletion(ctx, a, before(c, created), key, exists, all, keys, scratchDir)
@@ -164,6 +163,20 @@ func FindArchivedDeletion(ctx context.Context, a *store.Archive, c *store.Conten
 	return found, nil
 }
 
+// emptiedFirst reports whether a key is that of a namespace or a definition, which is removed only after its objects.
+func emptiedFirst(key string) bool {
+	return strings.Contains(key, "/namespaces/") || strings.Contains(key, "/customresourcedefinitions/")
+}
+
+// CheckStartKnown returns [registry.ErrEncrypted] for an encrypted version of a namespace or a definition. It looks intact
+// even if its objects were already gone.
+func CheckStartKnown(version KeyValue) error {
+	if emptiedFirst(version.Key) && registry.EncryptionKey(version.Value) != "" {
+		return fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", registry.ErrEncrypted)
+	}
+	return nil
+}
+
 // checkLastDeletion returns ErrNotDeleted if a key was created again after a deletion, in revisions that no segment has.
 func checkLastDeletion(ctx context.Context, a *store.Archive, c *store.Contents, bases []store.Base, deletion Change, keys registry.Keys, scratchDir string) error {
 	known := segment.Revision(deletion.ModRevision)
@@ -176,8 +189,8 @@ func checkLastDeletion(ctx context.Context, a *store.Archive, c *store.Contents,
 		if b.Info.Last <= known {
 			break
 		}
-		created, err := createdIn(ctx, a, c.Timeline, b, deletion.Key, keys, scratchDir)
-		if created > 0 {
+		created, intact, err := createdIn(ctx, a, c.Timeline, b, deletion.Key, keys, scratchDir)
+		if intact || created > deletion.ModRevision {
 			return fmt.Errorf("%w in the archive's changes: they end before it", ErrNotDeleted)
 		}
 		if !errors.Is(err, store.ErrDamaged) { // or else try the base before it
@@ -187,14 +200,15 @@ func checkLastDeletion(ctx context.Context, a *store.Archive, c *store.Contents,
 	return nil
 }
 
-// createdIn returns the revision that created a key in a base, or 0 if the key is missing or its deletion had begun.
-func createdIn(ctx context.Context, a *store.Archive, timeline store.Timeline, b store.Base, key string, keys registry.Keys, scratchDir string) (created int64, err error) {
+// createdIn returns the revision that last created a key, or 0 if a base has no version of it. intact is false if the key
+// is missing at the base's end, or its deletion had begun.
+func createdIn(ctx context.Context, a *store.Archive, timeline store.Timeline, b store.Base, key string, keys registry.Keys, scratchDir string) (created int64, intact bool, err error) {
 	plan := &restore.ArchivePlan{Timeline: timeline, Revision: b.Info.Last, Chain: store.Chain{Base: b}}
-	kv, err := keyInBase(ctx, a, plan, key, keys, scratchDir)
-	if err != nil || kv == nil || terminating(kv.Value) {
-		return 0, err
+	kv, gone, err := keyInBase(ctx, a, plan, key, keys, scratchDir)
+	if err != nil || kv == nil {
+		return 0, false, err
 	}
-	return kv.CreateRevision, nil
+	return kv.CreateRevision, !gone && !terminating(kv.Value), nil
 }
 
 // before returns the contents without the bases and segments that start at a revision or later.

@@ -55,13 +55,18 @@ func archivedKey(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 			}
 		}
 	}
-	return keyInBase(ctx, a, plan, key, keys, scratchDir)
+	kv, gone, err := keyInBase(ctx, a, plan, key, keys, scratchDir)
+	if gone {
+		return nil, err
+	}
+	return kv, err
 }
 
-func keyInBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (found *KeyValue, err error) {
+// keyInBase returns the last version of a key in a base, up to the plan's revision, and whether it was deleted by then.
+func keyInBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (found *KeyValue, gone bool, err error) {
 	base, err := fetchBase(ctx, a, plan, scratchDir)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer func() { err = errors.Join(err, base.Close()) }()
 	db, err := snapshot.OpenDatabase(ctx, base, base.Size())
@@ -70,15 +75,16 @@ func keyInBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan,
 			switch {
 			case string(r.Key) != key:
 			case r.Tombstone:
-				found = nil
+				gone = true
 			default:
+				gone = false
 				found = new(decrypted{keys: keys}.decrypt(KeyValue{Key: key, Value: bytes.Clone(r.Value), CreateRevision: r.Created, ModRevision: r.Revision, Lease: r.Lease}))
 			}
 			return nil
 		})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read base: %w", err)
+		return nil, false, fmt.Errorf("read base: %w", err)
 	}
-	return found, nil
+	return found, gone, nil
 }

@@ -53,3 +53,33 @@ func TestDeletionInsideABase(t *testing.T) {
 	s.want(true, all...)
 	s.says(1, "undelete ns/never --archive "+archive, "it did not exist at revision")
 }
+
+// The segments have the first deletion of a name, and only a base has the second.
+func TestLaterDeletionInsideABase(t *testing.T) {
+	s := newStage(t)
+	const settings = "configmaps/default/settings"
+	s.put(settings, `"uid": "other"`)
+	archive := s.newArchive()
+	s.capture(archive, s.remove(settings))
+	s.put(settings)
+	s.remove(settings)
+	s.newArchive()
+	s.says(0, "undelete cm/settings -n default --archive "+archive+atOnce)
+	s.want(true, settings)
+}
+
+// Its last version is the one without its objects.
+func TestEncryptedDefinitionInsideABackup(t *testing.T) {
+	s := newStage(t)
+	const definition, widget = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", "example.com/widgets/default/one"
+	s.putValue(definition, "k8s:enc:aescbc:v1:key1:intact")
+	s.put(widget)
+	s.putValue(definition, "k8s:enc:aescbc:v1:key1:terminating")
+	s.remove(widget, definition)
+	file := filepath.Join(s.home, "snapshot.db")
+	s.run(0, "backup", "-f", file)
+	for _, from := range []string{"--from-file " + file, "--archive " + s.newArchive()} {
+		s.says(1, "undelete crd/widgets.example.com "+from+atOnce, "the start of its deletion is unknown")
+	}
+	s.want(false, definition)
+}
