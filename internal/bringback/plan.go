@@ -38,8 +38,9 @@ type Waiting struct {
 }
 
 // First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
-// it is gone, for others only a while. What has not gone by then is named in the plan. If the target is a single object
-// that is still being deleted, and waiting is nil or would not bring it back, the error is [undelete.ErrTerminating].
+// it is gone, for others only a while. What has not gone by then is named in the plan. A target that is a single object is
+// waited for only if it is a namespace, a definition or a claim, and waiting is not nil. Otherwise the error is
+// [undelete.ErrTerminating].
 func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
 	if p.Choice != nil {
 		return p.firstOfSeveral(ctx, waiting)
@@ -58,15 +59,20 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, 
 		return p.afterGoing(ctx, plan, waiting)
 	case !errors.Is(err, undelete.ErrTerminating):
 		return plan, err
-	case !p.holdsOthers():
+	case p.Target.ResourceName() == "persistentvolumeclaims": // the wait protects its disk
 		return p.afterTarget(ctx, plan, waiting)
+	case !p.holdsOthers():
+		return plan, err
 	}
 	p.Going = p.Target.Object
-	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting); err != nil {
+	fromMemory := func(w *undelete.Waited) (*undelete.Plan, error) {
+		return undelete.PlanFrom(ctx, w.Source, p.Target, w.Revision)
+	}
+	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, fromMemory); err != nil {
 		return nil, err
 	}
 	if waiting.DryRun {
-		return undelete.PlanFrom(ctx, p.Waited.Source, p.Target, p.Waited.Revision)
+		return fromMemory(p.Waited)
 	}
 	return p.plan(ctx, p.Waited.Revision)
 }
@@ -99,26 +105,29 @@ func (p *Planner) afterGoing(ctx context.Context, plan *undelete.Plan, waiting *
 		return plan, nil
 	}
 	p.Going = going[0]
-	if err := p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting); err != nil {
+	after := func(w *undelete.Waited) (*undelete.Plan, error) { return plan.After(ctx, p.Then, p.Etcd, w) }
+	if err := p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting, after); err != nil {
 		return nil, err
 	}
-	return plan.After(ctx, p.Then, p.Etcd, p.Waited)
+	return after(p.Waited)
 }
 
 // firstOfSeveral is First for a choice.
 func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
+	after := func(w *undelete.Waited) (*undelete.Plan, error) { return p.Choice.Plan(ctx, p.Etcd, w) }
 	if going, revision := p.Choice.Going(); revision > 0 && waiting != nil {
 		p.Going = p.Choice.FirstGoing()
-		if err := p.await(ctx, p.Etcd, going, revision, waiting); err != nil {
+		if err := p.await(ctx, p.Etcd, going, revision, waiting, after); err != nil {
 			return nil, err
 		}
 	}
-	return p.Choice.Plan(ctx, p.Etcd, p.Waited)
+	return after(p.Waited)
 }
 
 // await keeps what a deletion removes as it was at a revision, and waits for its end.
-func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting) (err error) {
+func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting, after undelete.Preview) (err error) {
 	wait := waiting.Wait
+	wait.Preview = after
 	if wait.Revision = revision; waiting.DryRun {
 		p.Waited, err = undelete.Ahead(ctx, s, going, revision)
 	} else {

@@ -90,18 +90,18 @@ func (w *Waited) describe(kv past.KeyValue) string {
 	return blocking(kv.Value)
 }
 
-// unblock removes blockers, if that destroys no disk and the user agrees.
+// unblock removes blockers, if that loses nothing and the user agrees.
 func (w *Waited) unblock(ctx context.Context, s past.Source, o *Wait, blockers []Blocker) (removed bool, err error) {
-	var volumes []string
+	var harm string
 	err = Retry(ctx, o.Say, func() (err error) {
-		volumes, err = w.unprotected(ctx, s)
+		harm, err = w.harm(ctx, s, o.Preview, blockers)
 		return err
 	})
 	switch {
 	case err != nil:
 		return false, err
-	case len(volumes) > 0:
-		if text := "the deletion seems blocked, but ending it would destroy the disks of these volumes; set their reclaim policy to Retain first: " + strings.Join(volumes, ", "); text != w.said {
+	case harm != "":
+		if text := "the deletion seems blocked, but ending it would " + harm; text != w.said {
 			o.Say(text)
 			w.said = text
 		}

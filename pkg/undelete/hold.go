@@ -114,8 +114,13 @@ func Ahead(ctx context.Context, s past.Source, target Target, revision int64) (*
 	if err != nil {
 		return nil, err
 	}
-	w.Source, w.ahead = ended{w.Source, w, w.Revision}, true
-	return w, nil
+	return w.asIfEnded(), nil
+}
+
+func (w *Waited) asIfEnded() *Waited {
+	after := *w
+	after.Source, after.ahead = ended{w.Source, w, w.Revision}, true
+	return &after
 }
 
 // ended hides what a deletion will remove, except in the revision before it.

@@ -47,9 +47,10 @@ type Waited struct {
 	values   []past.KeyValue // of these keys
 	owned    map[string]bool // see ownedBy
 	volumes  coreclient.PersistentVolumeInterface
-	retained []string // volumes whose policy was Delete
-	other    *Blocker // see blockers
-	said     string   // the last refusal to end the deletion
+	retained []string           // volumes whose policy was Delete
+	other    *Blocker           // see blockers
+	said     string             // the last refusal to end the deletion
+	safe     map[types.UID]bool // see lost
 }
 
 // Wait configures [Await].
@@ -65,6 +66,8 @@ type Wait struct {
 	// unprotected, and not again after a no. If it is nil, Remove is not needed.
 	Blocked func([]Blocker) bool
 	Remove  func(context.Context, past.KeyValue) error
+	// Preview keeps Blocked from being called while a blocker would not come back. It may be nil.
+	Preview Preview
 }
 
 // CheckTerminating returns ErrTerminating if the target is being deleted right now.
