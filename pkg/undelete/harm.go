@@ -30,7 +30,7 @@ func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, block
 	if len(lost) == 0 {
 		return "", nil
 	}
-	return "lose " + lost[0].String() + ", which this command can't bring back; save it first with kubectl get -o yaml" + w.howToEnd(lost), nil
+	return "lose " + lost[0].String() + ", which this command can't bring back; save a copy of it first" + w.howToEnd(lost), nil
 }
 
 // ownedHolders returns the intact namespaces and definitions that would go with their owner. Their objects are not in
