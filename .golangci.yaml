@@ -110,7 +110,7 @@ linters:
             - pkg: go.etcd.io/bbolt
               desc: restore writes databases; snapshot reads them, without bbolt
         etcd-knows-no-kubernetes:
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/snapshot/**", "**/pkg/render/**", "**/pkg/health/**", "**/pkg/maintain/**", "**/internal/space/**", "!$test"]
+          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/snapshot/**", "**/pkg/render/**", "**/pkg/health/**", "**/pkg/maintain/**", "**/internal/top/**", "!$test"]
           deny:
             - pkg: k8s.io/client-go
               desc: Kubernetes ends at connect
@@ -119,7 +119,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel
               desc: etcd takes a Dial func
         only-health-knows-pods: # its checks judge discover's Pod and APIServer, which are plain data
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/render/**", "**/pkg/maintain/**", "**/internal/space/**", "!$test"]
+          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/render/**", "**/pkg/maintain/**", "**/internal/top/**", "!$test"]
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/discover
               desc: etcd takes a Dial func
@@ -140,14 +140,14 @@ linters:
             - go.etcd.io/etcd/api/v3
             - golang.org/x/sync/errgroup
             - google.golang.org/protobuf
-            - github.com/kubectl-etcd/kubectl-etcd/internal/pipeline
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
         below-snapshot: # what they import, every user of snapshot imports
           list-mode: strict
-          files: ["**/internal/pipeline/**", "**/pkg/tmpfile/**", "!$test"]
+          files: ["**/internal/base/pipeline/**", "**/pkg/tmpfile/**", "!$test"]
           allow:
             - $gostd
             - golang.org/x/sync/errgroup

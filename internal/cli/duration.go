@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // widenDurations lets every duration flag of a command and those below it take days, weeks and words.

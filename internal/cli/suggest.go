@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // secretFlags are never suggested, or printed with their value.

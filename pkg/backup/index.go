@@ -3,7 +3,7 @@ package backup
 import (
 	"context"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 

@@ -11,15 +11,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/nodeprogram"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rollout"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -84,7 +84,7 @@ var sentinels = map[string]error{
 	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
-	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "recovery.ErrGivenUp": recovery.ErrGivenUp,
+	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "planning.ErrGivenUp": planning.ErrGivenUp,
 	"nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"unpack.ErrTooLarge": unpack.ErrTooLarge, "restore.ErrDatabase": restore.ErrDatabase,
@@ -106,7 +106,7 @@ var within = map[string]bool{
 	"capture.ErrFork": true, "capture.ErrCompacted": true, "capture.ErrFarBehind": true, // a base is taken
 	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
-	"recovery.ErrGivenUp":   true, // recover adds its own hint
+	"planning.ErrGivenUp":   true, // recover adds its own hint
 	"source.ErrNoSigner":    true, // so does index
 	"relay.ErrLate":         true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":   true, // looked for elsewhere

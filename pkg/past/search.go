@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"

@@ -3,7 +3,7 @@ package recover
 import (
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 

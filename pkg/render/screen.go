@@ -9,7 +9,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 )
 
 // Screen collects the output of a command, and writes it when Flush is called. It removes control

@@ -13,7 +13,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"

@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 

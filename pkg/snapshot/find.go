@@ -10,7 +10,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 )
 
 // HeadSize is how much of a file [Start] needs: 1 MiB of stray bytes, and the two meta pages.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // stallLimit is how long a request to an object store may make no progress. The clients then try it again, up to three

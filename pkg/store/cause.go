@@ -15,7 +15,7 @@ import (
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // The causes of a store's errors. None of them says anything about the archive in the store.

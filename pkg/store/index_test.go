@@ -9,7 +9,7 @@ import (
 	"filippo.io/age"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 

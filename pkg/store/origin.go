@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 

@@ -25,7 +25,7 @@ import (
 	gcaws "gocloud.dev/aws"
 	"gocloud.dev/blob/s3blob"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // fallbackRegion is used if nothing names a region. Most other servers accept it, and AWS answers with the right one.

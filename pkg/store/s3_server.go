@@ -23,7 +23,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // dialect is how requests to one S3 server must look.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/stall"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 

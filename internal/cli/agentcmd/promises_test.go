@@ -3,9 +3,9 @@ package agentcmd
 import (
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )

@@ -3,7 +3,7 @@ package pastcmd
 import (
 	"context"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )

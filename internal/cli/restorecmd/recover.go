@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -168,7 +168,7 @@ func (o *recoverOptions) warnOf(warnings []string) {
 }
 
 func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
-	return ownersWay(recovery.CheckOwner(owner, o.OverrideOwner), cli.OverrideHint)
+	return ownersWay(planning.CheckOwner(owner, o.OverrideOwner), cli.OverrideHint)
 }
 
 // printProof shows what works after the recovery.
@@ -187,17 +187,17 @@ func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
 }
 
 // questionText returns the text that the user must confirm.
-func (o *recoverOptions) questionText(question recovery.Question) string {
+func (o *recoverOptions) questionText(question planning.Question) string {
 	switch question {
-	case recovery.AskFinishOther:
+	case planning.AskFinishOther:
 		return "Finish the recovery that is under way? It stops Kubernetes, and replaces its data."
-	case recovery.AskLostMeanwhile:
+	case planning.AskLostMeanwhile:
 		return o.withLost("The other nodes finish the recovery that is under way if they can, or else go back to the old data.")
-	case recovery.AskUndo:
+	case planning.AskUndo:
 		return o.withLost("Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost.")
-	case recovery.AskOwnData:
+	case planning.AskOwnData:
 		return o.withLost("Kubernetes stops, and starts again with what this node's etcd has stored.")
-	case recovery.AskSnapshot:
+	case planning.AskSnapshot:
 		return o.withLost("Kubernetes stops, and starts again as it was when the snapshot was taken. Everything written since then is lost.")
 	}
 	return ""

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -40,7 +40,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		return err
 	}
 	request := o.request()
-	earlier, err := recovery.Next(nodes, request)
+	earlier, err := planning.Next(nodes, request)
 	switch {
 	case errors.Is(err, recover.ErrOther):
 		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
@@ -56,15 +56,15 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		}
 	}
 	shown := &recoverPlan{Nodes: nodes}
-	var archive *recovery.Archive
+	var archive *planning.Archive
 	if o.source.spec.NamesArchive() {
 		if shown.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err != nil {
 			return err
 		}
 		defer shown.archive.Close() //nolint:errcheck // only read
-		archive = &recovery.Archive{Plan: shown.archive.ArchivePlan, Highest: shown.archive.Highest}
+		archive = &planning.Archive{Plan: shown.archive.ArchivePlan, Highest: shown.archive.Highest}
 	}
-	plan, err := recovery.Prepare(ctx, nodes, request, archive, recovery.Callbacks{
+	plan, err := planning.Prepare(ctx, nodes, request, archive, planning.Callbacks{
 		Send: func(ctx context.Context, to *remote.Node) (*recover.Review, error) {
 			return o.send(ctx, to, shown.archive)
 		},
@@ -100,8 +100,8 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 }
 
 // request returns what the flags ask for.
-func (o *recoverOptions) request() recovery.Request {
-	r := recovery.Request{
+func (o *recoverOptions) request() planning.Request {
+	r := planning.Request{
 		Options: o.Options, IfNewer: o.newest, DryRun: o.dryRun, Confirmed: o.yes,
 		Timeline: o.source.Timeline, Revision: o.source.toRevision, Time: o.source.toTime,
 	}
@@ -115,7 +115,7 @@ func (o *recoverOptions) request() recovery.Request {
 }
 
 // resume continues or abandons an earlier recovery, or only shows its result.
-func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) error {
+func (o *recoverOptions) resume(ctx context.Context, earlier *planning.Earlier) error {
 	if !earlier.UnderWay {
 		o.Noticef("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
 		return o.finish(earlier.Finish(ctx, o.progress()))
@@ -124,34 +124,34 @@ func (o *recoverOptions) resume(ctx context.Context, earlier *recovery.Earlier) 
 	if o.dryRun {
 		return nil
 	}
-	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == recovery.NoQuestion); err != nil {
+	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == planning.NoQuestion); err != nil {
 		return err
 	}
 	return o.finish(earlier.Finish(ctx, o.progress()))
 }
 
 // sourceName returns what the plan and the question call a source.
-func (o *recoverOptions) sourceName(source recovery.Source) string {
-	return map[recovery.Kind]string{
-		recovery.NodeData:     "the data of " + source.Member,
-		recovery.DamagedData:  "the damaged data of " + source.Member,
-		recovery.RunningEtcd:  "the running etcd",
-		recovery.SnapshotFile: o.source.fromFile,
-		recovery.ArchiveState: "the archive",
-		recovery.OldData:      "the data from before the recovery",
-		recovery.OlderData:    "the data from before an earlier recovery",
+func (o *recoverOptions) sourceName(source planning.Source) string {
+	return map[planning.Kind]string{
+		planning.NodeData:     "the data of " + source.Member,
+		planning.DamagedData:  "the damaged data of " + source.Member,
+		planning.RunningEtcd:  "the running etcd",
+		planning.SnapshotFile: o.source.fromFile,
+		planning.ArchiveState: "the archive",
+		planning.OldData:      "the data from before the recovery",
+		planning.OlderData:    "the data from before an earlier recovery",
 	}[source.Kind]
 }
 
 // warn prints a warning about a recovery. backup is nil if none is restored.
-func (o *recoverOptions) warn(warning recovery.Warning, backup *recover.Review) {
+func (o *recoverOptions) warn(warning planning.Warning, backup *recover.Review) {
 	switch warning {
-	case recovery.WarnAlreadyUndone:
+	case planning.WarnAlreadyUndone:
 		o.NoticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
-	case recovery.WarnBackupMembers:
+	case planning.WarnBackupMembers:
 		o.NoticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
 			strings.Join(backup.Members, ", "))
-	case recovery.WarnMovedPods:
+	case planning.WarnMovedPods:
 		o.warnOfMovedPods(backup)
 	}
 }
@@ -167,7 +167,7 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 	o.NoticeWrapped("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
 }
 
-// explainRefusal adds the next steps to an error of recovery.Prepare.
+// explainRefusal adds the next steps to an error of planning.Prepare.
 func (o *recoverOptions) explainRefusal(err error) error {
 	missing, managed := new(remote.MissingError), new(recover.ManagedError)
 	switch {
@@ -177,7 +177,7 @@ func (o *recoverOptions) explainRefusal(err error) error {
 			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, missing.Members))...))))
 	case errors.As(err, &managed):
 		return ownersWay(err, cli.OverrideHint)
-	case errors.Is(err, recovery.ErrGivenUp):
+	case errors.Is(err, planning.ErrGivenUp):
 		return cli.WithHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", rerun.Without("--yes"))
 	case errors.Is(err, recover.ErrQuorum):
 		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", rerun.Set("--from-file", rerun.File))
@@ -195,11 +195,11 @@ var undeleteInstead = command.Textf("to bring back only what was deleted: %s", c
 func (o *recoverOptions) send(ctx context.Context, to *remote.Node, archive *source.Plan) (*recover.Review, error) {
 	o.Noticef("sending the backup to %s, and checking it there", to.Member)
 	if archive == nil {
-		return recovery.SendFile(ctx, to, o.file)
+		return planning.SendFile(ctx, to, o.file)
 	}
 	var review *recover.Review
 	err := archive.WithBase(ctx, func() (err error) {
-		review, err = recovery.SendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
+		review, err = planning.SendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
 		return err
 	})
 	return review, err

@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recovery"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -31,7 +31,7 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 		return nil
 	}
 	if !journal.UnderWay() { // otherwise the other nodes wait for this one
-		if err := recovery.ExamineNode(ctx, node, o.request(), o.overruled); err != nil {
+		if err := planning.ExamineNode(ctx, node, o.request(), o.overruled); err != nil {
 			return ownersWay(err, cli.OverrideHint)
 		}
 	}
@@ -49,7 +49,7 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 			return err
 		}
 	}
-	if question := recovery.QuestionOnNode(journal, o.Options); question != recovery.NoQuestion {
+	if question := planning.QuestionOnNode(journal, o.Options); question != planning.NoQuestion {
 		if err = o.review(ctx); err == nil {
 			err = o.Agreed(ctx, o.questionText(question), o.yes)
 		}
@@ -132,7 +132,7 @@ func (o *recoverOptions) review(ctx context.Context) error {
 	}
 	o.warnOf(review.Warnings)
 	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
-	for _, warning := range recovery.WarningsOnNode(left.Revision, review) {
+	for _, warning := range planning.WarningsOnNode(left.Revision, review) {
 		o.warn(warning, review)
 	}
 	screen := o.PlanScreen()

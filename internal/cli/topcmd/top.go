@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -54,7 +54,7 @@ type options struct {
 // result is what top prints.
 type result struct {
 	Source string `json:"source"` // the member, the file or the archive that was read
-	*space.Report
+	*top.Report
 }
 
 // NewTopCommand builds "kubectl etcd top".
@@ -72,7 +72,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	flags := c.Flags()
-	flags.StringVar(&o.by, "by", string(space.ByResource), "one row for each `KIND`: resource, namespace, object or client")
+	flags.StringVar(&o.by, "by", string(top.ByResource), "one row for each `KIND`: resource, namespace, object or client")
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` or data directory to read; the same as the argument")
 	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
 	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
@@ -84,7 +84,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *options) complete(args []string, now time.Time) (err error) {
-	if !slices.Contains([]space.By{space.ByResource, space.ByNamespace, space.ByObject, space.ByClient}, space.By(o.by)) {
+	if !slices.Contains([]top.By{top.ByResource, top.ByNamespace, top.ByObject, top.ByClient}, top.By(o.by)) {
 		return cli.RunThis(cli.Usagef("--by %q is not one of resource, namespace, object, client", o.by), rerun.Set("--by", rerun.Choice))
 	}
 	if o.limit < 0 {
@@ -144,18 +144,18 @@ func (o *options) takePlace(args []string) (rest []string, err error) {
 
 func (o *options) run(ctx context.Context) (err error) {
 	var r result
-	rows := space.Options{By: space.By(o.by), Limit: o.limit}
+	rows := top.Options{By: top.By(o.by), Limit: o.limit}
 	switch {
 	case o.file != "":
 		r.Source = o.file
 		err = source.ReadDatabase(ctx, o.spec, func(db *snapshot.Database) (err error) {
-			r.Report, err = space.File(ctx, db, rows)
+			r.Report, err = top.File(ctx, db, rows)
 			return err
 		})
 	case o.spec.NamesArchive():
 		r.Source = cli.WithoutPassword(o.spec.Archive.Location)
 		err = source.ReadPeriod(ctx, o.spec, o.first, o.last, func(p *source.Period) (err error) {
-			r.Report, err = space.Growth(ctx, p, rows)
+			r.Report, err = top.Growth(ctx, p, rows)
 			return err
 		})
 	default:

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -23,7 +23,7 @@ import (
 const pageTimeout = time.Minute
 
 // live reports on the running etcd.
-func (o *options) live(ctx context.Context, rows space.Options) (result, error) {
+func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	c, err := o.open(ctx)
 	if err != nil {
 		return result{}, err
@@ -42,7 +42,7 @@ func (o *options) live(ctx context.Context, rows space.Options) (result, error) 
 		return result{}, fmt.Errorf("%w: %w", cli.ErrLive, err)
 	}
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
-	report, err := space.Live(ctx, space.Member{
+	report, err := top.Live(ctx, top.Member{
 		Reader: reader, Status: status, Quota: o.quotaOf(ctx, m, status), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
@@ -71,9 +71,9 @@ func (o *options) open(ctx context.Context) (*connect.Cluster, error) {
 }
 
 // chooseMember returns a member that most others agree with, a follower if there is one, or else nil.
-func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connect.Member, space.Reader) {
+func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connect.Member, top.Reader) {
 	if client := c.Reader(ctx, o.Timeout); client != nil {
-		return c.Members[slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client == client })], space.GRPC{Client: client}
+		return c.Members[slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client == client })], top.GRPC{Client: client}
 	}
 	var chosen *connect.Member
 	for i, m := range c.Members {
@@ -89,7 +89,7 @@ func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connec
 	if chosen == nil {
 		return nil, nil
 	}
-	return chosen, space.Etcdctl{Source: past.Exec{Run: chosen.Etcdctl}}
+	return chosen, top.Etcdctl{Source: past.Exec{Run: chosen.Etcdctl}}
 }
 
 func (o *options) statusOf(ctx context.Context, m *connect.Member) (etcd.Status, error) {

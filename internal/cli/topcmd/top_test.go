@@ -25,7 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/inspectcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -51,7 +51,7 @@ func execute(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), errOut.String()
 }
 
-func top(t *testing.T, args ...string) string {
+func runTop(t *testing.T, args ...string) string {
 	t.Helper()
 	code, out, errOut := execute(t, append([]string{"top"}, args...)...)
 	if code != cli.ExitOK {
@@ -63,15 +63,15 @@ func top(t *testing.T, args ...string) string {
 // printed is the JSON of top, as a script reads it.
 type printed struct {
 	Kind, Source string
-	Rows         []space.Row
-	Total        space.Count
-	Window       space.Window
-	Database     *space.Database
+	Rows         []top.Row
+	Total        top.Count
+	Window       top.Window
+	Database     *top.Database
 }
 
 func topJSON(t *testing.T, args ...string) (p printed) {
 	t.Helper()
-	check(t, json.Unmarshal([]byte(top(t, append(args, "-o", "json")...)), &p))
+	check(t, json.Unmarshal([]byte(runTop(t, append(args, "-o", "json")...)), &p))
 	return p
 }
 
@@ -167,7 +167,7 @@ func TestIncidents(t *testing.T) {
 			c := startCluster(t, test.prefix)
 			test.cause(c)
 			for name, where := range map[string][]string{"live": c.reach(), "file": {c.Save(t)}} {
-				out := top(t, where...)
+				out := runTop(t, where...)
 				for i, wants := range [][]string{test.first, test.remedy} {
 					for _, want := range wants {
 						if !strings.Contains(strings.Split(out, "\n")[i], want) {
@@ -194,10 +194,10 @@ func TestSeveralClusters(t *testing.T) {
 	c.put("pods/shop/large", make([]byte, 1<<20))
 	for _, where := range [][]string{c.reach(), {c.Save(t)}} {
 		rows := topJSON(t, where...).Rows
-		if rows[0].Group != (space.Group{Cluster: "/green/", Resource: "pods"}) || rows[1].Group != (space.Group{Cluster: "/blue/", Resource: "pods"}) {
+		if rows[0].Group != (top.Group{Cluster: "/green/", Resource: "pods"}) || rows[1].Group != (top.Group{Cluster: "/blue/", Resource: "pods"}) {
 			t.Errorf("%q: %+v", where, rows)
 		}
-		if out := top(t, where...); !strings.HasPrefix(out, "pods of the cluster /green/ take") || !strings.Contains(out, "CLUSTER") {
+		if out := runTop(t, where...); !strings.HasPrefix(out, "pods of the cluster /green/ take") || !strings.Contains(out, "CLUSTER") {
 			t.Errorf("%q:\n%s", where, out)
 		}
 	}
@@ -250,7 +250,7 @@ func TestFullEtcd(t *testing.T) {
 			t.Errorf("%s:\n%s", line[0], out)
 		}
 	}
-	if out := top(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "compact --revision") {
+	if out := runTop(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "compact --revision") {
 		t.Errorf("while it is read-only:\n%s", out)
 	}
 	before := topJSON(t, reach...)
@@ -346,10 +346,10 @@ func TestArchive(t *testing.T) {
 	} {
 		args := append(strings.Fields(test.flags), "--archive", dir)
 		got := topJSON(t, args...)
-		if out := top(t, args...); !strings.HasPrefix(out, test.first) || got.Window.From != test.from || got.Window.To != test.to {
+		if out := runTop(t, args...); !strings.HasPrefix(out, test.first) || got.Window.From != test.from || got.Window.To != test.to {
 			t.Errorf("%s: %+v, want %d to %d and %q\n%s", test.flags, got.Window, test.from, test.to, test.first, out)
 		}
-		counts := map[string]space.Count{"/": got.Total}
+		counts := map[string]top.Count{"/": got.Total}
 		for _, row := range got.Rows {
 			counts["/tenant/"+strings.Replace(row.Resource, "models.example.com", "example.com", 1)+"/"] = row.Count
 		}

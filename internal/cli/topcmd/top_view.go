@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -82,7 +82,7 @@ func viewDatabase(s *render.Screen, r result, flags command.Flags) {
 		history += d.Other
 	}
 	line("history", history, command.Textf("%s", r.Compact()))
-	line("free pages", d.Free, command.Textf("%s", space.Defrag))
+	line("free pages", d.Free, command.Textf("%s", top.Defrag))
 	if r.Window.Unread == 0 {
 		line("overhead", d.Other, command.Textf("etcd's own data, and unused room in pages"))
 	}
@@ -100,7 +100,7 @@ func viewGrowth(s *render.Screen, r result) {
 }
 
 // during describes when the writes were made.
-func during(w space.Window) string {
+func during(w top.Window) string {
 	text := fmt.Sprintf("after revision %d", w.From)
 	if _, timed := w.PerMinute(0); timed {
 		text = fmt.Sprintf("in %s, %s", w.Ended.Sub(w.Began).Round(time.Second), text)
@@ -118,16 +118,16 @@ func signed(n int64, text string) string {
 // column is a column with numbers.
 type column struct {
 	render.Column
-	text func(space.Count) string
+	text func(top.Count) string
 }
 
-func columns(r *space.Report) []column {
+func columns(r *top.Report) []column {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
-	objects := column{render.Column{Title: "OBJECTS"}, func(c space.Count) string { return number(c.Objects) }}
-	size := column{render.Column{Title: "SIZE"}, func(c space.Count) string { return render.Bytes(c.Bytes) }}
-	writes := column{render.Column{Title: "WRITES"}, func(c space.Count) string { return number(c.Writes) }}
+	objects := column{render.Column{Title: "OBJECTS"}, func(c top.Count) string { return number(c.Objects) }}
+	size := column{render.Column{Title: "SIZE"}, func(c top.Count) string { return render.Bytes(c.Bytes) }}
+	writes := column{render.Column{Title: "WRITES"}, func(c top.Count) string { return number(c.Writes) }}
 	if _, timed := r.Window.PerMinute(0); timed {
-		writes = column{render.Column{Title: "WRITES/MIN"}, func(c space.Count) string {
+		writes = column{render.Column{Title: "WRITES/MIN"}, func(c top.Count) string {
 			rate, _ := r.Window.PerMinute(c.Writes)
 			if rate > 0 && rate < 1 {
 				return "<1"
@@ -135,13 +135,13 @@ func columns(r *space.Report) []column {
 			return strconv.FormatFloat(rate, 'f', 0, 64)
 		}}
 	}
-	if r.By == space.ByObject {
+	if r.By == top.ByObject {
 		objects.Wide = true
 	}
 	if r.Database == nil {
 		return []column{
-			{render.Column{Title: "GROWTH"}, func(c space.Count) string { return signed(c.AddedBytes, render.Bytes(c.AddedBytes)) }},
-			{render.Column{Title: "ADDED", Wide: objects.Wide}, func(c space.Count) string { return signed(c.AddedObjects, number(c.AddedObjects)) }},
+			{render.Column{Title: "GROWTH"}, func(c top.Count) string { return signed(c.AddedBytes, render.Bytes(c.AddedBytes)) }},
+			{render.Column{Title: "ADDED", Wide: objects.Wide}, func(c top.Count) string { return signed(c.AddedObjects, number(c.AddedObjects)) }},
 			objects, size, writes,
 		}
 	}
@@ -151,20 +151,20 @@ func columns(r *space.Report) []column {
 	}
 	return []column{
 		objects, size,
-		{render.Column{Title: "HISTORY"}, func(c space.Count) string { return render.Bytes(c.HistoryBytes) }},
+		{render.Column{Title: "HISTORY"}, func(c top.Count) string { return render.Bytes(c.HistoryBytes) }},
 		writes,
-		{render.Column{Title: share, Hide: 1}, func(c space.Count) string {
+		{render.Column{Title: share, Hide: 1}, func(c top.Count) string {
 			return render.Percent(c.Stored(), cmp.Or(r.Database.Quota, r.Database.Size))
 		}},
 	}
 }
 
-func table(r *space.Report) render.Table {
+func table(r *top.Report) render.Table {
 	t := render.Table{Columns: []render.Column{{Title: strings.ToUpper(string(r.By)), Min: 24}}}
-	if r.By == space.ByObject { // the names of similar objects differ at their ends
+	if r.By == top.ByObject { // the names of similar objects differ at their ends
 		t.Columns[0].Min = 0
 	}
-	several := slices.ContainsFunc(r.Rows, func(row space.Row) bool { return row.Cluster != "" })
+	several := slices.ContainsFunc(r.Rows, func(row top.Row) bool { return row.Cluster != "" })
 	if several {
 		t.Columns = append(t.Columns, render.Column{Title: "CLUSTER", Min: 12})
 	}
@@ -173,7 +173,7 @@ func table(r *space.Report) render.Table {
 		c.Right = true
 		t.Columns = append(t.Columns, c.Column)
 	}
-	add := func(name, cluster string, count space.Count, tone render.Tone) {
+	add := func(name, cluster string, count top.Count, tone render.Tone) {
 		cells := []render.Cell{{Text: name, Tone: tone}}
 		if several {
 			cells = append(cells, render.Cell{Text: views.Dash(cluster), Tone: tone})
@@ -184,13 +184,13 @@ func table(r *space.Report) render.Table {
 		t.Rows = append(t.Rows, cells)
 	}
 	unnamed := "(no namespace)"
-	if r.By == space.ByClient {
+	if r.By == top.ByClient {
 		unnamed = "(not known)"
 	}
 	for _, row := range r.Rows {
 		add(cmp.Or(row.String(), unnamed), row.Cluster, row.Count, render.Plain)
 	}
-	if r.Rest != (space.Count{}) {
+	if r.Rest != (top.Count{}) {
 		add("(all others)", "", r.Rest, render.Dim)
 	}
 	add("(total)", "", r.Total, render.Strong)

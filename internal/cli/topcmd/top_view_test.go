@@ -9,8 +9,8 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/source"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/space"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -37,12 +37,12 @@ func goldenViews(t *testing.T, name string, c *cluster) {
 	client, err := etcd.Open(etcd.Endpoint{Name: "a", URL: c.reach()[1]}, etcd.Options{})
 	check(t, err)
 	defer client.Close()
-	m := space.Member{
-		Reader: space.GRPC{Client: client}, Status: etcd.Status{Revision: c.Revision(t), DBSize: 7 << 20, DBSizeInUse: 6 << 20},
+	m := top.Member{
+		Reader: top.GRPC{Client: client}, Status: etcd.Status{Revision: c.Revision(t), DBSize: 7 << 20, DBSizeInUse: 6 << 20},
 		Quota: 8 << 20, Timeout: time.Minute, Progress: func(int64) {},
 	}
-	by := map[string]space.By{"events": space.ByResource, "huge": space.ByObject, "loop": space.ByClient}[name]
-	report, err := space.Live(t.Context(), m, space.Options{By: by, Limit: 6, Prefixes: []string{c.prefix}})
+	by := map[string]top.By{"events": top.ByResource, "huge": top.ByObject, "loop": top.ByClient}[name]
+	report, err := top.Live(t.Context(), m, top.Options{By: by, Limit: 6, Prefixes: []string{c.prefix}})
 	check(t, err)
 	golden(t, name, result{"etcd-node1", report})
 }
@@ -52,7 +52,7 @@ func goldenGrowth(t *testing.T, dir string, from, to int64) {
 	t.Helper()
 	spec := source.Spec{Archive: source.Archive{Location: dir}, Scratch: t.TempDir()}
 	check(t, source.ReadPeriod(t.Context(), spec, source.AtRevision(from), source.AtRevision(to), func(p *source.Period) error {
-		report, err := space.Growth(t.Context(), p, space.Options{By: space.ByResource})
+		report, err := top.Growth(t.Context(), p, top.Options{By: top.ByResource})
 		check(t, err)
 		report.Window.Began, report.Window.Ended = clitest.Noon.Add(-12*time.Hour), clitest.Noon
 		golden(t, "archive", result{"s3://bucket/etcd", report})
@@ -61,12 +61,12 @@ func goldenGrowth(t *testing.T, dir string, from, to int64) {
 }
 
 func TestViewOfPartialHistory(t *testing.T) {
-	count := space.Count{Objects: 1_200_000, Bytes: 900 << 20, HistoryBytes: 30 << 20, Writes: 20_000}
-	golden(t, "partial", result{"etcd-node1", &space.Report{
-		Findings: []space.Finding{{Summary: "older history takes about 1 GiB, 52% of the database", Remedy: command.Textf("compact")}},
-		Database: &space.Database{Size: 2 << 30, Quota: 2 << 30, Live: 900 << 20, History: 30 << 20, Other: 1100 << 20, Free: 18 << 20},
-		Window:   space.Window{From: 880_000, To: 900_000, Unread: 400_000, Unseen: 12},
-		By:       space.ByResource, Total: count,
-		Rows: []space.Row{{Group: space.Group{Resource: "clusterephemeralreports.reports.kyverno.io"}, Count: count}},
+	count := top.Count{Objects: 1_200_000, Bytes: 900 << 20, HistoryBytes: 30 << 20, Writes: 20_000}
+	golden(t, "partial", result{"etcd-node1", &top.Report{
+		Findings: []top.Finding{{Summary: "older history takes about 1 GiB, 52% of the database", Remedy: command.Textf("compact")}},
+		Database: &top.Database{Size: 2 << 30, Quota: 2 << 30, Live: 900 << 20, History: 30 << 20, Other: 1100 << 20, Free: 18 << 20},
+		Window:   top.Window{From: 880_000, To: 900_000, Unread: 400_000, Unseen: 12},
+		By:       top.ByResource, Total: count,
+		Rows: []top.Row{{Group: top.Group{Resource: "clusterephemeralreports.reports.kyverno.io"}, Count: count}},
 	}})
 }

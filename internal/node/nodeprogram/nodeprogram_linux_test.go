@@ -1,0 +1,115 @@
+package nodeprogram_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+)
+
+// node returns this machine's shell, with a folder of the test's in the place of Home.
+func node(t *testing.T) (shell nodeprogram.Shell, home string) {
+	home = filepath.Join(t.TempDir(), "home")
+	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		c := exec.CommandContext(ctx, "sh", "-c", strings.ReplaceAll(script, nodeprogram.Home, home))
+		c.Stdin, c.Stdout = stdin, stdout
+		return c.Run()
+	}, home
+}
+
+func TestCopy(t *testing.T) {
+	program, err := nodeprogram.Load("/bin/sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	shell, home := node(t)
+	file := strings.Replace(program.Path(), nodeprogram.Home, home, 1)
+	cut := func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		if stdin != nil {
+			stdin = io.LimitReader(stdin, 1000)
+		}
+		return shell(ctx, script, stdin, stdout)
+	}
+	err = program.Copy(t.Context(), cut, func() {})
+	if left, _ := os.ReadDir(filepath.Dir(file)); err == nil || len(left) > 0 {
+		t.Fatalf("a transfer that broke off leaves %v: %v", left, err)
+	}
+	killed, running := filepath.Join(filepath.Dir(file), "new.0"), filepath.Join(filepath.Dir(file), "new.1")
+	if err := errors.Join(os.WriteFile(killed, nil, 0o600), os.WriteFile(running, nil, 0o600), os.Chtimes(killed, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+		t.Fatal(err)
+	}
+	copies := 0
+	for _, before := range []func() error{func() error { return nil }, func() error { return nil }, func() error { return os.Truncate(file, 9) }} {
+		if err := errors.Join(before(), program.Copy(t.Context(), shell, func() { copies++ })); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "new.*")); len(left) != 1 || left[0] != running {
+		t.Errorf("want only the transfer that may still run: %v", left)
+	}
+	got, _ := os.ReadFile(file)
+	if want, _ := os.ReadFile("/bin/sh"); copies != 2 || !bytes.Equal(got, want) {
+		t.Errorf("%d transfers, want the first and one for the damaged copy; it has %d bytes of %d", copies, len(got), len(want))
+	}
+}
+
+func TestProgramsThatCannotRun(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "script")
+	if err := os.WriteFile(script, []byte("#!/bin/sh\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]error{"/bin/sh": nodeprogram.ErrDynamic, script: nodeprogram.ErrBuild, "/dev/zero": nodeprogram.ErrBuild} {
+		if _, err := nodeprogram.LoadForPod(file); !errors.Is(err, want) {
+			t.Errorf("%s: %v", file, err)
+		}
+	}
+	program, err := nodeprogram.Load("/bin/sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := func(_ context.Context, _ string, _ io.Reader, stdout io.Writer) error {
+		_, err := io.WriteString(stdout, "Welcome!\nriscv64 \n")
+		return err
+	}
+	if err := program.Copy(t.Context(), other, func() {}); !errors.Is(err, nodeprogram.ErrBuild) || !strings.Contains(err.Error(), "riscv64") {
+		t.Error(err)
+	}
+}
+
+func TestPrune(t *testing.T) {
+	shell, home := node(t)
+	build := func(digit string) string { return strings.Repeat(digit, 64) }
+	for age, name := range []string{build("a"), build("b"), build("c"), build("d"), "job"} {
+		at := time.Now().Add(-time.Duration(age) * time.Hour)
+		if err := errors.Join(os.MkdirAll(filepath.Join(home, name), 0o700), os.Chtimes(filepath.Join(home, name), at, at)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, step := range []struct {
+		used  []string
+		spare int
+		want  []string
+	}{
+		{[]string{nodeprogram.Home + "/" + build("d") + "/kubectl-etcd"}, 1, []string{build("a"), build("d"), "job"}},
+		{nil, 0, []string{"job"}},
+	} {
+		err := nodeprogram.Prune(t.Context(), shell, step.used, step.spare)
+		entries, _ := os.ReadDir(home)
+		var left []string
+		for _, e := range entries {
+			left = append(left, e.Name())
+		}
+		if err != nil || !slices.Equal(left, step.want) {
+			t.Errorf("%v are left, want %v: %v", left, step.want, err)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+)
+
+// unpacked is the snapshot in a user's file. Its sha256 is checked, if it has one.
+type unpacked struct {
+	*snapshot.Found
+	close func() error
+}
+
+// unpack opens the file. If it needs a temporary file, that is encrypted, and in dir or else the scratch folder.
+func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
+	if info, err := os.Stat(f.path); f.path == "-" || err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+		f.notice("reading the snapshot from a pipe, until that ends")
+	}
+	data, err := unpack.Open(ctx, f.path, unpack.Options{Stdin: f.Stdin, Scratch: func(size int64) (_ *tmpfile.Scratch, err error) {
+		if dir == "" {
+			if dir, err = ScratchDir(f.Scratch); err != nil {
+				return nil, err
+			}
+		}
+		if err := restore.CheckRoom("the unpacked snapshot", size, dir); err != nil {
+			return nil, err
+		}
+		return tmpfile.NewScratch(dir)
+	}})
+	if err != nil {
+		return nil, f.failed(err)
+	}
+	found, err := snapshot.Find(ctx, data, data.Size())
+	if err != nil {
+		return nil, errors.Join(f.failed(err), data.Close())
+	}
+	if found.Stray > 0 {
+		f.notice("note: %s has %s besides the snapshot; only the snapshot is read, so there is nothing to do", f.path, etcd.Count(found.Stray, "byte"))
+	}
+	return &unpacked{found, data.Close}, nil
+}
+
+// failed adds the file's name to an error.
+func (f file) failed(err error) error {
+	if own, ok := errors.AsType[*fs.PathError](err); ok && own.Path == f.path {
+		err = own.Err
+	}
+	return &fs.PathError{Op: "read snapshot", Path: f.path, Err: err}
+}
+
+// bareWarning is for a database without a sha256.
+func (f file) bareWarning() string {
+	return f.path + " is a database without a checksum: a changed value can't be noticed, and the newest writes may be only in its member's write-ahead log"
+}

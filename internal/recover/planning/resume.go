@@ -1,0 +1,71 @@
+package planning
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+)
+
+// Earlier is a recovery that began before this request, and takes the place of a new one.
+type Earlier struct {
+	// UnderWay means that a node has not finished it. Otherwise only its result is still to be shown.
+	UnderWay bool
+	// Revision and Question are set if it is under way.
+	Revision int64
+	Question Question
+
+	jobs        []remote.Job   // if it is under way
+	unseen      []*remote.Node // if not: the nodes with a result
+	giveUpAfter time.Duration
+	unreached   error // a member that takes part did not answer
+}
+
+// Next returns the earlier recovery that the request continues or abandons, or nil if a new one may start. It returns
+// [recover.ErrOther] if the request names a backup while another recovery is under way, and [remote.ErrNodes] if the
+// nodes don't belong together. It does no I/O.
+func Next(nodes []*remote.Node, r Request) (*Earlier, error) {
+	if err := remote.Check(nodes, r.Lost); err != nil {
+		return nil, err
+	}
+	if busy := remote.UnderWay(nodes); busy != nil {
+		return resume(nodes, busy, r)
+	}
+	unseen := slices.DeleteFunc(slices.Clone(nodes), func(n *remote.Node) bool { return n.Request != r.ID() })
+	if len(unseen) == 0 || !remote.Quorum(nodes) || r.DryRun {
+		return nil, nil
+	}
+	return &Earlier{unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: remote.Unreached(nodes, unseen[0].State.Plan, r.Lost)}, nil
+}
+
+// resume returns how the unfinished recovery of the node busy goes on.
+func resume(nodes []*remote.Node, busy *remote.Node, r Request) (*Earlier, error) {
+	plan, job := busy.State.Plan, r.job()
+	other := busy.Request != job.Request
+	if other && r.namesBackup() {
+		return nil, fmt.Errorf("%w, to revision %d", recover.ErrOther, plan.Revision)
+	}
+	e := &Earlier{UnderWay: true, Revision: plan.Revision, unreached: remote.Unreached(nodes, plan, r.Lost)}
+	if other && !r.Back {
+		e.Question, job.Request = AskFinishOther, busy.Request
+	}
+	if len(plan.Among(r.Lost)) > 0 {
+		e.Question = AskLostMeanwhile
+	}
+	e.jobs = remote.Resume(nodes, job)
+	return e, nil
+}
+
+// Finish lets the nodes go on, and waits for their result. notice gets what they report, from several goroutines.
+func (e *Earlier) Finish(ctx context.Context, notice func(string)) (proof *recover.Proof, err error) {
+	if e.UnderWay {
+		proof, err = remote.Run(ctx, e.jobs, notice)
+	} else {
+		proof, err = remote.Follow(ctx, e.unseen, e.giveUpAfter, notice)
+	}
+	return proof, cmp.Or(err, e.unreached)
+}

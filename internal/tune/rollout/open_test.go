@@ -1,0 +1,59 @@
+package rollout
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+)
+
+func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
+	forbidden := &apierrors.StatusError{ErrStatus: metav1.Status{Code: http.StatusForbidden}}
+	untrusted := &url.Error{Op: "Post", Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}}
+	for _, c := range []struct {
+		failure, want error
+		lasts         time.Duration
+	}{
+		{tunnel.ErrUnreachable, nil, time.Minute},
+		{tunnel.ErrUnreachable, tunnel.ErrUnreachable, time.Hour},
+		{tunnel.ErrDropped, nil, time.Minute},
+		{context.DeadlineExceeded, nil, time.Minute},
+		{&url.Error{Op: "Post", Err: errors.New("stream error: stream ID 33; INTERNAL_ERROR; received from peer")}, nil, time.Minute},
+		{apierrors.NewServiceUnavailable("not ready"), nil, time.Minute},
+		{apierrors.NewTooManyRequests("storage is (re)initializing", 1), nil, time.Minute},
+		{relay.ErrLate, nil, time.Minute},
+		{forbidden, forbidden, time.Minute},
+		{untrusted, untrusted, time.Minute},
+		{fs.ErrPermission, fs.ErrPermission, time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
+				if time.Since(began) < c.lasts {
+					return c.failure
+				}
+				if request != nil {
+					_, err = io.WriteString(answer, "{}")
+				}
+				return err
+			}
+			if _, err := Open(t.Context(), map[string]nodeprogram.Shell{"node0": shell}, &nodeprogram.Program{}, func(string) {}); !errors.Is(err, c.want) {
+				t.Errorf("%v for %s: got %v, want %v", c.failure, c.lasts, err, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,158 @@
+// Package bringback runs an undelete from its first plan to its last check. Package undelete has the single steps.
+//
+// A [Planner] makes the plan, and waits for what is still being deleted. [Run.Write] writes the objects in
+// the right order, ahead of Kubernetes' garbage collector. [Run.Check] then watches them, and writes again what the
+// collector has deleted. The package prints nothing: it reports an [Event].
+package bringback
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// Planner plans how one target comes back.
+type Planner struct {
+	Target undelete.Target
+	Etcd   undelete.Etcd // the running one
+	// Then shows the target before its deletion: at Revision or, if that is 0, just before it.
+	Then     past.Source
+	Revision int64
+	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
+	Choice *accident.Choice
+	// Going and Waited are set by [Planner.First] if objects were still being deleted. Going is the first of them, and is
+	// set before the user is asked.
+	Going  registry.Object
+	Waited *undelete.Waited
+}
+
+// Waiting is what it takes to wait for objects that are still being deleted.
+type Waiting struct {
+	undelete.Wait
+	DryRun bool // it plans as if the deletion had ended
+}
+
+// First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
+// it is gone, for others only a while. What has not gone by then is named in the plan. A target that is a single object is
+// waited for only if it is a namespace, a definition or a claim, and waiting is not nil. Otherwise the error is
+// [undelete.ErrTerminating].
+func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
+	if p.Choice != nil {
+		return p.firstOfSeveral(ctx, waiting)
+	}
+	plan, err := p.plan(ctx, p.Revision)
+	if err == nil && p.Target.Name != "" { // a plan for a given moment doesn't look at the deletion
+		err = undelete.CheckTerminating(ctx, p.Etcd, p.Target)
+		if going, _ := plan.Going(); err == nil && slices.Contains(going, p.Target.Object) { // it has gone just now
+			err = undelete.ErrTerminating
+		}
+	}
+	switch {
+	case waiting == nil:
+		return plan, err
+	case err == nil:
+		return p.afterGoing(ctx, plan, waiting)
+	case !errors.Is(err, undelete.ErrTerminating):
+		return plan, err
+	case p.Target.ResourceName() == "persistentvolumeclaims": // the wait protects its disk
+		return p.afterTarget(ctx, plan, waiting)
+	case !p.holdsOthers():
+		return plan, err
+	}
+	p.Going = p.Target.Object
+	fromMemory := func(w *undelete.Waited) (*undelete.Plan, error) {
+		return undelete.PlanFrom(ctx, w.Source, p.Target, w.Revision)
+	}
+	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, fromMemory); err != nil {
+		return nil, err
+	}
+	if waiting.DryRun {
+		return fromMemory(p.Waited)
+	}
+	return p.plan(ctx, p.Waited.Revision)
+}
+
+func (p *Planner) holdsOthers() bool { return undelete.Object{Object: p.Target.Object}.HoldsOthers() }
+
+// afterTarget is afterGoing for a target that is itself still being deleted. plan is nil if no moment was given.
+func (p *Planner) afterTarget(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
+	if plan == nil {
+		deletion, err := past.FindDeletion(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target.Key())
+		if err != nil {
+			return nil, err
+		}
+		if plan, err = p.plan(ctx, deletion.Whole); err != nil {
+			return nil, err
+		}
+	}
+	if going, _ := plan.Going(); !slices.Contains(going, p.Target.Object) { // it has gone just now, or can't come back
+		if err := undelete.CheckTerminating(ctx, p.Etcd, p.Target); err != nil {
+			return nil, err
+		}
+	}
+	return p.afterGoing(ctx, plan, waiting)
+}
+
+// afterGoing waits for those objects of a plan that are still being deleted, such as the claim of an owner that is gone.
+func (p *Planner) afterGoing(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
+	going, revision := plan.Going()
+	if len(going) == 0 || plan.OtherCluster {
+		return plan, nil
+	}
+	p.Going = going[0]
+	after := func(w *undelete.Waited) (*undelete.Plan, error) { return plan.After(ctx, p.Then, p.Etcd, w) }
+	if err := p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting, after); err != nil {
+		return nil, err
+	}
+	return after(p.Waited)
+}
+
+// firstOfSeveral is First for a choice.
+func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
+	after := func(w *undelete.Waited) (*undelete.Plan, error) { return p.Choice.Plan(ctx, p.Etcd, w) }
+	if going, revision := p.Choice.Going(); revision > 0 && waiting != nil {
+		p.Going = p.Choice.FirstGoing()
+		if err := p.await(ctx, p.Etcd, going, revision, waiting, after); err != nil {
+			return nil, err
+		}
+	}
+	return after(p.Waited)
+}
+
+// await keeps what a deletion removes as it was at a revision, and waits for its end.
+func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting, after undelete.Preview) (err error) {
+	wait := waiting.Wait
+	wait.Preview = after
+	if wait.Revision = revision; waiting.DryRun {
+		p.Waited, err = undelete.Ahead(ctx, s, going, revision)
+	} else {
+		p.Waited, err = undelete.Await(ctx, s, going, wait)
+	}
+	return err
+}
+
+// plan plans what to bring back from revision.
+func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, error) {
+	switch {
+	case p.Choice != nil:
+		if err := p.Choice.CatchUp(ctx, p.Etcd); err != nil {
+			return nil, err
+		}
+		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
+	case p.Waited != nil && p.Going == p.Target.Object && p.holdsOthers():
+		// Memory lacks what a namespace owned in other namespaces, so the history comes first.
+		plan, err := undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Waited.Target(), revision)
+		if err == nil {
+			return plan, nil
+		}
+		return undelete.PlanFrom(ctx, p.Waited.Source, p.Waited.Target(), revision)
+	case p.Target.Name == "":
+		return undelete.PlanSelected(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+	}
+	return undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, revision)
+}
