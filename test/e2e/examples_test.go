@@ -189,6 +189,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd status -o jsonpath='{.items[*].verdict.level}'": {says: "ok"},
 	"kubectl-etcd restore --on-node --live --from-file snapshot.db --out-dir restored": {
 		then: "test -f restored/node2/member/snap/db"},
+	"kubectl etcd status --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key": {
+		says: "MEMBER"},
 	"kubectl etcd backup -f snapshot.db --relay --relay-image registry.example.com/kubectl-etcd:v1": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 }
