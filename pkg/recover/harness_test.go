@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"encoding/pem"
@@ -133,6 +134,30 @@ func notePods(client *clientv3.Client, node string) error {
 type part struct {
 	Options
 	Client string
+	Haste  haste
+}
+
+// haste has the [limits] that a test would otherwise wait out. The others stay long, for a busy machine.
+type haste struct{ Etcd, APIServer, Start, Patience time.Duration }
+
+const (
+	// soon is a limit for what never happens in a test.
+	soon = time.Second
+	// ample is a time to give up after that no machine is too slow for.
+	ample = 3 * time.Minute
+)
+
+// shorten never sets a limit where the options have none.
+func (h haste) shorten(l limits) limits {
+	least := func(limit, short time.Duration) time.Duration { return min(limit, cmp.Or(short, limit)) }
+	return limits{etcd: least(l.etcd, h.Etcd), apiServer: least(l.apiServer, h.APIServer), start: least(l.start, h.Start), patience: least(l.patience, h.Patience)}
+}
+
+// hurry shortens the limits of the processes that start from now on.
+func (p *plane) hurry(h haste) {
+	for _, n := range p.nodes {
+		n.haste = h
+	}
 }
 
 func runRecover(args []string) error {
@@ -148,7 +173,7 @@ func runRecover(args []string) error {
 		}
 		return client, client.Close, nil
 	}
-	return Run(context.Background(), p.Options)
+	return runWith(context.Background(), p.Options, p.Haste.shorten(limitsOf(p.Options)))
 }
 
 // plane is a control plane of real processes on this machine. Its kubelets know only how to start and stop.
@@ -163,6 +188,7 @@ type testNode struct {
 	t      *testing.T
 	client string
 	port   int
+	haste  haste
 
 	mu   sync.Mutex
 	pods map[string]*process
@@ -239,9 +265,6 @@ var planes = make(chan struct{}, 4)
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
 	needs.Linux(t, "/proc, and a loopback address for each node")
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: real etcds start and stop for up to a minute")
-	}
 	planes <- struct{}{}
 	t.Cleanup(func() { <-planes })
 	p := &plane{t: t, port: freePort(t)}
@@ -352,7 +375,7 @@ func (n *testNode) halt() (resume func()) {
 func (n *testNode) recover(o Options) *process {
 	n.t.Helper()
 	o.Node, o.Port = n.Node, n.port
-	text, err := json.Marshal(part{Options: o, Client: n.client})
+	text, err := json.Marshal(part{Options: o, Client: n.client, Haste: n.haste})
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -376,6 +399,16 @@ func (p *process) wait(t *testing.T) error {
 		return errors.New(p.said.String())
 	}
 	return nil
+}
+
+// await waits until the process has printed a text.
+func (p *process) await(t *testing.T, text string) {
+	t.Helper()
+	for deadline := time.Now().Add(ample); !strings.Contains(p.said.String(), text); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("it does not come to %q:\n%s", text, &p.said)
+		}
+	}
 }
 
 // recover starts a recovery on all nodes, and waits for its end.

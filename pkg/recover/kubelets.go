@@ -124,7 +124,7 @@ func (r *run) awaitsStrays(waited time.Duration) bool {
 	defer r.mu.Unlock()
 	r.journal.State.SeesStrays = at >= 0
 	for _, s := range r.seen {
-		if len(nodes) > 0 && s.SeesStrays && !s.finished() && time.Since(r.heard[s.Member]) < patience && waited < relistLimit+maxGrace {
+		if len(nodes) > 0 && s.SeesStrays && !s.finished() && time.Since(r.heard[s.Member]) < r.limits.patience && waited < relistLimit+maxGrace {
 			return true
 		}
 	}

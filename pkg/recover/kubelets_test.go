@@ -76,7 +76,7 @@ func TestCaughtUp(t *testing.T) {
 // TestStraysOfAnotherNode: a node that can't ask a kubelet waits as long as one that can.
 func TestStraysOfAnotherNode(t *testing.T) {
 	r := &run{
-		journal: &Journal{}, kubelets: kubelets{"worker": nil},
+		journal: &Journal{}, kubelets: kubelets{"worker": nil}, limits: limitsOf(Options{}),
 		seen:  map[string]State{"node1": {Member: "node1", Phase: Answering, SeesStrays: true}},
 		heard: map[string]time.Time{"node1": time.Now()},
 	}

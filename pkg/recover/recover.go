@@ -94,7 +94,8 @@ type Options struct {
 type run struct {
 	Options
 	*Node
-	peers *peers
+	peers  *peers
+	limits limits
 
 	mu      sync.Mutex
 	journal *Journal
@@ -116,6 +117,17 @@ type run struct {
 	repaired  bool                     // the API server has answered after an attempt to give up
 }
 
+// limits are the times for which a node waits for something that may never happen.
+type limits struct {
+	etcd, apiServer time.Duration // for this node's pod to work on the new data; 0 is for ever
+	start           time.Duration // for either, before that is worth a message or an undo acts
+	patience        time.Duration // for a node that doesn't answer
+}
+
+func limitsOf(o Options) limits {
+	return limits{etcd: o.GiveUpAfter, apiServer: o.GiveUpAfter, start: startTime, patience: 30 * time.Second}
+}
+
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
 type since struct{ began, waiting, stopped, clientsHeld, closed, etcdHeld, started, quorum, asked, answered, done, wanted time.Time }
 
@@ -128,8 +140,10 @@ func passed(first *time.Time) time.Duration {
 }
 
 // Run does this node's part, and returns when all nodes are done.
-func Run(ctx context.Context, o Options) (err error) {
-	r := &run{Options: o, Node: o.Node, seen: map[string]State{}, heard: map[string]time.Time{}}
+func Run(ctx context.Context, o Options) error { return runWith(ctx, o, limitsOf(o)) }
+
+func runWith(ctx context.Context, o Options, l limits) (err error) {
+	r := &run{Options: o, Node: o.Node, limits: l, seen: map[string]State{}, heard: map[string]time.Time{}}
 	if r.journal, err = ReadJournal(o.Node.Kubernetes); err != nil {
 		return err
 	}
@@ -304,7 +318,9 @@ func (r *run) gaveUp(plan *Plan) error {
 	return ErrReturned
 }
 
-func (r *run) late(passed time.Duration) bool { return r.GiveUpAfter > 0 && passed > r.GiveUpAfter }
+func (r *run) late(passed time.Duration) bool { return exceeds(passed, r.GiveUpAfter) }
+
+func exceeds(passed, limit time.Duration) bool { return limit > 0 && passed > limit }
 
 func pause(ctx context.Context, d time.Duration) error {
 	select {
@@ -315,9 +331,6 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// patience is how long a finished node waits for a node that doesn't answer.
-const patience = 30 * time.Second
-
 // rest reports whether no other node needs this one's state any more.
 func (r *run) rest(plan *Plan) bool {
 	mine := passed(&r.since.done)
@@ -325,7 +338,7 @@ func (r *run) rest(plan *Plan) bool {
 	defer r.mu.Unlock()
 	return !slices.ContainsFunc(plan.Members, func(m restore.Target) bool {
 		silent := min(time.Since(r.heard[m.Name]), mine)
-		return m.Name != r.Member && !r.seen[m.Name].finished() && (silent < patience || r.idle == plan.ID)
+		return m.Name != r.Member && !r.seen[m.Name].finished() && (silent < r.limits.patience || r.idle == plan.ID)
 	})
 }
 

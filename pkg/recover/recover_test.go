@@ -276,7 +276,8 @@ func TestNoAPIServer(t *testing.T) {
 	t.Parallel()
 	p, snapshot := poisoned(t)
 	etcdtest.Put(t, p.nodes[0].open(), podKeys+"after", string(registrytest.Stored(t, podWith("ReplicaSet", "worker0", claim))))
-	patient := Options{GiveUpAfter: 30 * time.Second}
+	p.hurry(haste{APIServer: 3 * soon})
+	patient := Options{GiveUpAfter: ample}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, patient, first, patient) {
@@ -299,7 +300,8 @@ func TestNoAPIServerAndNoOldData(t *testing.T) {
 	for _, n := range p.nodes {
 		n.lose()
 	}
-	patient := Options{GiveUpAfter: 30 * time.Second}
+	p.hurry(haste{APIServer: 3 * soon})
+	patient := Options{GiveUpAfter: ample}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, first, patient, patient) {
@@ -321,8 +323,9 @@ func TestGiveUpToTheNewestData(t *testing.T) {
 	stale.pods[etcdPod].kill()
 	stale.pods[etcdPod], _ = launch(controllerPods[0]) // so that its kubelet doesn't start etcd again
 	stale.mu.Unlock()
+	stale.haste.APIServer = 3 * soon
 	write(t, p.nodes[0].open(), configMaps+"after")
-	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: ample}) {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 			t.Errorf("node%d ends with %v", i, err)
 		}
@@ -336,7 +339,9 @@ func TestGiveUpWithOneEtcdBroken(t *testing.T) {
 	p, snapshot := poisoned(t)
 	write(t, p.nodes[0].open(), configMaps+"after")
 	defer p.nodes[2].halt()()
-	patient := Options{GiveUpAfter: 30 * time.Second}
+	p.hurry(haste{APIServer: 3 * soon})
+	p.nodes[2].haste.Etcd = soon
+	patient := Options{GiveUpAfter: ample}
 	first := patient
 	first.Snapshot = snapshot
 	for i, part := range p.interrupt(nil, first, patient, patient) {
@@ -354,12 +359,17 @@ func missedGiveUp(t *testing.T) (*plane, []Options) {
 	t.Helper()
 	p, snapshot := poisoned(t)
 	write(t, p.nodes[0].open(), configMaps+"after")
-	patient := Options{Unattended: true, GiveUpAfter: 30 * time.Second}
-	first := patient
-	first.Snapshot = snapshot
-	parts := p.interrupt([]string{"starting the API server"}, patient, first, patient)
-	parts[0].kill()
-	for _, part := range parts[1:] {
+	parts := p.interrupt(nil, Options{Unattended: true}, Options{Unattended: true, Snapshot: snapshot}, Options{Unattended: true})
+	for _, part := range parts {
+		part.await(t, "starting the API server")
+	}
+	for _, part := range parts {
+		part.kill()
+	}
+	p.hurry(haste{APIServer: soon, Patience: 5 * time.Second})
+	defer p.hurry(haste{})
+	impatient := Options{Unattended: true, GiveUpAfter: 8 * time.Second} // time for the two to agree on one plan
+	for _, part := range []*process{p.nodes[1].recover(impatient), p.nodes[2].recover(impatient)} {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), "not all nodes could go back") {
 			t.Fatalf("without node0, it ends with %v", err)
 		}
@@ -373,6 +383,7 @@ func missedGiveUp(t *testing.T) (*plane, []Options) {
 func TestMissedGiveUp(t *testing.T) {
 	t.Parallel()
 	p, again := missedGiveUp(t)
+	p.hurry(haste{Start: soon})
 	for i, part := range p.interrupt(nil, again...) {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 			t.Errorf("node%d ends with %v", i, err)
@@ -405,6 +416,7 @@ func TestUndoWhileNoAPIServerStarts(t *testing.T) {
 	write(t, p.nodes[0].open(), configMaps+"after")
 	parts := p.interrupt([]string{"starting the API server"}, Options{Snapshot: snapshot}, Options{}, Options{})
 	parts[0].kill()
+	p.nodes[0].haste.Start = soon
 	if err := p.nodes[0].recover(Options{Back: true, GiveUpAfter: time.Hour}).wait(t); err != nil {
 		t.Error(err)
 	}
@@ -418,8 +430,8 @@ func TestNoAPIServerWithEitherData(t *testing.T) {
 	n := p.nodes[0]
 	snapshot := takeSnapshot(t, n.open())
 	write(t, n.open(), configMaps+"after")
-	n.APIServer = n.Host + ":1"
-	err := n.recover(Options{Snapshot: snapshot, GiveUpAfter: 30 * time.Second}).wait(t)
+	n.APIServer, n.haste.APIServer = n.Host+":1", soon
+	err := n.recover(Options{Snapshot: snapshot, GiveUpAfter: ample}).wait(t)
 	if err == nil || !strings.Contains(err.Error(), "the old data is back, but the API server of node0") || !exists(n.manifest(controllerPods[0])) {
 		t.Errorf("it ends with %v", err)
 	}
@@ -505,6 +517,7 @@ func TestLostMeanwhile(t *testing.T) {
 		}
 	}
 	p.nodes = p.nodes[:1]
+	n.haste.Patience = soon
 	lost := []string{"node1", "node2"}
 	if err := n.recover(Options{Lost: lost}).wait(t); err == nil || !strings.Contains(err.Error(), ErrReturned.Error()) {
 		t.Fatalf("it ends with %v", err)
@@ -520,9 +533,8 @@ func TestUndoUnderWay(t *testing.T) {
 	p.nodes[2].mu.Lock()
 	defer p.nodes[2].mu.Unlock()
 	parts := []*process{p.nodes[0].recover(Options{Snapshot: snapshot}), p.nodes[1].recover(Options{}), p.nodes[2].recover(Options{})}
-	for !strings.Contains(parts[0].said.String(), "waiting for node2") || !strings.Contains(parts[0].said.String(), "stopping") {
-		time.Sleep(time.Millisecond)
-	}
+	parts[0].await(t, "stopping")
+	parts[0].await(t, "waiting for node2")
 	parts[1].kill()
 	if err := p.nodes[1].recover(Options{Back: true}).wait(t); err != nil {
 		t.Error(err)
@@ -681,6 +693,7 @@ func TestClusterAPI(t *testing.T) {
 func TestUnattended(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
+	p.hurry(haste{Patience: soon})
 	o := Options{Unattended: true, GiveUpAfter: time.Second}
 	if err := p.nodes[1].recover(o).wait(t); err == nil || !strings.Contains(err.Error(), "no other node has connected") {
 		t.Errorf("without a plan, it ends with %v", err)
@@ -703,10 +716,12 @@ func TestUndoAgain(t *testing.T) {
 	p, snapshot := rollBack(t)
 	p.recover(Options{}, Options{Snapshot: snapshot}, Options{})
 	done, _ := ReadJournal(p.nodes[0].Kubernetes)
+	p.hurry(haste{Patience: soon})
 	err := p.nodes[0].recover(Options{Back: true, Unattended: true, After: done.State.Plan.ID, GiveUpAfter: time.Second}).wait(t)
 	if err == nil || !strings.Contains(err.Error(), "the restored data is still in place") {
 		t.Fatalf("alone, it ends with %v", err)
 	}
+	p.hurry(haste{})
 	for _, n := range p.nodes[1:] {
 		if err := os.RemoveAll(filepath.Join(n.old(), "member", "wal")); err != nil {
 			t.Fatal(err)
@@ -720,8 +735,14 @@ func TestUndoAgain(t *testing.T) {
 func TestOneAPIServerBroken(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
-	p.nodes[2].APIServer = p.nodes[2].Host + ":1"
-	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
+	broken := p.nodes[2]
+	broken.APIServer = broken.Host + ":1"
+	parts := p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{})
+	parts[0].await(t, "waiting for the kubelets") // only now may the time of node2 run out
+	parts[2].kill()
+	broken.haste.APIServer = soon
+	parts[2] = broken.recover(Options{GiveUpAfter: ample})
+	for i, part := range parts {
 		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "the data is restored, but") {
 			t.Errorf("node%d ends with %v", i, err)
 		}
@@ -735,9 +756,9 @@ func TestKilledAfterItsAPIServerFailed(t *testing.T) {
 	p := newPlane(t, 1)
 	n := p.nodes[0]
 	write(t, n.open(), leaseKeys+"worker0") // the last step waits for this kubelet
-	o := Options{Snapshot: takeSnapshot(t, n.open()), GiveUpAfter: 30 * time.Second}
+	o := Options{Snapshot: takeSnapshot(t, n.open()), GiveUpAfter: ample}
 	n.lose()
-	n.APIServer = n.Host + ":1"
+	n.APIServer, n.haste.APIServer = n.Host+":1", soon
 	p.interrupt([]string{"waiting for the kubelets"}, o)[0].kill()
 	write(t, n.open(), leaseKeys+"worker0")
 	if err := n.recover(o).wait(t); err == nil || !strings.Contains(err.Error(), "the API server of node0 does not answer") {
@@ -751,7 +772,8 @@ func TestOneEtcdBroken(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
 	defer p.nodes[2].halt()()
-	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: 30 * time.Second}) {
+	p.nodes[2].haste.Etcd = soon
+	for i, part := range p.interrupt(nil, Options{Snapshot: snapshot}, Options{}, Options{GiveUpAfter: ample}) {
 		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "etcd does not work on node2") {
 			t.Errorf("node%d ends with %v", i, err)
 		}
@@ -781,6 +803,7 @@ func TestEarlierRecoveryStays(t *testing.T) {
 	p, snapshot := rollBack(t)
 	p.recover(Options{}, Options{Snapshot: snapshot}, Options{})
 	n := p.nodes[0]
+	n.haste.Patience = soon
 	done, _ := ReadJournal(n.Kubernetes)
 	fail := func(o Options) *Journal {
 		t.Helper()

@@ -20,14 +20,14 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 	undone := slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool { return r.seen[m.Name].undoes })
 	r.mu.Unlock()
 	switch waited := passed(&r.since.started); {
-	case givenUp, r.late(waited) && undone: // the way back needs this node too
+	case givenUp, exceeds(waited, r.limits.etcd) && undone: // the way back needs this node too
 		own.Phase = Serving
 		return true, nil
-	case r.late(waited) && r.inUse():
+	case exceeds(waited, r.limits.etcd) && r.inUse():
 		own.Broken = fmt.Sprintf("etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
 		own.Phase = Answering
 		return true, r.release(apiServerPod)
-	case waited > startTime:
+	case waited > r.limits.start:
 		return false, errors.New("etcd does not work yet: after crashes, the kubelet pauses for up to 5 minutes; check it, the container runtime, and etcd's log in /var/log/pods")
 	}
 	return false, nil
@@ -46,10 +46,10 @@ func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err er
 	}
 	asked := passed(&r.since.asked)
 	r.mu.Lock()
-	late := r.late(asked) || r.givenUp == own.Plan.ID || r.givesUp(own.Plan) && asked > startTime
+	late := exceeds(asked, r.limits.apiServer) || r.givenUp == own.Plan.ID || r.givesUp(own.Plan) && asked > r.limits.start
 	r.mu.Unlock()
 	switch {
-	case !late && asked < startTime:
+	case !late && asked < r.limits.start:
 		return false, nil
 	case !late:
 		return false, why
@@ -95,7 +95,7 @@ func (r *run) giveUpAgain(ctx context.Context) bool {
 		r.repaired, r.idle = true, ""
 		return false
 	}
-	if r.say("no API server answers: %s", why); passed(&r.since.wanted) < startTime {
+	if r.say("no API server answers: %s", why); passed(&r.since.wanted) < r.limits.start {
 		return true
 	}
 	r.mu.Lock()
@@ -116,7 +116,7 @@ func (r *run) anotherMayUndo(plan *Plan) bool {
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(plan.Members, func(m restore.Target) bool {
 		s := r.seen[m.Name]
-		return m.Name != r.Member && s.Phase == Serving && !s.CantUndo && time.Since(r.heard[m.Name]) < patience
+		return m.Name != r.Member && s.Phase == Serving && !s.CantUndo && time.Since(r.heard[m.Name]) < r.limits.patience
 	})
 }
 
