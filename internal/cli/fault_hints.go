@@ -63,7 +63,7 @@ var (
 	UndeleteThroughAPI = rerun.Add("--through-api")
 	logIn              = command.Textf("log in as an etcd user: %s", rerun.Set("--etcd-user", rerun.User))
 	withPrefix         = rerun.Set("--etcd-prefix", rerun.Prefix)
-	toRevision         = rerun.Set("--to-revision", rerun.Revision).Without("--latest", "--to-time")
+	toRevision         = rerun.Set("--to-revision", rerun.Revision).Without("--latest", "--at")
 	notSaved           = command.Textf("nothing was saved; run this again: %s; if it fails again, choose another member: %s", SameAgain, FromMember)
 	certFilesHint      = command.Textf("use matching files for --cacert, --cert and --key: %s", useOwnFiles)
 	signerKeyHint      = command.Textf("nothing was restored. Print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))
@@ -102,7 +102,7 @@ var causeRules = rules{
 	is(maintain.ErrNoList, "see which members are down: %s", SeeStatus),
 	is(maintain.ErrSameName, "see which ID is the right one, and write it instead of the name: %s", SeeMembers),
 	is(registry.ErrKMS, "only the API server can decrypt these objects; run this without the file: %s", rerun.Without("--encryption-config")),
-	is(restore.ErrAfterLatest, "restore the newest state: %s", rerun.Add("--latest").Without("--to-time")),
+	is(restore.ErrAfterLatest, "restore the newest state: %s", rerun.Add("--latest").Without("--at")),
 	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", otherDataDir),
 	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s", rerun.Add("--skip-hash-check")),
 	is(unpack.ErrTooLarge, "check that you named the right file; if it is a snapshot, unpack it first"),
@@ -179,7 +179,7 @@ var PlainRules = rules{
 	is(store.ErrKeys, "--recipient needs a public key (age1…), --identity the file with its private key; create both: %s", createKey),
 	is(store.ErrOtherCluster, "choose a new name for this cluster's backups: %s", rerun.Set("--archive-name", rerun.ArchiveName)),
 	is(store.ErrNoBase, "choose a time from this list: %s", SeeBackups).thenRestore(),
-	is(restore.ErrClocks, "add the revision that you want: %s", rerun.Set("--to-revision", rerun.Revision).Without("--to-time")),
+	is(restore.ErrClocks, "add the revision that you want: %s", rerun.Set("--to-revision", rerun.Revision).Without("--at")),
 	notInLocation,
 	is(restore.ErrNotCaptured, "choose a time from this list: %s; or restore another snapshot file: %s", SeeBackups, seeSnapshots),
 	is(restore.ErrRunning, "stop that etcd first; on a kubeadm node: mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"),
@@ -227,7 +227,7 @@ var PlainRules = rules{
 	is(undelete.ErrGone, "bring it back: %s", command.New(command.Cluster, "undelete", "TYPE/NAME")),
 	is(undelete.ErrOtherCluster, "nothing was changed; to copy them into this cluster anyway: %s", UndeleteThroughAPI),
 	is(undelete.ErrTerminating, "see what blocks its deletion: kubectl get namespaces -o yaml; once it is gone, run this again: %s", SameAgain),
-	is(maintain.ErrNoClock, "choose a revision yourself, for example the current one minus 10000: %s; the current revision is in: %s", rerun.Set("--revision", rerun.Revision).Without("--keep"), seeRevision),
+	is(maintain.ErrNoClock, "choose a revision yourself, for example the current one minus 10000: %s; the current revision is in: %s", rerun.Set("--until", rerun.Revision).Without("--keep"), seeRevision),
 	is(segment.ErrVersion, "update this program: kubectl krew upgrade etcd"),
 	is(segment.ErrTooLarge, "take a full backup: %s", TakeBase),
 	is(capture.ErrDisagree, "see which member differs: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep")),
@@ -255,7 +255,7 @@ func (r rule) thenRestore() rule {
 		if hints == nil || !f.inRestore() || slices.Contains(f.flags.Archive, rerun.Location.String()) {
 			return hints
 		}
-		return append(hints, command.Textf("then run this, with that time: %s", rerun.Set("--to-time", rerun.Moment).Without("--latest", "--to-revision")))
+		return append(hints, command.Textf("then run this, with that time: %s", rerun.Set("--at", rerun.Moment).Without("--latest", "--to-revision")))
 	}
 }
 

@@ -30,14 +30,14 @@ func WithHint(err error, format string, values ...any) error {
 // WithHints is WithHint for several steps.
 func WithHints(err error, hints ...command.Text) error { return &HintedError{err, hints} }
 
-// typed returns the command line that the user typed, without secrets.
+// typed returns the command line that the user typed, without secrets, and with each flag under its shown name.
 func typed(c *cobra.Command) command.Line {
 	line := command.Line{Command: strings.Fields(c.CommandPath())[2:], Arguments: slices.Clone(c.Flags().Args())}
 	if dash := c.ArgsLenAtDash(); dash >= 0 {
 		line.Arguments = slices.Insert(line.Arguments, dash, "--")
 	}
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name != "verbose" && !slices.Contains(secretFlags, f.Name) {
+		if f.Name != "verbose" && ShownName(f) == f.Name && !slices.Contains(secretFlags, f.Name) {
 			line.Flags = append(line.Flags, asTyped(f))
 		}
 	})

@@ -12,11 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 )
 
-// The groups of the root's help.
+// The program's names, and the annotations of its commands and flags.
 const (
-	GroupLook     = "look"
-	GroupBackup   = "backup"
-	GroupMaintain = "maintain"
 	CommandName   = "kubectl etcd"
 	BinaryName    = "kubectl-etcd"
 	SpecialFormat = "kubectl-etcd/format" // annotation: the form of -o that only this command has
@@ -44,7 +41,11 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			s.HintFlags = s.hintFlagsOf(c.Flags())
+			conflict := mergeSpellings(c.Flags())
 			s.HintFlags.Typed = typed(c)
+			if conflict != nil {
+				return conflict
+			}
 			if err := refuseEmpty(c); err != nil {
 				return err
 			}
@@ -63,8 +64,6 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 			return s.refuseSpecial(c)
 		},
 	}
-	root.AddGroup(&cobra.Group{ID: GroupLook, Title: "Look"}, &cobra.Group{ID: GroupBackup, Title: "Back up and restore"},
-		&cobra.Group{ID: GroupMaintain, Title: "Maintain"})
 	root.AddCommand(commands...)
 	s.AddFlags(root.PersistentFlags())
 	addHiddenKubeFlags(s, root.PersistentFlags())
@@ -112,7 +111,7 @@ func refuseEmpty(c *cobra.Command) error {
 		if list, ok := f.Value.(pflag.SliceValue); ok {
 			empty = len(list.GetSlice()) == 0
 		}
-		if empty && err == nil && own.Lookup(f.Name) != nil {
+		if empty && err == nil && ShownName(f) == f.Name && own.Lookup(f.Name) != nil {
 			err = RunThis(Usagef("--%s is empty: give it a value, or leave it out", f.Name), rerun.Set("--"+f.Name, rerun.Any))
 		}
 	})

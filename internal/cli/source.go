@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
@@ -103,4 +104,9 @@ func (s *Session) EarlierFlag(flag, text string, now time.Time) (source.Moment, 
 // BadMoment returns the usage error for a flag without a usable moment.
 func BadMoment(err error, flag string) error {
 	return RunThis(Usage(err), rerun.Set(flag, rerun.Moment))
+}
+
+// BadOrder returns the usage error for a [source.OrderError].
+func BadOrder(err error) error {
+	return BadMoment(fmt.Errorf("--since must be before --until: %w", err), "--since")
 }

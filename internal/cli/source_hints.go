@@ -32,13 +32,13 @@ func otherMoment(f Failure) []command.Text {
 // sourceRules are for the errors of package source.
 var sourceRules = rules{
 	as(func(*source.MomentError) []command.Text { // only a restore finds that out after it has read its flags
-		return Texts("run this: %s", rerun.Set("--to-time", rerun.Moment))
+		return Texts("run this: %s", rerun.Set("--at", rerun.Moment))
 	}),
 	as(func(err *source.UnclearTimeError) []command.Text {
 		return Texts("write the date and time instead of %s; by this machine's clock it is %s", err.Text, render.Time(err.Time))
 	}),
 	as(func(err *source.ClocksError) []command.Text {
-		changed := slices.Concat([]string{"tail"}, ArchiveArgs(err.Archive), []string{"--from", fmt.Sprint(int64(err.First)), "--to", fmt.Sprint(int64(err.Last))})
+		changed := slices.Concat([]string{"tail"}, ArchiveArgs(err.Archive), []string{"--since", fmt.Sprint(int64(err.First)), "--until", fmt.Sprint(int64(err.Last))})
 		return append(Texts("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
 			command.Textf("then choose one of them: %s", toRevision))
 	}),
@@ -46,7 +46,7 @@ var sourceRules = rules{
 	is(source.ErrNoScratch, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)),
 	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
 	is(source.ErrNoTimes, "run this: %s", toRevision),
-	is(source.ErrNoChanges, "run this: %s", rerun.Without("--from")),
+	is(source.ErrNoChanges, "run this: %s", rerun.Without("--since", "--until")),
 	is(source.ErrSigned, "%s", SignPublicHint),
 	ofType[*source.WriterError]("%s", SignPublicHint),
 	badNameToRead,

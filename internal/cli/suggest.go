@@ -21,6 +21,9 @@ var etcdctlFlags = map[string]string{
 	"name": "member", "cert-file": "cert", "key-file": "key",
 }
 
+// momentFlags take a moment. For one that a command lacks, the last of these that it has is suggested.
+var momentFlags = []string{"until", "since", "at"}
+
 // flagError returns a usage error. For an unknown flag it suggests the most similar one, as cobra does for
 // commands.
 func flagError(c *cobra.Command, err error) error {
@@ -44,11 +47,16 @@ func flagError(c *cobra.Command, err error) error {
 			distance = min(distance, 2)
 		}
 		if distance < best {
-			near, best = f.Name, distance
+			near, best = ShownName(f), distance
 		}
 	})
 	if ours := etcdctlFlags[name]; c.Flags().Lookup(ours) != nil {
 		near = ours
+	}
+	for _, ours := range momentFlags {
+		if slices.Contains(momentFlags, name) && c.Flags().Lookup(ours) != nil {
+			near = ours
+		}
 	}
 	if near != "" {
 		err = fmt.Errorf("%w; did you mean --%s?", err, near)

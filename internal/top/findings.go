@@ -200,7 +200,7 @@ var Defrag = command.New(command.Cluster, "defrag")
 func (r *Report) Compact() command.Command {
 	if r.Window.Began.IsZero() {
 		previous := strconv.FormatInt(max(r.Window.To-1, 1), 10) // Kubernetes' watches need the newest
-		return command.New(command.Cluster, "compact", "--revision", previous)
+		return command.New(command.Cluster, "compact", "--until", previous)
 	}
 	return command.New(command.Cluster, "compact", "--keep", "1m")
 }

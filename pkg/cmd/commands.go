@@ -38,7 +38,6 @@ func newRootCommand(s *cli.Session) *cobra.Command {
 func newSnapshotCommand(s *cli.Session) *cobra.Command {
 	save, restore := backupcmd.NewBackupCommand(s), restorecmd.NewRestoreCommand(s)
 	save.Use, restore.Use = "save FILE", "restore FILE"
-	save.GroupID, restore.GroupID = "", ""
 	c := &cobra.Command{
 		Use: "snapshot", Short: "The same as backup and restore, in etcdctl's words", Hidden: true,
 		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },

@@ -156,7 +156,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	}
 	// Several words at once.
 	values["deleted"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--deletes", "-n", "tenant"})
-	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--from", "1", "--to", "2"})
+	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--since", "1", "--until", "2"})
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}

@@ -47,7 +47,7 @@ func addCompletions(s *cli.Session, c *cobra.Command) {
 		switch complete, known := words[f.Name]; {
 		case f.Name == "check" || f.Name == "skip":
 			err = c.RegisterFlagCompletionFunc(f.Name, checkWords)
-		case known && (f.Name != "from" || c.Name() == "backup"): // for other commands, --from is a time
+		case known && cli.ShownName(f) == f.Name: // as a spelling of --since, --from is no member
 			err = c.RegisterFlagCompletionFunc(f.Name, completing(s, complete))
 		}
 		if err != nil {

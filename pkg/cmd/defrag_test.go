@@ -31,8 +31,9 @@ func TestUpkeepUsage(t *testing.T) {
 		{"defrag --settle -1s", "--settle and --max-pause can't be negative"},
 		{"defrag --healthy-within 0s", "--healthy-within must be more than 0"},
 		{"compact", "run this: kubectl etcd compact --keep DURATION\n"},
-		{"compact --revision 5 --keep 5m", "run this: kubectl etcd compact --keep DURATION\n"},
-		{"compact --revision 0", "--revision must be 1 or more"},
+		{"compact --until 5 --keep 5m", "run this: kubectl etcd compact --keep DURATION\n"},
+		{"compact --until 0", `"0" is neither a revision nor an earlier time`},
+		{"compact --until 10s", "--until must be at least 1m ago"},
 		{"compact --keep 10s", "--keep must be 1m or more"},
 		{"alarm disarn", `unknown command "disarn"`},
 	} {
@@ -245,7 +246,7 @@ func TestCompactCommand(t *testing.T) {
 	client := c.Open(c.Leader()).Raw()
 	etcdtest.Put(t, client, "/app/x", "1")
 	code, out, errOut := upkeep(t.Context(), "compact --keep 5m --yes", reach)
-	if code != cli.ExitError || !strings.Contains(errOut, "no Kubernetes Lease that shows the time") || !strings.Contains(errOut, " --revision REVISION;") {
+	if code != cli.ExitError || !strings.Contains(errOut, "no Kubernetes Lease that shows the time") || !strings.Contains(errOut, " --until REVISION;") {
 		t.Errorf("no clock: %d\n%s%s", code, out, errOut)
 	}
 	// Renewed every ten seconds for ten minutes, like a node's Lease. This machine's clock is an hour
@@ -271,7 +272,7 @@ func TestCompactCommand(t *testing.T) {
 			break
 		}
 	}
-	code, out, errOut = upkeep(t.Context(), fmt.Sprintf("compact --revision %d --yes", head), reach)
+	code, out, errOut = upkeep(t.Context(), fmt.Sprintf("compact --until %d --yes", head), reach)
 	if code != cli.ExitError || !strings.Contains(errOut, "is the newest revision: every running") {
 		t.Errorf("to head: %d\n%s%s", code, out, errOut)
 	}
@@ -289,7 +290,7 @@ func TestCompactCommand(t *testing.T) {
 	if at, err := c.Open(c.Leader()).CompactRevision(t.Context()); err != nil || at != want {
 		t.Errorf("compacted to %d, %v", at, err)
 	}
-	if code, out, _ = upkeep(t.Context(), fmt.Sprintf("compact --revision %d", want), reach); code != cli.ExitOK || !strings.HasPrefix(out, "ok: nothing to compact") {
+	if code, out, _ = upkeep(t.Context(), fmt.Sprintf("compact --until %d", want), reach); code != cli.ExitOK || !strings.HasPrefix(out, "ok: nothing to compact") {
 		t.Errorf("again: %d\n%s", code, out)
 	}
 }

@@ -34,7 +34,11 @@ func TestHelp(t *testing.T) {
 			return
 		}
 		short, all := show(append(path, "--help")...), show(append([]string{"help"}, path...)...)
-		if lines := strings.Count(short, "\n"); lines > 50 || !strings.Contains(short, "\nExamples:\n") || strings.Contains(short, "--as-group") {
+		limit := 50
+		if !c.HasParent() {
+			limit = 54 // it lists all commands
+		}
+		if lines := strings.Count(short, "\n"); lines > limit || !strings.Contains(short, "\nExamples:\n") || strings.Contains(short, "--as-group") {
 			t.Errorf("%v: %d lines: %s", path, lines, short)
 		}
 		if c.HasParent() && !strings.Contains(all, cli.ExitCodesHelp) || strings.Contains(all, "--as-group") {

@@ -75,15 +75,15 @@ func TestNoYesBesideAnotherValue(t *testing.T) {
 	t.Setenv("KUBECONFIG", "/nonexistent")
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
-		"prune --archive a --yes --keep-within 1y":    "prune --archive a --keep-within 366d",
-		"prune --archive a -y --keep-within 4moons":   "prune --archive a --keep-within HOURS-OR-DAYS",
-		"prune --archive a --yes --max-size 2tons":    "prune --archive a --max-size SIZE",
-		"recover --archive a -y --to-time 25.12.2026": "recover --archive a --to-time TIME",
-		"revert configmap/c --yes --at 25.12.2026":    "revert configmap/c --at TIME",
-		"revert configmap/c --yes":                    "revert configmap/c --at TIME",
-		"undelete -y deployments -l a=(":              "undelete deployments --selector SELECTOR",
-		"compact --yes --keep 1s":                     "compact --keep DURATION",
-		"member add a --yes":                          "member add a --peer-urls PEER-URL",
+		"prune --archive a --yes --keep-within 1y":  "prune --archive a --keep-within 366d",
+		"prune --archive a -y --keep-within 4moons": "prune --archive a --keep-within HOURS-OR-DAYS",
+		"prune --archive a --yes --max-size 2tons":  "prune --archive a --max-size SIZE",
+		"recover --archive a -y --at 25.12.2026":    "recover --archive a --at TIME",
+		"revert configmap/c --yes --at 25.12.2026":  "revert configmap/c --at TIME",
+		"revert configmap/c --yes":                  "revert configmap/c --at TIME",
+		"undelete -y deployments -l a=(":            "undelete deployments --selector SELECTOR",
+		"compact --yes --keep 1s":                   "compact --keep DURATION",
+		"member add a --yes":                        "member add a --peer-urls PEER-URL",
 	} {
 		said := typeLine(t, strings.Fields(line))
 		if !strings.Contains(said, ": kubectl etcd "+want+"\n") || strings.Contains(said, "--yes") {

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,5 +56,19 @@ func TestUsageHints(t *testing.T) {
 		if code := s.Execute(t.Context(), newRootCommand(s), test.args); code != cli.ExitUsage || !strings.Contains(errOut.String(), test.want) {
 			t.Errorf("%q: code %d, %q, want %q", test.args, code, errOut, test.want)
 		}
+	}
+}
+
+func TestHelpGroups(t *testing.T) {
+	_, help, _ := upkeep(t.Context(), "--help", nil)
+	_, list, _ := strings.Cut(help, "\nCheck:\n")
+	got := "Check:"
+	for _, match := range regexp.MustCompile(`(?m)^(?:([A-Z][a-z ]+:)$|  ([a-z]+)  +\S)`).FindAllStringSubmatch(list, -1) {
+		got += " " + match[1] + match[2]
+	}
+	want := "Check: status health top Undo: undelete history diff revert at tail Back up: agent backup backups verify prune " +
+		"Restore: recover restore export Maintain: defrag compact alarm member tune More: completion keygen options version"
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -44,7 +44,7 @@ type CompactPlan struct {
 }
 
 // keepMinutes suggests as much history as the API servers keep.
-var keepMinutes = command.Textf("say how much history to keep, such as 5m: %s", rerun.Set("--keep", rerun.Duration).Without("--revision"))
+var keepMinutes = command.Textf("say how much history to keep, such as 5m: %s", rerun.Set("--keep", rerun.Duration).Without("--until"))
 
 // PlanCompact checks whether the history before revision can be deleted.
 func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan {

@@ -92,11 +92,11 @@ var exampleRuns = map[string]exampleRun{
 		goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
-	"kubectl etcd export --archive archive --identity archive-key.txt --to-time -15m -f snapshot.db": {
+	"kubectl etcd export --archive archive --identity archive-key.txt --at 15m -f snapshot.db": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --latest --out-dir restored --dry-run": {
 		says: "plan: restore revision", then: "test ! -e restored"},
-	"kubectl etcd restore --archive archive --identity archive-key.txt --to-time -15m --out-dir restored": {
+	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
 	"kubectl etcd backups --archive archive":                                                                            {says: "every moment from revision"},
 	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                           {says: "is complete"},
@@ -108,7 +108,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json":                                     {says: `"kind": "Defragmentation"`},
 	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                       {says: "compact", age: 7 * time.Minute},
 	"kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key":                           {says: "compact", age: 7 * time.Minute},
-	"kubectl etcd compact --revision 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key": {says: "plan: compact"},
+	"kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key": {says: "plan: compact"},
 	"kubectl etcd alarm list":             {says: "no alarm is active"},
 	"kubectl etcd alarm disarm --dry-run": {says: "there is no alarm to disarm"},
 	"kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key": {says: "there is no alarm to disarm"},
@@ -138,14 +138,14 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd agent status --prove":                               {exit: 3, says: "no agent backs up this etcd"},
 	"kubectl etcd agent uninstall --dry-run":                          {says: "nothing to remove"},
 	"kubectl etcd undelete namespace/shop --identity archive-key.txt": {exit: 1},
-	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --from 1d": {
+	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d": {
 		says: "no change of deployment shop/web"},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.
 	"kubectl etcd recover --on-node snapshot.db":                                      {exit: 2},
 	"kubectl etcd recover snapshot.db":                                                {exit: 2},
-	"kubectl etcd recover --archive archive --identity archive-key.txt --to-time 15m": {exit: 2},
+	"kubectl etcd recover --archive archive --identity archive-key.txt --at 15m": {exit: 2},
 	"kubectl etcd recover undo":                                                       {exit: 2},
 	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":                     {exit: 1, says: "works"},
 	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2":              {says: "node2"},
@@ -161,7 +161,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd undelete --manifest app.yaml":                                                     {exit: 2},                       // no such file
 	"kubectl etcd undelete --since 2m":                                                              {exit: 1, age: 4 * time.Minute}, // nothing was deleted
 	"kubectl etcd diff --at 2m":                                                                     {age: 4 * time.Minute},
-	"kubectl etcd tail --from 2m --deletes":                                                         {env: certificatesInEnv, goesOn: true, age: 4 * time.Minute},
+	"kubectl etcd tail --since 2m --deletes":                                                         {env: certificatesInEnv, goesOn: true, age: 4 * time.Minute},
 	"kubectl etcd undelete deployments -l app=web -n shop":                                          {exit: 1},
 	"kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt":             {exit: 1},
 	"kubectl etcd undelete namespace/shop --from-file snapshot.db":                                  {exit: 1},
@@ -172,7 +172,7 @@ var exampleRuns = map[string]exampleRun{
 	// Only with a kubeconfig, so top reads through etcdctl.
 	"kubectl etcd top":                         {says: "free pages"},
 	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
-	"kubectl etcd top --archive archive --identity archive-key.txt --from 12h": {says: "GROWTH"},
+	"kubectl etcd top --archive archive --identity archive-key.txt --since 12h": {says: "GROWTH"},
 	// Commands from the documentation.
 	"kubectl etcd version": {says: "etcd server"},
 	"kubectl etcd health":  {},
@@ -395,8 +395,8 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 	if strings.Contains(text, "--relay ") {
 		loadRelayImage(t)
 	}
-	if old := "--revision 123456789"; strings.Contains(text, old) {
-		text = strings.Replace(text, old, fmt.Sprint("--revision ", statusOf(t).highestRevision()-10), 1)
+	if old := "--until 123456789"; strings.Contains(text, old) {
+		text = strings.Replace(text, old, fmt.Sprint("--until ", statusOf(t).highestRevision()-10), 1)
 	}
 	if how.goesOn {
 		text, how.exit = "timeout --preserve-status -s INT 20 "+text, 130

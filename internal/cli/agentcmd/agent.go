@@ -55,7 +55,7 @@ type agentOptions struct {
 // NewAgentCommand builds "kubectl etcd agent".
 func NewAgentCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
-		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample, GroupID: cli.GroupBackup,
+		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample,
 		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s), newAgentRunCommand(s))

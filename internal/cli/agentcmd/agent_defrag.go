@@ -20,10 +20,14 @@ import (
 
 // forwardedFlags are the flags of defrag that the CronJob passes on, and how each is checked.
 var forwardedFlags = []struct {
-	name  string
-	check func(string) error
+	name, usage string
+	check       func(string) error
 }{
-	{"min-free", isBytes}, {"min-fragmentation", isShare}, {"min-quota-usage", isShare}, {"disk-speed", isBytes}, {"settle", isDuration},
+	{"min-free", "free `SPACE` in the file from which on a member needs it, such as 1GiB", isBytes},
+	{"min-fragmentation", "free `SHARE` of the file from which on a member needs it, such as 30%", isShare},
+	{"min-quota-usage", "`SHARE` of the quota from which on a database counts as nearly full, such as 70%", isShare},
+	{"disk-speed", "`SPEED` of the disks per second, such as 200MiB", isBytes},
+	{"settle", "`TIME` to wait between members, such as 1m", isDuration},
 }
 
 // agentDefrag are the flags of "kubectl etcd agent install --defrag" and "manifest --defrag".
@@ -38,7 +42,7 @@ func (d *agentDefrag) addDefrag(flags *pflag.FlagSet, usage string) {
 	flags.StringVar(&d.schedule, "schedule", "17 3 * * 0", "with --defrag: `CRON` schedule, in the time zone of the controller-manager")
 	d.values = map[string]*string{}
 	for _, f := range forwardedFlags {
-		d.values[f.name] = flags.String(f.name, "", "with --defrag: `VALUE` of the same flag of defrag")
+		d.values[f.name] = flags.String(f.name, "", "with --defrag: "+f.usage)
 	}
 }
 

@@ -83,7 +83,6 @@ func (o *Options) command() *cobra.Command {
 		Short:   "Back up etcd to a file or an archive",
 		Long:    backupLong,
 		Example: backupExample,
-		GroupID: cli.GroupBackup,
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.writes = true

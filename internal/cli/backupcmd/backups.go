@@ -42,7 +42,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 	o := &backupsOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "backups", Short: "Show which times can be restored from an archive",
-		Long: backupsLong, Example: backupsExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Long: backupsLong, Example: backupsExample, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.run(c.Context())
 		},

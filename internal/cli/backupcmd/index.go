@@ -39,7 +39,7 @@ func NewIndexCommand(s *cli.Session) *cobra.Command {
 	o := &indexOptions{Session: s}
 	c := &cobra.Command{
 		Use: "index", Short: "Speed up history and undelete in an older archive",
-		Long: indexLong, Example: indexExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Long: indexLong, Example: indexExample, Hidden: true, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}
 	o.AddReader(c.Flags())

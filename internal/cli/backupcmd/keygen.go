@@ -43,7 +43,7 @@ func NewKeygenCommand(s *cli.Session) *cobra.Command {
 	var signing bool
 	c := &cobra.Command{
 		Use: "keygen", Short: "Create a key pair for archives", Long: keygenLong, Example: keygenExample,
-		GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if path == "" {
 				return cli.RunThis(cli.Usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))

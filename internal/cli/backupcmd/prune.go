@@ -48,7 +48,7 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 	o := &pruneOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "prune", Short: "Delete old backups from an archive",
-		Long: pruneLong, Example: pruneExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Long: pruneLong, Example: pruneExample, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.keep.complete(); err != nil {
 				return err

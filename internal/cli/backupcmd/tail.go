@@ -25,13 +25,13 @@ const tailExample = `  # Show changes as they happen
   kubectl etcd tail --cacert ca.crt --cert client.crt --key client.key
 
   # Begin with the deletions of the last two minutes, which etcd still remembers
-  kubectl etcd tail --from 2m --deletes
+  kubectl etcd tail --since 2m --deletes
 
   # Which Deployments were deleted in the last two hours?
-  kubectl etcd tail --archive archive --identity archive-key.txt --from -2h --deletes --resource deployments -n shop
+  kubectl etcd tail --archive archive --identity archive-key.txt --since 2h --deletes --resource deployments -n shop
 
   # Yesterday's Events, which Kubernetes no longer has
-  kubectl etcd tail --archive archive --identity archive-key.txt --from -30h --to -20h --resource events
+  kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events
 
   # Add only the changes to an archive that already has a full backup
   kubectl etcd tail --into archive --recipient age1… --cacert ca.crt --cert client.crt --key client.key`
@@ -50,18 +50,18 @@ With --into the changes are written to an archive, without a new full backup.`
 type tailOptions struct {
 	cli.Target
 	cli.ArchiveFlags
-	into      string
-	from, to  string
-	resources []string
-	namespace string
-	object    string
-	deletes   bool
-	flush     time.Duration
-	scratch   string
-	prefix    string
+	into         string
+	since, until string
+	resources    []string
+	namespace    string
+	object       string
+	deletes      bool
+	flush        time.Duration
+	scratch      string
+	prefix       string
 
 	spec        source.Spec
-	first, last source.Moment // of --from and --to
+	first, last source.Moment // of --since and --until
 	now         func() time.Time
 	lost        registry.Object // the deleted object for the hint at the end
 	prefixes    registry.Prefixes
@@ -73,7 +73,7 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	o := &tailOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use: "tail [CLUSTER]", Short: "Show changes in etcd, live or from an archive",
-		Long: tailLong, Example: tailExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		Long: tailLong, Example: tailExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {
 				return err
@@ -87,8 +87,10 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.StringArrayVar(&o.Recipients, "recipient", nil, "with --into: encrypt with this public `KEY`; repeat it for several (or "+cli.RecipientEnv+")")
 	flags.BoolVar(&o.NoEncryption, "no-encryption", false, "with --into: store the changes unencrypted, including all Secrets")
 	flags.StringVar(&o.SignKey, "sign-key", "", "with --into: sign with this private key `FILE` (or "+cli.SignKeyEnv+")")
-	flags.StringVar(&o.from, "from", "", "start at this `TIME` or revision: 2h (two hours ago), 14:03, 2026-07-25T14:30:00Z")
-	flags.StringVar(&o.to, "to", "", "end at this `TIME` or revision")
+	flags.StringVar(&o.since, "since", "", "start at this `TIME` or revision: 2h (two hours ago), 14:03, 2026-07-25T14:30:00Z")
+	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision")
+	cli.AddSpelling(flags, "since", "from")
+	cli.AddSpelling(flags, "until", "to")
 	flags.StringSliceVar(&o.resources, "resource", nil, "show only these `RESOURCES`, such as pods,certificates.cert-manager.io")
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "show only objects in this `NAMESPACE`")
 	flags.StringVar(&o.object, "name", "", "show only objects with this `NAME`, or pattern, such as web-*")
@@ -103,10 +105,10 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *tailOptions) complete(args []string) (err error) {
-	if o.first, err = o.MomentFlag("--from", o.from, o.now()); err != nil {
+	if o.first, err = o.MomentFlag("--since", o.since, o.now()); err != nil {
 		return err
 	}
-	if o.last, err = o.MomentFlag("--to", o.to, o.now()); err != nil {
+	if o.last, err = o.MomentFlag("--until", o.until, o.now()); err != nil {
 		return err
 	}
 	etcd := o.Name
@@ -124,8 +126,8 @@ func (o *tailOptions) complete(args []string) (err error) {
 		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out -n, --name, --resource and --deletes"), "--namespace", "--name", "--resource", "--deletes")
 	case o.into != "" && o.prefix != "":
 		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out --etcd-prefix"), "--etcd-prefix")
-	case o.into != "" && (o.from != "" || o.to != ""):
-		return cli.AgainWithout(cli.Usagef("--into goes on where the archive ends: leave out --from and --to"), "--from", "--to")
+	case o.into != "" && (o.since != "" || o.until != ""):
+		return cli.AgainWithout(cli.Usagef("--into goes on where the archive ends: leave out --since and --until"), "--since", "--until")
 	}
 	if err := o.LinesOnly("tail"); err != nil {
 		return err

@@ -19,19 +19,19 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// errShown ends the stream after --to.
+// errShown ends the stream after --until.
 var errShown = errors.New("all changes were shown")
 
-// replay is the part of the running etcd's changes that --from and --to name. etcd stores no times, so those of old changes
+// replay is the part of the running etcd's changes that --since and --until name. etcd stores no times, so those of old changes
 // are taken from the Lease that is renewed among them.
 type replay struct {
-	after, last segment.Revision // last is 0 without --to
+	after, last segment.Revision // last is 0 without --until
 	head        segment.Revision // later changes are seen as they happen
 	clock       string           // the Lease's key, or ""
 	renewed     time.Time
 }
 
-// findReplay finds --from and --to in the running etcd.
+// findReplay finds --since and --until in the running etcd.
 func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head segment.Revision) (*replay, error) {
 	r := &replay{after: head, head: head}
 	if o.first.IsZero() && o.last.IsZero() {
@@ -48,7 +48,7 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 	}
 	stretch, err := source.OpenStretch(ctx, spec, o.first, o.last, func(*source.Stretch) error { return nil })
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
-		return nil, cli.RunThis(cli.Usagef("--from must be before --to: %w", err), rerun.Set("--from", rerun.Moment))
+		return nil, cli.BadOrder(err)
 	}
 	if errors.Is(err, past.ErrForgotten) {
 		return nil, cli.WithHints(err, command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location)))
@@ -63,7 +63,7 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 	r.after, r.last = min(segment.Revision(max(stretch.First-1, floor)), head), segment.Revision(stretch.Last)
 	if behind := head - r.after; behind > capture.MaxBehind {
 		return nil, cli.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, capture.MaxBehind),
-			command.Textf("start at revision %d or later: %s", head-capture.MaxBehind/2, rerun.Set("--from", rerun.Revision)),
+			command.Textf("start at revision %d or later: %s", head-capture.MaxBehind/2, rerun.Set("--since", rerun.Revision)),
 			command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
 	}
 	if clock, err := past.FindClock(ctx, live, spec.Prefix); err == nil {

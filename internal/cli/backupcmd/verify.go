@@ -52,7 +52,7 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 	o := &verifyOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "verify", Short: "Check that an archive can be restored",
-		Long: verifyLong, Example: verifyExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Long: verifyLong, Example: verifyExample, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.run(c.Context())
 		},

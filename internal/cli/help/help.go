@@ -46,6 +46,7 @@ var lessUsed = []string{
 	"overrule", "override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
 	"etcd-prefix", "from-wal-dir", "program", "skip-hash-check",
+	"ca-file", "helper-image", "into", "port",
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.
@@ -124,30 +125,47 @@ func UsageLine(c *cobra.Command) string {
 // TakesArguments reports whether a command does something itself, even if it has subcommands.
 func TakesArguments(c *cobra.Command) bool { return c.Use != c.Name() }
 
+// group is a part of the list of commands.
+type group struct {
+	title    string
+	commands []string // in the order in which they are shown
+	note     string
+}
+
+// rootGroups are the groups of the root's help. Commands that are in none of them follow under "More".
+var rootGroups = []group{
+	{title: "Check", commands: []string{"status", "health", "top"}},
+	{title: "Undo", commands: []string{"undelete", "history", "diff", "revert", "at", "tail"}},
+	{title: "Back up", commands: []string{"agent", "backup", "backups", "verify", "prune"}},
+	{title: "Restore", commands: []string{"recover", "restore", "export"}, note: "recover replaces the cluster's data; restore and export only write files."},
+	{title: "Maintain", commands: []string{"defrag", "compact", "alarm", "member", "tune"}},
+}
+
 func writeCommands(s *render.Screen, c *cobra.Command) {
 	if !c.HasAvailableSubCommands() {
 		return
 	}
-	rest, longest := "More", 0
-	if len(c.Groups()) == 0 {
-		rest = "Commands"
+	groups, rest := rootGroups, group{title: "More"}
+	if c.HasParent() {
+		groups, rest.title = nil, "Commands"
 	}
+	shorts, longest := map[string]string{}, 0
 	for _, child := range c.Commands() {
-		if child.IsAvailableCommand() {
-			longest = max(longest, len(child.Name()))
+		if !child.IsAvailableCommand() {
+			continue
+		}
+		shorts[child.Name()], longest = child.Short, max(longest, len(child.Name()))
+		if !slices.ContainsFunc(groups, func(g group) bool { return slices.Contains(g.commands, child.Name()) }) {
+			rest.commands = append(rest.commands, child.Name())
 		}
 	}
-	for _, group := range append(c.Groups(), &cobra.Group{Title: rest}) {
-		empty := true
-		for _, child := range c.Commands() {
-			if child.GroupID != group.ID || !child.IsAvailableCommand() {
-				continue
-			}
-			if empty {
-				title(s, group.Title)
-			}
-			empty = false
-			s.Term(2, longest+2, child.Name(), child.Short)
+	for _, g := range slices.Concat(groups, []group{rest}) {
+		title(s, g.title)
+		for _, name := range g.commands {
+			s.Term(2, longest+2, name, shorts[name])
+		}
+		if g.note != "" {
+			s.Text(0, g.note, render.Dim)
 		}
 	}
 	s.Line()
@@ -180,7 +198,8 @@ func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {
 	own, target := FlagsOf(c)
 	common := pflag.NewFlagSet("common", pflag.ContinueOnError)
 	own.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(lessUsed, f.Name) || slices.Contains(examples, "--"+f.Name) {
+		needs, _, _ := strings.Cut(strings.TrimPrefix(f.Usage, "with --"), ":") // such a flag is as rare as the one that it needs
+		if !slices.Contains(lessUsed, f.Name) && !slices.Contains(lessUsed, needs) || slices.Contains(examples, "--"+f.Name) {
 			common.AddFlag(f)
 		}
 	})

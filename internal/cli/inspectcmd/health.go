@@ -73,7 +73,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 func (o *healthOptions) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "health [CLUSTER]", Short: "Find problems and how to fix them",
-		Long: healthLong, Example: healthExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		Long: healthLong, Example: healthExample, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "short"},
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {

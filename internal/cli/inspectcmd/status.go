@@ -84,7 +84,6 @@ func (o *statusOptions) command() *cobra.Command {
 		Short:   "Show whether etcd is healthy, and how to fix it",
 		Long:    statusLong,
 		Example: statusExample,
-		GroupID: cli.GroupLook,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {

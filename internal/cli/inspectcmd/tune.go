@@ -62,7 +62,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 	o := &tuneOptions{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use: "tune [CLUSTER]", Short: "Recommend timeouts and other settings",
-		Long: tuneLong, Example: tuneExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		Long: tuneLong, Example: tuneExample, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "patch"},
 		RunE: func(c *cobra.Command, args []string) error {
 			o.waitGiven = c.Flags().Changed("give-up-after")

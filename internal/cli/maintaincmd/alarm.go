@@ -49,7 +49,7 @@ After you have rebuilt that member, use --disarm-corrupt.`
 func NewAlarmCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "alarm", Short: "List and disarm alarms, such as \"database full\" (NOSPACE)",
-		Example: alarmExample, GroupID: cli.GroupMaintain, Args: cli.OnlyCommands,
+		Example: alarmExample, Args: cli.OnlyCommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newAlarmListCommand(s), newAlarmDisarmCommand(s))

@@ -25,7 +25,7 @@ const compactExample = `  # Delete all history older than five minutes; show the
   kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key
 
   # Delete the history before a revision, and wait until the database has finished
-  kubectl etcd compact --revision 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key`
 
 const compactLong = `Deletes etcd's history before a revision or a time. Current objects stay.
 
@@ -34,7 +34,7 @@ servers compact etcd every five minutes, so you need this only when the database
 don't.
 
 etcd stores no times. --keep 5m finds the revision with the help of Kubernetes' Leases, which contain
-the time of each renewal. Without Leases, use --revision.
+the time of each renewal. Without Leases, pass a revision to --until.
 
 The newest revision is refused when Kubernetes uses this etcd: every running list and watch would have
 to start again.`
@@ -43,7 +43,8 @@ to start again.`
 type compactOptions struct {
 	cli.Target
 	cli.UpkeepFlags
-	revision int64
+	until    string
+	revision int64 // of --until
 	keep     time.Duration
 	physical bool
 	now      func() time.Time
@@ -67,7 +68,7 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 func (o *compactOptions) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "compact [CLUSTER]", Short: "Delete etcd's old history",
-		Long: compactLong, Example: compactExample, GroupID: cli.GroupMaintain, Args: cobra.MaximumNArgs(1),
+		Long: compactLong, Example: compactExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(c.Flags(), args); err != nil {
 				return err
@@ -76,7 +77,9 @@ func (o *compactOptions) command() *cobra.Command {
 		},
 	}
 	flags := c.Flags()
-	flags.Int64Var(&o.revision, "revision", 0, "delete the history before this `REVISION`")
+	flags.StringVar(&o.until, "until", "", "delete the history before this `TIME` or revision: 14:03, 123456")
+	flags.Int64("revision", 0, "")
+	cli.AddSpelling(flags, "until", "revision")
 	flags.DurationVar(&o.keep, "keep", 0, "delete the history older than this `TIME`, such as 5m")
 	flags.BoolVar(&o.physical, "physical", false, "wait until the database has finished")
 	o.AddConsent(flags)
@@ -85,21 +88,27 @@ func (o *compactOptions) command() *cobra.Command {
 }
 
 // keepMinutes asks for how much history to keep.
-var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--revision")
+var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--until")
 
 func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
 	if err := o.Complete(args); err != nil {
 		return err
 	}
-	switch byRevision, byTime := flags.Changed("revision"), flags.Changed("keep"); {
-	case byRevision == byTime:
-		return cli.Usagef("use either --keep or --revision, to say what to keep").Hint("run this: %s", keepMinutes)
-	case byRevision && o.revision < 1:
-		return cli.Usagef("--revision must be 1 or more").Hint("run this: %s", keepMinutes)
-	case byTime && o.keep < time.Minute:
-		return cli.RunThis(cli.Usagef("--keep must be 1m or more"), rerun.Set("--keep", rerun.Duration))
+	if flags.Changed("until") == flags.Changed("keep") {
+		return cli.Usagef("use either --keep or --until, to say what to keep").Hint("run this: %s", keepMinutes)
 	}
-	return nil
+	now := o.now()
+	until, err := o.EarlierFlag("--until", o.until, now)
+	if !until.Time().IsZero() {
+		o.keep = now.Sub(until.Time())
+	}
+	switch o.revision = until.Revision(); {
+	case err != nil || o.revision > 0 || o.keep >= time.Minute:
+		return err
+	case until.IsZero():
+		return cli.RunThis(cli.Usagef("--keep must be 1m or more"), keepMinutes)
+	}
+	return cli.RunThis(cli.Usagef("--until must be at least 1m ago"), rerun.Set("--until", rerun.Moment))
 }
 
 func (o *compactOptions) run(ctx context.Context) (err error) {

@@ -81,7 +81,7 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 func (o *defragOptions) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "defrag [CLUSTER]", Short: "Free disk space, one member at a time",
-		Long: defragLong, Example: defragExample, GroupID: cli.GroupMaintain, Args: cobra.MaximumNArgs(1),
+		Long: defragLong, Example: defragExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(c.Flags(), args); err != nil {
 				return err

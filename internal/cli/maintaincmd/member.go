@@ -41,7 +41,7 @@ MEMBER is a member's name or ID, or the name of its pod or node.`
 func NewMemberCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "member", Short: "List, add, remove and replace members",
-		Long: memberLong, Example: memberExample, GroupID: cli.GroupMaintain, Args: cli.OnlyCommands,
+		Long: memberLong, Example: memberExample, Args: cli.OnlyCommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newMemberListCommand(s), newMemberAddCommand(s), newMemberPromoteCommand(s), newMemberRemoveCommand(s),

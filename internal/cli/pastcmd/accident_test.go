@@ -634,14 +634,14 @@ func TestDiffAndTailOfEverything(t *testing.T) {
 		t.Errorf("in one namespace: %s", out)
 	}
 
-	out, _ := s.run(0, "tail", "--from", "2m", "--to", fmt.Sprint(first+1), "--deletes")
+	out, _ := s.run(0, "tail", "--since", "2m", "--until", fmt.Sprint(first+1), "--deletes")
 	then := s.clock.Add(-time.Minute).UTC().Format("2006-01-02T15:04:05")
 	if strings.Count(out, "\n") != 2 || strings.Count(out, then) != 2 || !strings.Contains(out, "configmaps default/replaced") {
 		t.Errorf("want two deletions at %s:\n%s", then, out)
 	}
 	s.compact()
 	s.says(1, "diff --at 10m", "compare with the oldest state that etcd has: kubectl etcd diff")
-	s.says(1, "tail --from 2m", "etcd no longer remembers", "--archive LOCATION")
+	s.says(1, "tail --since 2m", "etcd no longer remembers", "--archive LOCATION")
 }
 
 func TestHistoryOfOneOfTwoClusters(t *testing.T) {

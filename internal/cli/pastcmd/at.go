@@ -61,7 +61,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	o := &atOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
-		Long: atLong, Example: atExample, GroupID: cli.GroupLook, Args: cobra.MinimumNArgs(1),
+		Long: atLong, Example: atExample, Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args, c.ArgsLenAtDash()); err != nil {
 				return err

@@ -25,7 +25,7 @@ const historyExample = `  # What changed in a Deployment in the last minutes?
   kubectl etcd history deployment/web -n shop --status
 
   # Look further back, with an archive
-  kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --from 1d`
+  kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d`
 
 const historyLong = `Shows when an object changed, which fields, and by which client. etcd itself remembers the last 5 to 10
 minutes; an archive reaches further back.
@@ -36,8 +36,9 @@ log. Values of Secrets are not shown.`
 // historyOptions are the options of "kubectl etcd history".
 type historyOptions struct {
 	objectOptions
-	status bool
-	from   string
+	status       bool
+	since, until string
+	last         source.Moment // of --until
 }
 
 // NewHistoryCommand builds "kubectl etcd history".
@@ -45,12 +46,15 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 	o := &historyOptions{objectOptions: newObjectOptions(s)}
 	c := &cobra.Command{
 		Use: "history TYPE/NAME", Short: "Show when an object changed, what, and by which client",
-		Long: historyLong, Example: historyExample, GroupID: cli.GroupLook, Args: cobra.RangeArgs(1, 2),
+		Long: historyLong, Example: historyExample, Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if err := o.complete(args); err != nil {
 				return err
 			}
-			if o.moment, err = o.EarlierFlag("--from", o.from, o.now()); err != nil {
+			if o.moment, err = o.EarlierFlag("--since", o.since, o.now()); err != nil {
+				return err
+			}
+			if o.last, err = o.EarlierFlag("--until", o.until, o.now()); err != nil {
 				return err
 			}
 			return o.run(c.Context())
@@ -60,7 +64,9 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
 	flags.BoolVar(&o.status, "status", false, "include changes of only the status")
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the changes from; it contains the minutes before it")
-	flags.StringVar(&o.from, "from", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
+	flags.StringVar(&o.since, "since", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
+	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision (default the newest change)")
+	cli.AddSpelling(flags, "since", "from")
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.addDecryption(flags)
@@ -94,9 +100,12 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 		}
 		o.AddEtcd(&o.spec, cluster, live)
 	}
-	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
-	if errors.Is(err, past.ErrForgotten) && !o.moment.IsZero() && !o.spec.NamesArchive() {
-		return cli.WithHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--from")),
+	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, o.last, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
+	if _, ok := errors.AsType[*source.OrderError](err); ok {
+		return cli.BadOrder(err)
+	}
+	if errors.Is(err, past.ErrForgotten) && o.since+o.until != "" && !o.spec.NamesArchive() {
+		return cli.WithHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--since", "--until")),
 			command.Textf("an archive reaches further back: %s", rerun.Set("--archive", rerun.Location).Without("--from-file")))
 	}
 	if err != nil {

@@ -44,17 +44,19 @@ type revertOptions struct {
 // NewDiffCommand builds "kubectl etcd diff".
 func NewDiffCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s)}
-	return o.command(&cobra.Command{
-		Use: "diff [TYPE/NAME] --at TIME", Short: "Compare an object, or all, with an earlier state", GroupID: cli.GroupLook, Example: diffExample,
+	c := o.command(&cobra.Command{
+		Use: "diff [TYPE/NAME] --at TIME", Short: "Compare an object, or all, with an earlier state", Example: diffExample,
 		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.\n\nWithout an object, it lists all that was created, changed or deleted since, in all namespaces or in the one of -n.",
 	})
+	cli.AddSpelling(c.Flags(), "at", "since")
+	return c
 }
 
 // NewRevertCommand builds "kubectl etcd revert".
 func NewRevertCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s), change: true}
 	c := o.command(&cobra.Command{
-		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", GroupID: cli.GroupBackup, Example: revertExample,
+		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", Example: revertExample,
 		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
 	})
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")

@@ -65,7 +65,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	o := &undeleteOptions{objectOptions: newObjectOptions(s)}
 	c := &cobra.Command{
 		Use: "undelete [TYPE/NAME...]", Short: "List what was deleted, and bring it back",
-		Long: undeleteLong, Example: undeleteExample, GroupID: cli.GroupBackup, Args: cobra.ArbitraryArgs,
+		Long: undeleteLong, Example: undeleteExample, Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {
 				return err
@@ -77,7 +77,9 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 			if o.throughAPI && (len(o.Endpoints) > 0 || o.OnNode) {
 				return cli.AgainWithout(cli.Usagef("--through-api can't be combined with --endpoints or --on-node: leave out --through-api"), "--through-api")
 			}
-			o.early = !c.Flags().Changed("wait")
+			if o.early = !c.Flags().Changed("wait"); o.early {
+				o.wait = time.Minute
+			}
 			return o.run(c.Context())
 		},
 	}
@@ -92,7 +94,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
-	flags.DurationVar(&o.wait, "wait", time.Minute, "`TIME` to check that the objects stay; 0 to skip the check; without this flag, it ends once they are safe")
+	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to check that the objects stay; 0 to skip the check (default until they are safe)")
 	return c
 }
 

@@ -21,7 +21,7 @@ const exportExample = `  # Write the newest captured state as a plain snapshot
   kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db
 
   # Write the state of 15 minutes ago
-  kubectl etcd export --archive archive --identity archive-key.txt --to-time -15m -f snapshot.db`
+  kubectl etcd export --archive archive --identity archive-key.txt --at 15m -f snapshot.db`
 
 const exportLong = `Writes any captured state from an archive to a plain etcd snapshot, which etcdutl accepts.
 
@@ -43,7 +43,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	o := &exportOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "export", Short: "Write any captured state to a plain snapshot file",
-		Long: exportLong, Example: exportExample, GroupID: cli.GroupBackup, Args: cobra.NoArgs,
+		Long: exportLong, Example: exportExample, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.RefuseNamespace("export", o.ReadAgain()); err != nil {
 				return err

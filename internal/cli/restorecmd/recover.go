@@ -23,7 +23,7 @@ import (
 
 const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
   kubectl etcd recover snapshot.db
-  kubectl etcd recover --archive archive --identity archive-key.txt --to-time 15m
+  kubectl etcd recover --archive archive --identity archive-key.txt --at 15m
 
   # Kubernetes is down: see what is left on the nodes, and start from the newest data
   kubectl etcd recover --ssh root@node0,root@node1,root@node2
@@ -32,6 +32,7 @@ const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an
   kubectl etcd recover --on-node snapshot.db`
 
 const recoverLong = `Restores a control plane that kubeadm has set up, on all its nodes, with one command.
+To make data directories that you put in place yourself, use kubectl etcd restore instead.
 
 It reaches the nodes through pods, or by SSH if Kubernetes is down. It shows what would be lost, and asks.
 The old data is kept, and comes back by itself if Kubernetes doesn't start.
@@ -66,8 +67,8 @@ type recoverOptions struct {
 func NewRecoverCommand(s *cli.Session) *cobra.Command {
 	o := &recoverOptions{Session: s, source: restoreOptions{Target: cli.NewTarget(s), now: time.Now}}
 	c := &cobra.Command{
-		Use: "recover [FILE | URL]", Short: "Restore the running control plane in place",
-		Long: recoverLong, Example: recoverExample, GroupID: cli.GroupBackup,
+		Use: "recover [FILE | URL]", Short: "Restore a kubeadm control plane in place, on all its nodes",
+		Long: recoverLong, Example: recoverExample,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {
@@ -113,7 +114,8 @@ func (o *recoverOptions) addFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "do only this node's part; run it as root on each control plane node")
 	c.Flags().StringSliceVar(&o.ssh, "ssh", nil, "reach the nodes by SSH at these `HOSTS`: root@node0,root@node1,… or root@{node}")
 	cli.AddYes(c.Flags(), &o.yes)
-	c.Flags().StringVar(&o.image, "image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
+	c.Flags().StringVar(&o.image, "helper-image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
+	cli.AddSpelling(c.Flags(), "helper-image", "image")
 	cli.AddProgram(c.Flags(), &o.program)
 }
 

@@ -103,7 +103,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 func (o *recoverOptions) request() planning.Request {
 	r := planning.Request{
 		Options: o.Options, IfNewer: o.newest, DryRun: o.dryRun, Confirmed: o.yes,
-		Timeline: o.source.Timeline, Revision: o.source.toRevision, Time: o.source.toTime,
+		Timeline: o.source.Timeline, Revision: o.source.toRevision, Time: o.source.at,
 	}
 	if o.file != nil {
 		r.FileID = o.file.ID
@@ -182,7 +182,7 @@ func (o *recoverOptions) explainRefusal(err error) error {
 	case errors.Is(err, recover.ErrQuorum):
 		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", rerun.Set("--from-file", rerun.File))
 		if o.source.spec.NamesArchive() {
-			earlier = command.Textf("to take the whole cluster back to an earlier TIME: %s", rerun.Set("--to-time", rerun.Moment))
+			earlier = command.Textf("to take the whole cluster back to an earlier TIME: %s", rerun.Set("--at", rerun.Moment))
 		}
 		return cli.WithHints(err, undeleteInstead, earlier)
 	}
@@ -258,7 +258,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 // sameWay returns a recover command that reaches the nodes the same way as this one.
 func (o *recoverOptions) sameWay(args ...string) command.Command {
 	sameWay := slices.Concat([]string{"recover"}, args, o.KubeFlags())
-	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--image", o.image}, {"--program", o.program}} {
+	for _, flag := range [][]string{{"--ssh", strings.Join(o.ssh, ",")}, {"--helper-image", o.image}, {"--program", o.program}} {
 		if flag[1] != "" {
 			sameWay = append(sameWay, flag...)
 		}

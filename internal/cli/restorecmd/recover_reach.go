@@ -93,7 +93,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		return cli.WithHint(err, "check that you can log in and become root: ssh %s sudo -n true", command.Quote(targets[0].Name))
 	case len(nodes) == 0:
 		return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), err), bySSH,
-			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--image", rerun.Image)))
+			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
 	}
 	for _, err := range failed {
 		o.tell("warning: " + err.Error())

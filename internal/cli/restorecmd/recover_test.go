@@ -81,7 +81,7 @@ func TestOwnersWay(t *testing.T) {
 
 // A pasted hint must not take a working cluster back to a state that the user didn't choose.
 func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
-	for location, want := range map[string]string{"": "recover --from-file FILE", "archive": "recover --to-time TIME"} {
+	for location, want := range map[string]string{"": "recover --from-file FILE", "archive": "recover --at TIME"} {
 		s, _, _ := clitest.NewSession(nil)
 		s.HintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
 		o := &recoverOptions{Session: s}

@@ -84,7 +84,7 @@ func viewReview(s *render.Screen, r *recover.Review, flags command.Flags) {
 	}
 	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": in this backup, Kubernetes is deleting " + firstNames(r.Deleting) + ", and will go on. To prevent that, restore an earlier state."})
 	if r.Before > 0 {
-		s.Line(render.Cell{Text: "  " + rerun.Set("--to-revision", rerun.From(&r.Before)).Without("--latest", "--to-time").With(flags)})
+		s.Line(render.Cell{Text: "  " + rerun.Set("--to-revision", rerun.From(&r.Before)).Without("--latest", "--at").With(flags)})
 	}
 }
 

@@ -33,7 +33,7 @@ const restoreExample = `  # List the snapshots in this folder
 
   # Restore an archive to its newest state, or to 15 minutes ago; show the plan first
   kubectl etcd restore --archive archive --identity archive-key.txt --latest --out-dir restored --dry-run
-  kubectl etcd restore --archive archive --identity archive-key.txt --to-time -15m --out-dir restored
+  kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored
 
   # Create the data directory of one member only
   kubectl etcd restore --from-file snapshot.db --data-dir /var/lib/etcd-new --member node0
@@ -54,14 +54,14 @@ const restoreExample = `  # List the snapshots in this folder
   # On a control plane node, as root, when the API server is down
   kubectl etcd restore --from-file snapshot.db --out-dir restored --live --on-node`
 
-const restoreLong = `Creates etcd data directories from a snapshot or an archive, and says how to put them in place.
+const restoreLong = `Makes etcd data directories from a snapshot or an archive, and says how to put them in place.
+It changes no cluster. To restore a kubeadm cluster with one command, use kubectl etcd recover.
 
-The running cluster is not touched, and no existing file is overwritten. Snapshots are verified first,
-and a state from an archive is compared with the newest hash that the members reported, if there is one.
+No existing file is overwritten. Snapshots are verified first, and a state from an archive is compared
+with the newest hash that the members reported, if there is one.
 
 A snapshot may be compressed or packed (gzip, zstd, xz, bzip2, zip, tar), or come from a pipe.
 
-To restore a kubeadm cluster in place, with one command, use kubectl etcd recover instead.
 To bring back a single object or namespace, use kubectl etcd undelete.
 
 Kubernetes' clients cache objects by revision. The restored revisions are therefore raised by
@@ -100,10 +100,9 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 	o := &restoreOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use:     "restore [FILE | URL]",
-		Short:   "Restore etcd from a snapshot or an archive",
+		Short:   "Make etcd data directories from a backup",
 		Long:    restoreLong,
 		Example: restoreExample,
-		GroupID: cli.GroupBackup,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.RefuseNamespace("restore", o.ReadAgain()); err != nil {

@@ -20,19 +20,20 @@ import (
 // momentFlags choose the state to restore.
 type momentFlags struct {
 	latest     bool
-	toTime     string
+	at         string
 	toRevision int64
 }
 
 func (f *momentFlags) addMoment(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.latest, "latest", false, "restore the newest captured state")
-	flags.StringVar(&f.toTime, "to-time", "", "restore the state at this `TIME`: 14:03, 1h (one hour ago) or 2026-07-25T14:30:00Z")
+	flags.StringVar(&f.at, "at", "", "restore the state at this `TIME`: 14:03, 1h (one hour ago) or 2026-07-25T14:30:00Z")
+	cli.AddSpelling(flags, "at", "to-time")
 	flags.Int64Var(&f.toRevision, "to-revision", 0, "restore the state at this `REVISION`")
 }
 
 func (f *momentFlags) given() int {
 	n := 0
-	for _, one := range []bool{f.latest, f.toTime != "", f.toRevision != 0} {
+	for _, one := range []bool{f.latest, f.at != "", f.toRevision != 0} {
 		if one {
 			n++
 		}
@@ -42,9 +43,9 @@ func (f *momentFlags) given() int {
 
 // parseMoment returns the moment that the flags name, or the zero Moment.
 func (f *momentFlags) parseMoment(s *cli.Session, now time.Time) (source.Moment, error) {
-	const several = "--latest, --to-time and --to-revision can't be combined: keep only one of them"
+	const several = "--latest, --at and --to-revision can't be combined: keep only one of them"
 	switch {
-	case f.given() > 1 && f.toTime != "":
+	case f.given() > 1 && f.at != "":
 		return source.Moment{}, cli.AgainWithout(cli.Usagef(several), "--latest", "--to-revision")
 	case f.given() > 1:
 		return source.Moment{}, cli.AgainWithout(cli.Usagef(several), "--latest")
@@ -55,18 +56,18 @@ func (f *momentFlags) parseMoment(s *cli.Session, now time.Time) (source.Moment,
 	case f.latest:
 		return source.Latest(), nil
 	}
-	m, err := s.MomentFlag("--to-time", f.toTime, now)
+	m, err := s.MomentFlag("--at", f.at, now)
 	if m.Revision() > 0 { // more likely a forgotten unit, and revision 15 is far from 15 minutes ago
-		return source.Moment{}, cli.Usagef("--to-time %s has no unit", f.toTime).Hints(
-			command.Textf("for a time: %s", rerun.Set("--to-time", rerun.Moment)),
-			command.Textf("for a revision: %s", rerun.Set("--to-revision", rerun.From(&f.toTime)).Without("--to-time")))
+		return source.Moment{}, cli.Usagef("--at %s has no unit", f.at).Hints(
+			command.Textf("for a time: %s", rerun.Set("--at", rerun.Moment)),
+			command.Textf("for a revision: %s", rerun.Set("--to-revision", rerun.From(&f.at)).Without("--at")))
 	}
 	return m, err
 }
 
 // noMoment returns the usage error for an archive without a moment.
 func noMoment() error {
-	return cli.RunThis(cli.Usagef("the state to restore is missing: add --latest, or a time, such as --to-time 1h"), rerun.Add("--latest"))
+	return cli.RunThis(cli.Usagef("the state to restore is missing: add --latest, or a time, such as --at 1h"), rerun.Add("--latest"))
 }
 
 func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Revision) {

@@ -139,9 +139,9 @@ func TestKubectlForTheSteps(t *testing.T) {
 	}
 }
 
-func TestToTimeNeedsAUnit(t *testing.T) {
+func TestTimeToRestoreNeedsAUnit(t *testing.T) {
 	for _, name := range []string{"restore --out-dir restored", "recover --yes", "export -f a.db"} {
-		code, _, stderr := upkeep(t.Context(), name+" --to-time 15 --archive "+t.TempDir(), nil)
+		code, _, stderr := upkeep(t.Context(), name+" --at 15 --archive "+t.TempDir(), nil)
 		if code != cli.ExitUsage || !strings.Contains(stderr, "--to-revision 15") || strings.Contains(stderr, "--yes") {
 			t.Errorf("%s: exit code %d: %s", name, code, stderr)
 		}

@@ -107,17 +107,18 @@ func (f *pastFixture) commands() []pastCommand {
 	with := func(line string) []string { return append(strings.Fields(line), reach...) }
 	return []pastCommand{
 		{name: "at", args: with("at"), live: true, result: `, (revision \d+); to leave`},
-		{name: "history", args: with("history ns/shop"), timeFlag: "--from", live: true, result: `revision (\d+)  `},
+		{name: "history", args: with("history ns/shop"), timeFlag: "--since", live: true, result: `revision (\d+)  `},
+		{name: "history --until", args: with("history ns/shop"), timeFlag: "--until", live: true, result: `revision (\d+)  `},
 		{name: "diff", args: with("diff ns/shop"), timeFlag: "--at", live: true, result: `- +(team: \w+)`},
 		{name: "revert", args: with("revert ns/shop --dry-run"), timeFlag: "--at", live: true, result: `\+ +(team: \w+)`},
 		{name: "undelete", args: with("undelete ns/gone --dry-run -o jsonpath={.plan.revision}"), timeFlag: "--at", live: true, result: `^(\d+)`},
 		{name: "undelete -l", args: with("undelete ns -l team=gone --dry-run -o jsonpath={.plan.objects[*].name}"), timeFlag: "--at", live: true, variant: true, result: `^(gone)`},
-		{name: "tail --from", args: with("tail -o json"), timeFlag: "--from", endless: true, result: `"revision": ?(\d+)`},
-		{name: "tail --to", args: with("tail -o json"), timeFlag: "--to", endless: true, result: `"revision": ?(\d+)`},
-		{name: "restore", args: []string{"restore", "--dry-run", "--out-dir", f.dir + "/restored", "-o", "json"}, timeFlag: "--to-time", result: `(?s)^.*?"revision": (\d+)`},
-		{name: "recover", args: []string{"recover", "--dry-run"}, timeFlag: "--to-time"},
-		{name: recoverOnNode, timeFlag: "--to-time", result: `^(.+)`},
-		{name: "export", args: []string{"export", "-f", f.dir + "/export.db"}, timeFlag: "--to-time", result: `snapshot of (revision \d+)`},
+		{name: "tail --since", args: with("tail -o json"), timeFlag: "--since", endless: true, result: `"revision": ?(\d+)`},
+		{name: "tail --until", args: with("tail -o json"), timeFlag: "--until", endless: true, result: `"revision": ?(\d+)`},
+		{name: "restore", args: []string{"restore", "--dry-run", "--out-dir", f.dir + "/restored", "-o", "json"}, timeFlag: "--at", result: `(?s)^.*?"revision": (\d+)`},
+		{name: "recover", args: []string{"recover", "--dry-run"}, timeFlag: "--at"},
+		{name: recoverOnNode, timeFlag: "--at", result: `^(.+)`},
+		{name: "export", args: []string{"export", "-f", f.dir + "/export.db"}, timeFlag: "--at", result: `snapshot of (revision \d+)`},
 		{name: "verify", args: []string{"verify"}, timeFlag: "-", result: `restores +(\d+ to \d+)`},
 	}
 }
@@ -138,7 +139,7 @@ func (f *pastFixture) row(t *testing.T, c pastCommand, from pastSource) string {
 		moments = moments[:1]
 	case c.variant:
 		moments = moments[:2]
-	case c.timeFlag == "--to-time":
+	case c.timeFlag == "--at" && !c.live:
 		moments = append(moments, []string{"--to-revision", "--to-revision", "7"}, []string{"--latest", "--latest"})
 	case c.endless && from.flags == nil:
 		moments = moments[1:]
@@ -147,8 +148,8 @@ func (f *pastFixture) row(t *testing.T, c pastCommand, from pastSource) string {
 	names := map[string][]string{}
 	for _, moment := range moments {
 		args := slices.Concat(c.args, from.flags, slices.DeleteFunc(slices.Clone(moment[1:]), func(word string) bool { return word == "" }))
-		if c.endless && c.timeFlag == "--from" && from.flags == nil && from.variable == "" { // or it would follow the running etcd
-			args = append(args, "--to", "9")
+		if c.endless && c.timeFlag == "--since" && from.flags == nil && from.variable == "" { // or it would follow the running etcd
+			args = append(args, "--until", "9")
 		}
 		result := f.run(t, c, from, args)
 		if strings.Contains(result, "unknown flag") {

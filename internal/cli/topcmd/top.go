@@ -27,13 +27,13 @@ const topExample = `  # What fills etcd?
   kubectl etcd top snapshot.db --by object
 
   # What grew in the last twelve hours?
-  kubectl etcd top --archive archive --identity archive-key.txt --from 12h`
+  kubectl etcd top --archive archive --identity archive-key.txt --since 12h`
 
 const topLong = `Shows what fills etcd: the largest cause with its remedy, how much of the database is live data, history
 and free pages, and a table by resource, namespace, object or client.
 
 It reads the running etcd, a snapshot FILE, a data directory or an archive. For an archive, it shows what
-grew between --from and --to.
+grew between --since and --until.
 
 Writes are counted in the history that etcd already has. A client is the field manager of an object.
 Keys that are not Kubernetes' objects are listed by their prefix. Encrypted values count by their size.
@@ -44,11 +44,11 @@ Of a running etcd, it reads one follower, in small pages. That also works while 
 type options struct {
 	cli.Target
 	cli.ArchiveFlags
-	file, by, from, to string
-	limit              int
+	file, by, since, until string
+	limit                  int
 
 	spec        source.Spec
-	first, last source.Moment // of --from and --to
+	first, last source.Moment // of --since and --until
 }
 
 // result is what top prints.
@@ -62,7 +62,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	o := &options{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use: "top [CLUSTER | FILE]", Short: "Show what fills etcd",
-		Long: topLong, Example: topExample, GroupID: cli.GroupLook, Args: cobra.MaximumNArgs(1),
+		Long: topLong, Example: topExample, Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args, time.Now()); err != nil {
@@ -75,8 +75,10 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.by, "by", string(top.ByResource), "one row for each `KIND`: resource, namespace, object or client")
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` or data directory to read; the same as the argument")
 	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
-	flags.StringVar(&o.from, "from", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
-	flags.StringVar(&o.to, "to", "", "with --archive: end at this `TIME` or revision (default the archive's end)")
+	flags.StringVar(&o.since, "since", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
+	flags.StringVar(&o.until, "until", "", "with --archive: end at this `TIME` or revision (default the archive's end)")
+	cli.AddSpelling(flags, "since", "from")
+	cli.AddSpelling(flags, "until", "to")
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
@@ -90,10 +92,10 @@ func (o *options) complete(args []string, now time.Time) (err error) {
 	if o.limit < 0 {
 		return cli.RunThis(cli.Usagef("--limit must be 0 or more"), rerun.Set("--limit", rerun.Number))
 	}
-	if o.first, err = o.EarlierFlag("--from", o.from, now); err != nil {
+	if o.first, err = o.EarlierFlag("--since", o.since, now); err != nil {
 		return err
 	}
-	if o.last, err = o.EarlierFlag("--to", o.to, now); err != nil {
+	if o.last, err = o.EarlierFlag("--until", o.until, now); err != nil {
 		return err
 	}
 	if args, err = o.takePlace(args); err != nil {
@@ -109,14 +111,14 @@ func (o *options) complete(args []string, now time.Time) (err error) {
 	switch {
 	case o.file != "" && o.spec.NamesArchive():
 		return cli.AgainWithout(cli.Usagef("both %s and --archive are given: leave out one", o.file), "--archive")
-	case o.file != "" && o.from+o.to != "":
-		return cli.AgainWithout(cli.Usagef("--from and --to work only with --archive: leave them out"), "--from", "--to")
+	case o.file != "" && o.since+o.until != "":
+		return cli.AgainWithout(cli.Usagef("--since and --until work only with --archive: leave them out"), "--since", "--until")
 	case o.spec.NamesBackup() && *o.Kube.Namespace != "":
 		return cli.RunThis(cli.Usagef("top counts all namespaces: leave out -n"), rerun.Without("--namespace"))
 	case o.spec.NamesBackup():
 		return nil
-	case o.from+o.to != "":
-		return cli.RunThis(cli.Usagef("--from and --to work only with --archive: add --archive LOCATION, or leave them out"), rerun.Set("--archive", rerun.Location))
+	case o.since+o.until != "":
+		return cli.RunThis(cli.Usagef("--since and --until work only with --archive: add --archive LOCATION, or leave them out"), rerun.Set("--archive", rerun.Location))
 	}
 	return o.Complete(args)
 }
@@ -170,10 +172,10 @@ func (o *options) run(ctx context.Context) (err error) {
 // withHints replaces those hints of package cli that name the flags of a restore.
 func withHints(err error) error {
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
-		return cli.RunThis(cli.Usagef("--from must be before --to: %w", err), rerun.Set("--from", rerun.Moment))
+		return cli.BadOrder(err)
 	}
 	if errors.Is(err, restore.ErrAfterLatest) || errors.Is(err, restore.ErrClocks) || errors.Is(err, restore.ErrNotCaptured) {
-		return cli.WithHint(err, "choose times or revisions for --from and --to from this list: %s", cli.SeeBackups)
+		return cli.WithHint(err, "choose times or revisions for --since and --until from this list: %s", cli.SeeBackups)
 	}
 	return err
 }

@@ -250,7 +250,7 @@ func TestFullEtcd(t *testing.T) {
 			t.Errorf("%s:\n%s", line[0], out)
 		}
 	}
-	if out := runTop(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "compact --revision") {
+	if out := runTop(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "compact --until") {
 		t.Errorf("while it is read-only:\n%s", out)
 	}
 	before := topJSON(t, reach...)
@@ -338,11 +338,11 @@ func TestArchive(t *testing.T) {
 		first    string
 	}{
 		{"", at[0], at[3], "models.example.com grew by 5.2 MiB: from 0 to 5 objects"},
-		{"--from 30d", at[0], at[3], "models.example.com grew"},
-		{fmt.Sprintf("--from %d --to %d", at[1], at[2]), at[1], at[2], "events grew by"},
-		{fmt.Sprintf("--from %d --to %d", at[1]+100, at[2]-3), at[1] + 100, at[2] - 3, "events grew by"},
-		{fmt.Sprintf("--from %d", at[2]), at[2], at[3], "configmaps shop/state is rewritten in a loop by shop-operator"},
-		{fmt.Sprintf("--from %d", at[3]), at[3], at[3], "nothing grew"},
+		{"--since 30d", at[0], at[3], "models.example.com grew"},
+		{fmt.Sprintf("--since %d --until %d", at[1], at[2]), at[1], at[2], "events grew by"},
+		{fmt.Sprintf("--since %d --until %d", at[1]+100, at[2]-3), at[1] + 100, at[2] - 3, "events grew by"},
+		{fmt.Sprintf("--since %d", at[2]), at[2], at[3], "configmaps shop/state is rewritten in a loop by shop-operator"},
+		{fmt.Sprintf("--since %d", at[3]), at[3], at[3], "nothing grew"},
 	} {
 		args := append(strings.Fields(test.flags), "--archive", dir)
 		got := topJSON(t, args...)
@@ -361,16 +361,16 @@ func TestArchive(t *testing.T) {
 			}
 		}
 	}
-	if rows := topJSON(t, dir, "--from", fmt.Sprint(at[1]), "--by", "object", "--limit", "1").Rows; len(rows) != 1 || rows[0].String() != "pods team-0/web-0" {
+	if rows := topJSON(t, dir, "--since", fmt.Sprint(at[1]), "--by", "object", "--limit", "1").Rows; len(rows) != 1 || rows[0].String() != "pods team-0/web-0" {
 		t.Errorf("the object that grew most: %+v", rows)
 	}
-	if w := topJSON(t, dir, "--from", "150m", "--to", "90m").Window; w.From < at[1] || w.From > at[1]+1 || w.To < at[2] || w.To > at[2]+1 {
+	if w := topJSON(t, dir, "--since", "150m", "--until", "90m").Window; w.From < at[1] || w.From > at[1]+1 || w.To < at[2] || w.To > at[2]+1 {
 		t.Errorf("by time: %+v, want %d to %d", w, at[1], at[2])
 	}
-	if code, _, errOut := execute(t, "top", dir, "--from", fmt.Sprint(at[2]), "--to", fmt.Sprint(at[1])); code != cli.ExitUsage || !strings.Contains(errOut, "--from must be before --to") {
+	if code, _, errOut := execute(t, "top", dir, "--since", fmt.Sprint(at[2]), "--until", fmt.Sprint(at[1])); code != cli.ExitUsage || !strings.Contains(errOut, "--since must be before --until") {
 		t.Errorf("the wrong order: code %d\n%s", code, errOut)
 	}
-	if code, _, errOut := execute(t, "top", dir, "--to", "999999"); code == cli.ExitOK || !strings.Contains(errOut, "kubectl etcd backups") {
+	if code, _, errOut := execute(t, "top", dir, "--until", "999999"); code == cli.ExitOK || !strings.Contains(errOut, "kubectl etcd backups") {
 		t.Errorf("after the end: code %d\n%s", code, errOut)
 	}
 	goldenGrowth(t, dir, at[1], at[2])
@@ -378,13 +378,13 @@ func TestArchive(t *testing.T) {
 
 func TestWrongFlags(t *testing.T) {
 	for line, want := range map[string]string{
-		"--by kind":             "--by CHOICE",
-		"--limit -1":            "--limit NUMBER",
-		"--from 1h":             "--archive LOCATION",
-		"a.db --from 1h":        "work only with --archive",
-		"a.db --archive folder": "leave out one",
-		"a.db -n shop":          "leave out -n",
-		"--archive a --to soon": "--to TIME",
+		"--by kind":                "--by CHOICE",
+		"--limit -1":               "--limit NUMBER",
+		"--since 1h":               "--archive LOCATION",
+		"a.db --since 1h":          "work only with --archive",
+		"a.db --archive folder":    "leave out one",
+		"a.db -n shop":             "leave out -n",
+		"--archive a --until soon": "--until TIME",
 	} {
 		if code, _, errOut := execute(t, strings.Fields("top "+line)...); code != cli.ExitUsage || !strings.Contains(errOut, want) {
 			t.Errorf("%s: code %d, want %q in\n%s", line, code, want, errOut)

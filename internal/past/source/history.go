@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 // Edits are the changes of an object between two revisions.
@@ -17,22 +19,22 @@ type Edits struct {
 	List     []past.Edit
 }
 
-// History returns the changes of a key that keep accepts, from a moment on. For the zero Moment, these are all that the
-// source has. Like [Open], it reads an archive if the running etcd has forgotten the moment.
-func History(ctx context.Context, s Spec, key string, from Moment, keep func(past.Edit) bool) (found Edits, err error) {
-	err = s.withFallback(ctx, from, func(r reader) (again bool, err error) {
+// History returns the changes of a key that keep accepts, between two moments, including both. The zero Moment sets no
+// limit. Like [Open], it reads an archive if the running etcd has forgotten a moment.
+func History(ctx context.Context, s Spec, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
+	err = s.withFallback(ctx, cmp.Or(from, to), func(r reader) (again bool, err error) {
 		if a, ok := r.(archive); ok {
-			found, err = a.history(ctx, key, from, keep)
+			found, err = a.history(ctx, key, from, to, keep)
 		} else {
-			found, err = s.history(ctx, r, key, from, keep)
+			found, err = s.history(ctx, r, key, from, to, keep)
 		}
-		return !from.IsZero(), err
+		return !from.IsZero() || !to.IsZero(), err
 	})
 	return found, err
 }
 
 // history is History for a source that has all its revisions in one database.
-func (s Spec) history(ctx context.Context, r reader, key string, from Moment, keep func(past.Edit) bool) (found Edits, err error) {
+func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
 	state, err := s.open(ctx, r, from)
 	if err != nil {
 		return found, err
@@ -52,11 +54,24 @@ func (s Spec) history(ctx context.Context, r reader, key string, from Moment, ke
 	default:
 		found.From = state.Revision
 	}
+	if !to.IsZero() {
+		_, live := r.(running)
+		end := &Stretch{State: state, Running: live}
+		switch err := s.findEnds(ctx, end, Moment{}, to); {
+		case err != nil:
+			return found, err
+		case end.Last < found.From && from.IsZero():
+			return found, fmt.Errorf("%w: its history begins at revision %d", past.ErrForgotten, found.From)
+		case end.Last < found.From:
+			return found, &OrderError{From: found.From + 1, To: end.Last}
+		}
+		found.To = min(found.To, end.Last)
+	}
 	found.List, err = collect(past.History(ctx, state, key, found.From, found.To), keep)
 	return found, err
 }
 
-func (a archive) history(ctx context.Context, key string, from Moment, keep func(past.Edit) bool) (found Edits, err error) {
+func (a archive) history(ctx context.Context, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
 	scratch, err := ScratchDir(a.Scratch)
 	if err != nil {
 		return found, err
@@ -66,7 +81,8 @@ func (a archive) history(ctx context.Context, key string, from Moment, keep func
 		return found, err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
-	segments := newBounds(from, Moment{}).choose(t.contents.Cover(), time.Now())
+	within := newBounds(from, to)
+	segments := within.choose(t.contents.Cover(), time.Now())
 	if len(segments) == 0 {
 		return found, ErrNoChanges
 	}
@@ -79,7 +95,9 @@ func (a archive) history(ctx context.Context, key string, from Moment, keep func
 		}
 	}
 	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))
-	found.List, err = collect(past.ArchivedHistory(ctx, t.Archive, t.contents, segments, key, a.Keys, scratch), keep)
+	found.List, err = collect(past.ArchivedHistory(ctx, t.Archive, t.contents, segments, key, a.Keys, scratch), func(edit past.Edit) bool {
+		return within.has(segment.Change{Revision: segment.Revision(edit.Revision), Lower: edit.At, Upper: edit.At}) && keep(edit)
+	})
 	return found, err
 }
 
