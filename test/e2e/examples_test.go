@@ -180,7 +180,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd backup --follow --archive /backup/etcd --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd backups --archive /backup/etcd":                                                      {says: "every moment from revision"},
-	"kubectl etcd tail --archive /backup/etcd --identity archive-key.txt --from -2h --deletes -n shop": {},
+	"kubectl etcd tail --archive /backup/etcd --identity archive-key.txt --since 2h --deletes -n shop": {},
 	"kubectl etcd restore --archive /backup/etcd --identity archive-key.txt --to-revision 342 --out-dir restored --dry-run": {
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd member replace node2":                           {env: certificatesInEnv, exit: 1, says: "node2 answers"},
