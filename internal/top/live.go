@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -140,10 +141,5 @@ const (
 
 func (p *pacer) rest(ctx context.Context, took time.Duration) error {
 	p.fastest = min(cmp.Or(p.fastest, took), took)
-	select {
-	case <-time.After(min(restPerWork*(took-p.fastest), longestRest)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.Sleep(ctx, min(restPerWork*(took-p.fastest), longestRest))
 }

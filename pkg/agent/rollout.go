@@ -12,6 +12,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 var (
@@ -170,7 +172,7 @@ func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set *appsv1.Daemo
 				in.deletePod(ctx, next.pod)
 			}
 		}
-		if !pause(ctx) {
+		if wait.Sleep(ctx, pollEvery) != nil {
 			return ctx.Err()
 		}
 	}
@@ -193,14 +195,4 @@ func (in *Installer) deletePod(ctx context.Context, pod *corev1.Pod) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
 	_ = in.Client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, *metav1.NewPreconditionDeleteOptions(string(pod.UID)))
-}
-
-// pause waits for pollEvery. It returns false if ctx has ended.
-func pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(pollEvery):
-		return true
-	}
 }

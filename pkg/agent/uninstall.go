@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
@@ -97,7 +98,7 @@ func (in *Installer) awaitEnd(ctx context.Context, i Installed) error {
 		if err == nil && !slices.ContainsFunc(pods.Items, in.onReadyNode) {
 			return nil
 		}
-		if !pause(ctx) {
+		if wait.Sleep(ctx, pollEvery) != nil {
 			return context.Cause(ctx)
 		}
 	}

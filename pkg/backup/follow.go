@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -72,10 +73,8 @@ func (s *session) locateAgain(ctx context.Context, first bool) error {
 			return err
 		}
 		s.notify(Notice{Err: err})
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(maxRetry):
+		if err := wait.Sleep(ctx, maxRetry); err != nil {
+			return err
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -48,7 +48,7 @@ func Measure(ctx context.Context, options ArchiveOptions, sample time.Duration) 
 	o := options.withDefaults()
 	out := &Outlook{Sampled: sample, WorstLoss: o.Flush}
 	before, err := readsDuring(ctx, o, func(ctx context.Context) error {
-		etcd.Sleep(ctx, outlookReads)
+		_ = wait.Sleep(ctx, outlookReads)
 		return ctx.Err()
 	})
 	if err != nil {
@@ -81,7 +81,7 @@ func readsDuring(ctx context.Context, o ArchiveOptions, do func(context.Context)
 			if _, _, err := capture.Head(stop, o.Sources[:1], callTimeout); err == nil {
 				took = append(took, time.Since(began))
 			}
-			etcd.Sleep(stop, 10*time.Millisecond)
+			_ = wait.Sleep(stop, 10*time.Millisecond)
 		}
 	})
 	err := do(ctx)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 // TimeReads measures n small reads of each kind through the member, and returns their durations sorted.
@@ -28,7 +30,7 @@ func (c *Client) TimeReads(ctx context.Context, n int, limit time.Duration) (lin
 			var asked time.Duration
 			if asked, err = c.timeRead(ctx, limit, false); err == nil {
 				linearizable, serializable = append(linearizable, asked), append(serializable, own)
-				Sleep(ctx, rand.N(asked+1))
+				_ = wait.Sleep(ctx, rand.N(asked+1))
 				continue
 			}
 		}
@@ -46,15 +48,7 @@ func (c *Client) TimeReads(ctx context.Context, n int, limit time.Duration) (lin
 }
 
 // Sleep waits for d. It returns false if ctx has ended, even if d has passed too.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return ctx.Err() == nil
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return wait.Sleep(ctx, d) == nil }
 
 func (c *Client) timeRead(ctx context.Context, limit time.Duration, serializable bool) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -165,7 +166,7 @@ func (d *defrag) settle(ctx context.Context, i int) error {
 		return nil
 	}
 	d.notify(PhaseSettles, i, nil)
-	if !etcd.Sleep(ctx, d.Settle) {
+	if wait.Sleep(ctx, d.Settle) != nil {
 		return ctx.Err()
 	}
 	return nil
@@ -184,7 +185,7 @@ func (d *defrag) await(ctx context.Context, want func(etcd.Overview) error, fina
 		} else if ctx.Err() == nil {
 			last = err
 		}
-		if !etcd.Sleep(ctx, eachPoll) {
+		if wait.Sleep(ctx, eachPoll) != nil {
 			return overview, errors.Join(last, interrupted(ctx))
 		}
 	}

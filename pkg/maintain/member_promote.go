@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -39,7 +40,7 @@ func (c *memberChange) promote(ctx context.Context, i int, step MemberStep) erro
 		}
 		c.notify(i, false, waits)
 		last = waits
-		if !etcd.Sleep(waiting, time.Second) {
+		if wait.Sleep(waiting, time.Second) != nil {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

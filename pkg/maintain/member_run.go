@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -216,7 +217,7 @@ func (c *memberChange) askUntilConnected(ctx context.Context, i int, do func(ctx
 			return err
 		}
 		c.notify(i, false, "etcd says that its voters are not connected, or not for five seconds yet")
-		if !etcd.Sleep(ctx, time.Second) {
+		if wait.Sleep(ctx, time.Second) != nil {
 			return ctx.Err()
 		}
 	}
@@ -315,7 +316,7 @@ func (c *memberChange) await(ctx context.Context, want func(etcd.Overview) error
 		if err == nil {
 			return nil
 		}
-		if !etcd.Sleep(ctx, eachPoll) {
+		if wait.Sleep(ctx, eachPoll) != nil {
 			return fmt.Errorf("it is done, but the cluster is not healthy after %s: %w", c.Healthy, err)
 		}
 	}

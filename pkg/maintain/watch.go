@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -41,7 +42,7 @@ func (w *watch) look(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			w.failed++
 		}
-		if !etcd.Sleep(ctx, between) {
+		if wait.Sleep(ctx, between) != nil {
 			return
 		}
 		if err == nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 // connectEvery is the time between the starts of two connections of a series.
@@ -29,7 +31,7 @@ func Connects(ctx context.Context, address string, count int) ([]time.Duration, 
 			all[i] = handshakeTime(conn, took)
 			_ = conn.Close() // nothing was sent
 		})
-		if !waitUntil(ctx, time.Now().Add(connectEvery)) {
+		if wait.Sleep(ctx, connectEvery) != nil {
 			break
 		}
 	}

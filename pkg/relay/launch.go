@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
@@ -60,7 +61,7 @@ func (r *Relay) readPin(ctx context.Context, i *instance) (Pin, error) {
 			}
 			return parseLogLine(line)
 		}
-		if !pause(ctx) {
+		if wait.Sleep(ctx, pollEvery) != nil {
 			return Pin{}, fmt.Errorf("%w: it runs, but does not print its key", context.Cause(ctx))
 		}
 	}

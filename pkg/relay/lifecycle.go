@@ -8,6 +8,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 // Options are the options of Start.
@@ -153,32 +155,20 @@ func (r *Relay) renewPeriodically(ctx context.Context) {
 	lead := min(r.options.Lifetime/4, 5*time.Minute)
 	for {
 		i, err := r.currentPod()
-		if err != nil || !waitUntil(ctx, i.expires.Add(-lead)) {
+		if err != nil || wait.Sleep(ctx, time.Until(i.expires.Add(-lead))) != nil {
 			return
 		}
 		if _, err := r.renew(ctx, i); err != nil {
 			r.log.Warn("no successor yet", "node", i.node, "error", err)
-			if !waitUntil(ctx, time.Now().Add(lead/4)) {
+			if wait.Sleep(ctx, lead/4) != nil {
 				return
 			}
 			continue
 		}
-		if !waitUntil(ctx, i.expires) {
+		if wait.Sleep(ctx, time.Until(i.expires)) != nil {
 			return
 		}
 		r.removeOld(ctx)
-	}
-}
-
-// waitUntil waits until the given time. It returns false if ctx has ended.
-func waitUntil(ctx context.Context, when time.Time) bool {
-	timer := time.NewTimer(time.Until(when))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
 

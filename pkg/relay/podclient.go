@@ -15,6 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 const (
@@ -125,14 +127,11 @@ func (k podClient) awaitRunning(ctx context.Context, i *instance) error {
 			}
 			reason = state.reason
 		}
-		if !pause(ctx) {
+		if wait.Sleep(ctx, pollEvery) != nil {
 			return fmt.Errorf("%w: %s", context.Cause(ctx), k.lastWarning(ctx, i, reason))
 		}
 	}
 }
-
-// pause waits for pollEvery. It returns false if ctx has ended.
-func pause(ctx context.Context) bool { return waitUntil(ctx, time.Now().Add(pollEvery)) }
 
 // podState summarizes a pod's status.
 type podState struct {
@@ -199,7 +198,7 @@ func (k podClient) remove(ctx context.Context, i *instance) error {
 	err := deletePod(ctx, k.client, i.namespace, i.name, i.uid)
 	for err == nil {
 		_, err = k.get(ctx, i)
-		if err == nil && !pause(ctx) {
+		if err == nil && wait.Sleep(ctx, pollEvery) != nil {
 			err = ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/version"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 )
@@ -133,12 +134,5 @@ func (g *Garbage) Gone(ctx context.Context) (bool, error) {
 
 // Wait waits until the garbage collector has deleted the ConfigMap.
 func (g *Garbage) Wait(ctx context.Context) error {
-	for {
-		if gone, err := g.Gone(ctx); gone || err != nil {
-			return err
-		}
-		if err := sleep(ctx, 500*time.Millisecond); err != nil {
-			return err
-		}
-	}
+	return wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, g.Gone)
 }

@@ -8,6 +8,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -41,7 +42,7 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 			if p.Say != nil && limited.Err() == nil {
 				p.Say("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
 			}
-			for sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
+			for wait.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
 				continue
 			}
 			if p.Say != nil && limited.Err() != nil && ctx.Err() == nil {

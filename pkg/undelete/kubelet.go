@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -23,14 +24,14 @@ const (
 // period, a Pod is removed before its containers are. If it came back meanwhile, its kubelet would mark it as failed,
 // and never start it again.
 func (p *Plan) AwaitKubelets(ctx context.Context, live past.Source) error {
-	wait, pod := p.stopping(ctx, live)
-	if wait <= 0 {
+	left, pod := p.stopping(ctx, live)
+	if left <= 0 {
 		return ctx.Err()
 	}
 	if p.Say != nil {
-		p.Say(fmt.Sprintf("waiting %.0f seconds, because a kubelet may still be stopping %s", wait.Seconds(), pod))
+		p.Say(fmt.Sprintf("waiting %.0f seconds, because a kubelet may still be stopping %s", left.Seconds(), pod))
 	}
-	return sleep(ctx, wait)
+	return wait.Sleep(ctx, left)
 }
 
 // stopping returns how much longer a kubelet may be stopping Pods of the plan, and the Pod that takes longest. A

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -56,7 +57,7 @@ func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, 
 	for rest := p.Objects; len(rest) > 0; {
 		size := batch(rest)
 		if done.Written > 0 {
-			if err := sleep(ctx, pause); err != nil {
+			if err := wait.Sleep(ctx, pause); err != nil {
 				return done, err
 			}
 		}
@@ -100,7 +101,7 @@ func Retry(ctx context.Context, say func(string), do func() error) error {
 			say(text + "\nTrying again every second. Don't stop this command: etcd may have forgotten the deleted objects by now")
 			said = text
 		}
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -135,15 +136,6 @@ func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
 		}
 	}
 	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // batch returns how many of the first objects to write in one transaction. Definitions and guards are written

@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 // Servers has the resource types that each API server serves, by the server's name. It is empty if API servers
@@ -23,7 +25,7 @@ const noticed = 5 * time.Second
 // delete what they own.
 func (s Servers) Serve(ctx context.Context, definitions []Object) error {
 	if len(s) == 0 {
-		return sleep(ctx, noticed)
+		return wait.Sleep(ctx, noticed)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, types := range s {
@@ -46,11 +48,11 @@ func untilServed(ctx context.Context, types meta.ResettableRESTMapper, definitio
 			definitions = definitions[1:]
 			continue
 		case !meta.IsNoMatchError(err): // this server can't be asked
-			return sleep(ctx, noticed)
+			return wait.Sleep(ctx, noticed)
 		case time.Now().After(deadline):
 			return fmt.Errorf("it does not serve %s yet", resource)
 		}
-		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+		if err := wait.Sleep(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
 		types.Reset()

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -126,7 +127,7 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 	if !target.has(namespaces) && !target.has(crds) {
 		return w, nil
 	}
-	return w, sleep(ctx, settle)
+	return w, wait.Sleep(ctx, settle)
 }
 
 // going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
@@ -176,7 +177,7 @@ func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 				since = time.Now()
 			}
 		}
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -311,7 +312,7 @@ func (w *Waited) release(ctx context.Context, name string, deadline time.Time) (
 		if time.Now().After(deadline) {
 			return false, nil
 		}
-		if err := sleep(ctx, 500*time.Millisecond); err != nil {
+		if err := wait.Sleep(ctx, 500*time.Millisecond); err != nil {
 			return false, err
 		}
 	}

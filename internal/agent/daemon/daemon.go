@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -285,10 +286,8 @@ func (a *Agent) claim(ctx context.Context, s sight) bool {
 	if err := a.putNote(ctx, s, false); err != nil {
 		a.options.Log(Error, err.Error())
 	}
-	select {
-	case <-ctx.Done():
+	if wait.Sleep(ctx, a.options.Tick/2) != nil {
 		return false
-	case <-time.After(a.options.Tick / 2):
 	}
 	var err error
 	s.at = time.Now()

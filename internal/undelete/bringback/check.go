@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/metadata"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -32,11 +33,11 @@ func (e *DeletedError) Error() string { return etcd.Count(len(e.Objects), "objec
 //
 // connect is called only in a Direct run. An EtcdOnly run looks into etcd, and copies are not checked. In any mode, the
 // plan's Objects are afterwards those that were written.
-func (r *Run) Check(ctx context.Context, wait time.Duration, connect func() (metadata.Interface, meta.RESTMapper, error)) error {
+func (r *Run) Check(ctx context.Context, period time.Duration, connect func() (metadata.Interface, meta.RESTMapper, error)) error {
 	r.Plan.Objects = slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o undelete.Object) bool {
 		return slices.ContainsFunc(r.conflicts, func(left undelete.Left) bool { return left.Object.Object == o.Object })
 	})
-	if r.Mode == ThroughAPI || wait <= 0 || len(r.Plan.Objects) == 0 {
+	if r.Mode == ThroughAPI || period <= 0 || len(r.Plan.Objects) == 0 {
 		return nil
 	}
 	w := watch{plan: r.Plan, target: r.Target, report: r.Report, writeAgain: r.writeAgain}
@@ -52,7 +53,7 @@ func (r *Run) Check(ctx context.Context, wait time.Duration, connect func() (met
 	if r.garbage != nil {
 		w.caughtUp = r.caughtUp
 	}
-	return w.run(ctx, wait)
+	return w.run(ctx, period)
 }
 
 // missingOnServer returns a look for missing objects. It uses etcd once the API server has failed to list them.
@@ -97,11 +98,11 @@ type watch struct {
 	caughtUp   func(context.Context) (bool, error) // nil once the collector is no longer waited for
 }
 
-func (w *watch) run(ctx context.Context, wait time.Duration) error {
+func (w *watch) run(ctx context.Context, period time.Duration) error {
 	w.report(Event{Kind: Checking})
 	saidBusy := false
 	final := false // once set, deletions are not attributed to the collector
-	for end := time.Now().Add(wait); ; {
+	for end := time.Now().Add(period); ; {
 		busy := w.collectorBusy(ctx)
 		pause := interval
 		if left := time.Until(end); left > 0 {
@@ -110,13 +111,13 @@ func (w *watch) run(ctx context.Context, wait time.Duration) error {
 			saidBusy = true
 			w.report(Event{Kind: CollectorBusy})
 		}
-		for until := time.Now().Add(pause); w.early && busy && time.Now().Before(until) && sleep(ctx, glance); {
+		for until := time.Now().Add(pause); w.early && busy && time.Now().Before(until) && wait.Sleep(ctx, glance) == nil; {
 			busy = w.collectorBusy(ctx)
 		}
 		if w.early {
 			pause = glance
 		}
-		sleep(ctx, pause)
+		_ = wait.Sleep(ctx, pause)
 		over := !busy && (w.early || !time.Now().Before(end))
 		missing, err := w.missing(ctx)
 		switch {
@@ -147,15 +148,6 @@ func (w *watch) run(ctx context.Context, wait time.Duration) error {
 			return nil
 		}
 	}
-}
-
-// sleep reports whether ctx is still alive afterwards.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // collectorBusy reports whether the garbage collector has yet to check some of the objects.

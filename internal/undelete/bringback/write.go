@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -103,7 +104,7 @@ func (r *Run) forget(ctx context.Context) error {
 		if err == nil {
 			return garbage.Wait(ctx)
 		}
-		if try == garbageTries || apierrors.IsForbidden(err) || !sleep(asking, time.Second) {
+		if try == garbageTries || apierrors.IsForbidden(err) || wait.Sleep(asking, time.Second) != nil {
 			return err
 		}
 	}

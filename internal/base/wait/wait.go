@@ -1,0 +1,16 @@
+// Package wait has the pause that a context ends. To poll a condition, use k8s.io/apimachinery/pkg/util/wait.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for d, or until ctx ends. It returns ctx's error, even if d has passed too.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err()
+}
