@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -25,36 +26,13 @@ const (
 // leader last, because a member reads all keys for a hash. If members compacted in the meantime, it
 // tries again.
 func hashAll(ctx context.Context, s Sources, facts *Facts) {
-	for i := range facts.Members {
-		facts.Members[i].Hash = Unknown[etcd.Hash]("no hash was asked for")
-	}
-	for range hashTries {
-		if revision := lowestRevision(facts); revision > 0 {
-			hashOnce(ctx, s, facts, revision)
-		}
-		if sameCompaction(facts.Members) || ctx.Err() != nil {
-			return
-		}
-	}
-}
-
-func lowestRevision(facts *Facts) int64 {
-	var lowest int64
-	for _, m := range facts.Members {
-		if m.View.Status != nil && !m.View.Status.Learner {
-			if r := m.View.Status.Revision; lowest == 0 || r < lowest {
-				lowest = r
-			}
-		}
-	}
-	return lowest
-}
-
-func hashOnce(ctx context.Context, s Sources, facts *Facts, revision int64) {
+	var (
+		voters []etcd.Source
+		asked  []*Member
+	)
 	for _, i := range leaderLast(facts.Members) {
 		m := &facts.Members[i]
-		client := s.clientOf(m.View.Source)
-		switch {
+		switch client := s.clientOf(m.View.Source); {
 		case m.silent() != "":
 			m.Hash = Unknown[etcd.Hash](m.silent())
 		case m.View.Status.Learner:
@@ -62,20 +40,20 @@ func hashOnce(ctx context.Context, s Sources, facts *Facts, revision int64) {
 		case client == nil:
 			m.Hash = Unknown[etcd.Hash](errNoWay.Error())
 		default:
-			m.Hash = askHash(ctx, client, revision)
+			voters, asked = append(voters, etcd.Source{Client: client}), append(asked, m)
 		}
 	}
-}
-
-func askHash(ctx context.Context, client *etcd.Client, revision int64) Fact[etcd.Hash] {
-	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
-	defer cancel()
-	hash, err := client.HashKV(ctx, revision)
-	if err != nil {
-		return Unknown[etcd.Hash](shortReason(ctx, err))
+	for range hashTries {
+		_, answers := hashes.Ask(ctx, voters, 1, hashTimeout)
+		for i, answer := range answers {
+			if asked[i].Hash = Known(answer.Hash); answer.Err != nil {
+				asked[i].Hash = Unknown[etcd.Hash](shortReason(ctx, answer.Err))
+			}
+		}
+		if sameCompaction(facts.Members) || ctx.Err() != nil {
+			return
+		}
 	}
-	hash.HashRevision = cmp.Or(hash.HashRevision, revision) // etcd before 3.6 may not name it
-	return Known(hash)
 }
 
 // sameCompaction reports whether all hashes have the same compact revision. Only then do they cover the

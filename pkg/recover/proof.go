@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -18,6 +17,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -78,34 +78,20 @@ func (p *Proof) compare(ctx context.Context, members []etcd.Source, limit time.D
 	return within(ctx, limit, func() error { return p.compareOnce(ctx, members) })
 }
 
+// hashLimit is how long a member may take to read its whole database, from a cold disk.
+const hashLimit = 10 * time.Minute
+
 func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {
-	p.Members, p.Revision = nil, 0
-	for _, m := range members {
-		if m.Err != nil {
-			return fmt.Errorf("%s: %w", m.Name, m.Err)
+	revision, answers := hashes.Ask(ctx, members, len(members), hashLimit)
+	p.Members, p.Revision = nil, revision
+	for _, a := range answers {
+		if a.Err != nil {
+			return fmt.Errorf("%s: %w", a.Member, a.Err)
 		}
-		status, err := m.Client.Status(ctx)
-		if err != nil {
-			return fmt.Errorf("%s: %w", m.Name, err)
+		if a.Hash.Hash != answers[0].Hash.Hash {
+			return fmt.Errorf("%s has other data than %s", a.Member, answers[0].Member)
 		}
-		if p.Revision == 0 || status.Revision < p.Revision {
-			p.Revision = status.Revision
-		}
-	}
-	hashes, failed := make([]etcd.Hash, len(members)), make([]error, len(members))
-	var hashing sync.WaitGroup
-	for i, m := range members { // each reads its whole database
-		hashing.Go(func() { hashes[i], failed[i] = m.Client.HashKV(ctx, p.Revision) })
-	}
-	hashing.Wait()
-	for i, m := range members {
-		if failed[i] != nil {
-			return fmt.Errorf("%s: %w", m.Name, failed[i])
-		}
-		if hashes[i].Hash != hashes[0].Hash {
-			return fmt.Errorf("%s has other data than %s", m.Name, members[0].Name)
-		}
-		p.Members = append(p.Members, m.Name)
+		p.Members = append(p.Members, a.Member)
 	}
 	slices.Sort(p.Members)
 	return nil

@@ -95,9 +95,9 @@ func run(ctx context.Context, o Options, p *agent.Proof) error {
 			}
 		}
 		if archived[h.CompactRevision] == h.Hash.Hash {
-			p.Agree = append(p.Agree, h.member)
+			p.Agree = append(p.Agree, h.Member)
 		} else {
-			p.Differ = append(p.Differ, h.member)
+			p.Differ = append(p.Differ, h.Member)
 		}
 	}
 	if silent := len(o.Sources) - len(hashes); len(p.Agree) > 0 && len(p.Agree) <= len(p.Differ) && len(p.Agree)+silent > len(p.Differ) {
