@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
@@ -135,6 +136,7 @@ var dataRules = rules{
 	is(store.ErrGap, "choose a time from this list: %s", SeeBackups).thenRestore(),
 	is(store.ErrLocation, "use a folder, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX: %s", rerun.Set("--archive", rerun.Location)),
 	is(snapshot.ErrDamaged, "restore another snapshot; list those in this folder: %s", seeSnapshots),
+	is(lock.ErrHeld, "wait until it has finished, or stop it; then run this again: %s", SameAgain),
 	is(recover.ErrRefused, "remove the cause, then run this again: %s", SameAgain),
 	is(recover.ErrReturned, "Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node")),
 	forbiddenByKubernetes,
@@ -189,9 +191,9 @@ var PlainRules = rules{
 	is(backup.ErrSpoolFull, "the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", SameAgain),
 	is(backup.ErrBaseNeeded, "take a full backup: %s", TakeBase),
 	is(capture.ErrEventsWithheld, "log in as an etcd user that may read every key: %s", rerun.Set("--etcd-user", rerun.User)),
+	is(lock.ErrLost, "run this again: %s", SameAgain),
 	is(maintain.ErrUnready, "find the cause: %s", command.New(command.Cluster, "health")),
 	is(maintain.ErrNoMember, "use a name from this list: %s", SeeMembers),
-	is(maintain.ErrLocked, "wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", SameAgain),
 	is(maintain.ErrFull, "delete old history first: %s; then free the space: %s", command.New(command.Cluster, "compact", "--keep", "5m"), command.New(command.Cluster, "defrag")),
 	is(past.ErrForgotten, "look for an older state in your backups: %s", SeeBackups),
 	is(past.ErrNotDeleted, "look for an older state in your backups: %s", SeeBackups),

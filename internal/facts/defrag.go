@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -47,7 +48,8 @@ func (d Defrag) Collect(ctx context.Context) (f maintain.DefragFacts, err error)
 			f.Around[view.Status.MemberID] = around
 		})
 	}
-	f.Locked = maintain.LockedFor(ctx, c.Sources(), f.Overview, d.Timeout)
+	holder, _ := lock.Look(ctx, c.Sources(), d.Timeout) // without a leader, the plan has a better refusal
+	f.Locked, f.LockedBy = holder.Left, holder.Work.String()
 	asked.Wait()
 	f.At = d.Now()
 	return f, ctx.Err()

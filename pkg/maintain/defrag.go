@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -23,7 +24,6 @@ type DefragRun struct {
 	Busy func(ctx context.Context, id etcd.ID) []string
 	// longest is the minimum time that a member gets for its defragmentation; default 1m.
 	longest time.Duration
-	renewal time.Duration // of the lock; default 20s
 	// OnEvent receives the progress; it may be nil.
 	OnEvent func(DefragEvent)
 }
@@ -76,14 +76,14 @@ type DefragReport struct {
 	Leader       string        `json:"leader"` // at the end; empty if unknown
 	Moved        bool          `json:"leaderMoved"`
 	Disarmed     []etcd.Alarm  `json:"disarmed,omitempty"`
-	Unlocked     string        `json:"unlocked,omitempty"` // why there was no lock against a second run
+	Unlocked     string        `json:"unlocked,omitempty"` // why there was no lock against other commands
 	Duration     time.Duration `json:"duration"`
 	Done         bool          `json:"done"`
 	// Progress says what is done and what is not, if the run ended early.
 	Progress string `json:"stands,omitempty"`
 }
 
-// Defrag runs a plan, and locks out other runs while it does.
+// Defrag runs a plan, and locks out other commands while it does.
 //
 // The first problem ends the run between two members, and the report says what was done. The same
 // happens when ctx ends, but Defrag waits for a running defragmentation, because etcd can't stop
@@ -101,13 +101,11 @@ func Defrag(ctx context.Context, members Members, plan DefragPlan, run DefragRun
 	if run.longest <= 0 {
 		run.longest = defaultLongest
 	}
-	if run.renewal <= 0 {
-		run.renewal = lockRenewal
-	}
 	d := &defrag{DefragRun: run, members: members, plan: plan, leader: plan.Leader}
 	d.report.Members = []DefragResult{}
 	began := time.Now()
-	defer func() { d.lock.release(ctx) }()
+	d.lock = &lock.Lock{Members: members, Work: lock.Defrag, Timeout: run.Timeout, Notice: func(text string) { d.report.Unlocked = text }}
+	defer d.lock.Release(ctx)
 	for i, step := range plan.Steps {
 		if err := d.turn(ctx, i, step); err != nil {
 			d.report.Duration = time.Since(began)
@@ -126,7 +124,7 @@ type defrag struct {
 	plan    DefragPlan
 	leader  etcd.ID // the expected leader
 	report  DefragReport
-	lock    *lock   // nil if there is none
+	lock    *lock.Lock
 	note    string  // the state of the member at which the run ended
 	speed   float64 // of the slowest member so far, in bytes per second; 0 before the first
 }

@@ -13,7 +13,8 @@ type DefragFacts struct {
 	Overview etcd.Overview
 	Around   map[etcd.ID]Around
 	Backup   Backup
-	Locked   time.Duration // when the lock of another run expires; 0 if there is none
+	Locked   time.Duration // when the lock of another command expires; 0 if there is none
+	LockedBy string        // what that command does
 }
 
 // Around is what is known about the surroundings of a member. Zero values mean unknown.

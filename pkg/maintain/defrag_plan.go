@@ -53,7 +53,7 @@ func PlanDefrag(facts DefragFacts, options DefragOptions) DefragPlan {
 
 func (p *planner) locked() {
 	if left := p.facts.Locked; left > 0 {
-		p.refuse(command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", rerun.Same()), "%s (its lock lasts %s)", ErrLocked, left.Round(time.Second))
+		p.refuse(awaitLock, "%s (if it was killed, the lock ends in %s)", cmp.Or(p.facts.LockedBy, ErrLocked.Error()), left.Round(time.Second))
 	}
 }
 

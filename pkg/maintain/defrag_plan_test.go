@@ -80,8 +80,8 @@ func TestPlanDefrag(t *testing.T) {
 	}{
 		{name: "followers by fragmentation, then the leader hands over", steps: "b c a>b a"},
 		{name: "by rule", options: byRule, steps: "b c a>b a"},
-		{name: "another run has the lock", steps: "b c a>b a", refuses: "another defragmentation is running (its lock lasts 1m40s)", instead: "wait 2 minutes", change: func(f *DefragFacts) {
-			f.Locked = 100 * time.Second
+		{name: "another run has the lock", steps: "b c a>b a", refuses: "tune is at work (if it was killed, the lock ends in 1m40s)", instead: "wait until it has finished", change: func(f *DefragFacts) {
+			f.Locked, f.LockedBy = 100*time.Second, "tune is at work"
 		}},
 		{name: "who is not worth it is left out", options: byRule, steps: "b c", change: func(f *DefragFacts) {
 			f.Overview.Members[0].Status.DBSizeInUse = 300 * mib

@@ -16,17 +16,9 @@ func (d *defrag) turn(ctx context.Context, i int, step DefragStep) error {
 	if err := d.settle(ctx, i); err != nil {
 		return err
 	}
-	if err := d.lock.check(ctx); err != nil {
-		return err
-	}
-	overview, err := d.ready(ctx)
+	overview, err := hold(ctx, d.lock, d.members, d.asPlanned)
 	if err != nil {
 		return err
-	}
-	if i == 0 {
-		if d.lock, d.report.Unlocked, err = takeLock(ctx, d.members, overview, d.DefragRun); err != nil {
-			return err
-		}
 	}
 	d.notify(PhaseBegins, i, nil)
 	switch step.Action {
@@ -38,15 +30,6 @@ func (d *defrag) turn(ctx context.Context, i int, step DefragStep) error {
 		err = d.defragment(ctx, i, step, overview)
 	}
 	return err
-}
-
-// ready observes all members, and returns an error if they are not as planned.
-func (d *defrag) ready(ctx context.Context) (etcd.Overview, error) {
-	overview := etcd.Observe(ctx, d.members, d.Timeout)
-	if err := ctx.Err(); err != nil {
-		return overview, err
-	}
-	return overview, d.asPlanned(overview)
 }
 
 func (d *defrag) asPlanned(overview etcd.Overview) error {

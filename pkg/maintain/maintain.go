@@ -51,6 +51,7 @@ var (
 	seeHealth     = command.Textf("see the cause, and how to fix it: %s", command.New(command.Cluster, "health"))
 	seeCorrupt    = command.Textf("find the damaged member: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep"))
 	waitMinutes   = command.Textf("wait a few minutes, then run this again: %s", rerun.Same())
+	awaitLock     = command.Textf("wait until it has finished, or stop it; then run this again: %s", rerun.Same())
 	planAgain     = command.Textf("run this again, for a new plan: %s", rerun.Same())
 	awaitElection = command.Textf("the members may be electing one; run this again: %s", rerun.Same())
 	seeDown       = command.Textf("see which members are down, and how to fix that: %s", statusCommand)

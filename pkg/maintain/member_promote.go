@@ -100,6 +100,9 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 	if c.ran = true; !before { // a learner that has just died may still look alive
 		return "it runs; checking again", nil
 	}
+	if err := c.lock.Hold(ctx); err != nil { // the wait may have been long
+		return "", err
+	}
 	err = c.ask(ctx, func(ctx context.Context) error { return client.PromoteMember(ctx, step.ID) })
 	if errors.Is(err, rpctypes.ErrMemberLearnerNotReady) {
 		return "etcd says that it has not caught up yet", nil

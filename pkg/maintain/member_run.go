@@ -9,9 +9,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -47,8 +46,8 @@ type MemberReport struct {
 	Progress string `json:"stands,omitempty"`
 }
 
-// ChangeMembers runs a plan. It observes the cluster before each step, and stops between two steps
-// at the first thing that is not as planned, or when ctx ends. The report says what was done.
+// ChangeMembers runs a plan, and locks out other commands while it does. It observes the cluster before each step, and
+// stops between two steps at the first thing that is not as planned, or when ctx ends. The report says what was done.
 func ChangeMembers(ctx context.Context, members Members, plan MemberPlan, run MemberRun) (MemberReport, error) {
 	if len(plan.Refusals) > 0 {
 		return MemberReport{}, asError(plan.Refusals)
@@ -64,6 +63,8 @@ func ChangeMembers(ctx context.Context, members Members, plan MemberPlan, run Me
 	}
 	c := &memberChange{MemberRun: run, members: members, plan: plan, list: slices.Clone(plan.Members), leader: plan.Leader}
 	c.report.Done = []MemberStep{}
+	c.lock = &lock.Lock{Members: members, Work: lock.Change, Timeout: run.Timeout, Notice: func(text string) { c.notify(0, false, text) }}
+	defer c.lock.Release(ctx)
 	for i, step := range plan.Steps {
 		if err := c.turn(ctx, i, step); err != nil {
 			c.fail(ctx)
@@ -85,6 +86,7 @@ type memberChange struct {
 	known   []etcd.Member // the last observed list, with the changes since
 	asked   bool          // the current step was sent to etcd, and no answer came
 	ran     bool          // the learner was running at the last check
+	lock    *lock.Lock
 	report  MemberReport
 }
 
@@ -96,20 +98,14 @@ func (c *memberChange) notify(i int, done bool, text string) {
 
 // turn runs a step if the cluster is still as planned.
 func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
-	overview := etcd.Observe(ctx, c.members, c.Timeout)
-	locked := LockedFor(ctx, c.members, overview, c.Timeout) > 0
-	if err := ctx.Err(); err != nil {
+	overview, err := hold(ctx, c.lock, c.members, func(overview etcd.Overview) error {
+		return errors.Join(c.asPlanned(overview), asError(c.refusals(overview, i)))
+	})
+	if err != nil {
 		return err
-	}
-	if err := errors.Join(c.asPlanned(overview), asError(c.refusals(overview, i))); err != nil {
-		return err
-	}
-	if locked { // a defragmentation may pause a voter that the quorum needs after this step
-		return withNext(fmt.Errorf("%w: a defragmentation is running", ErrUnready), command.Textf("wait until it has finished (if it was killed, wait 2 minutes), then run this again: %s", rerun.Same()))
 	}
 	c.known = listOf(overview)
 	c.notify(i, false, "")
-	var err error
 	switch step.Action {
 	case ActionMove:
 		err = c.move(ctx, overview, step)
@@ -268,6 +264,7 @@ func (c *memberChange) remove(ctx context.Context, i int, overview etcd.Overview
 	if err != nil {
 		return err
 	}
+	c.lock.Avoid(view.Source)
 	err = c.askUntilConnected(ctx, i, func(ctx context.Context) error { return client.RemoveMember(ctx, step.ID) })
 	if err != nil && !c.wasRemoved(ctx, step.ID) {
 		return err

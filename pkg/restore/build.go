@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/verify"
 	"go.uber.org/zap"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -119,6 +120,11 @@ func edit(path string, plan *Plan, id identity) error {
 		}
 		if plan.ClearAlarms {
 			if err := empty(tx, schema.Alarm); err != nil {
+				return err
+			}
+		}
+		if leases := tx.Bucket(schema.Lease.Name()); leases != nil { // the lock's holder worked on the old cluster
+			if err := leases.Delete(leaseKey(lock.ID)); err != nil {
 				return err
 			}
 		}

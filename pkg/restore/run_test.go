@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -138,6 +139,19 @@ func sameLeases(t *testing.T, source, s *etcdtest.Server) {
 	}
 	if diff := cmp.Diff(all(source), all(s)); diff != "" || len(all(s)) == 0 {
 		t.Errorf("leases (-source +restored):\n%s", diff)
+	}
+}
+
+// A backup that was taken during a defragmentation must not lock the restored cluster.
+func TestRestoreDropsTheLock(t *testing.T) {
+	source := etcdtest.StartServer(t)
+	source.Work(t, "a", 3)
+	if _, err := pb.NewLeaseClient(source.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: lock.ID, TTL: 600}); err != nil {
+		t.Fatal(err)
+	}
+	_, servers := restored(t, source.Save(t), Options{DataDir: filepath.Join(t.TempDir(), "etcd"), Members: []Target{{Name: "m0", PeerURLs: []string{freeURL(t)}}}})
+	if lease, err := servers[0].TimeToLive(t.Context(), lock.ID); err != nil || lease.TTL >= 0 {
+		t.Errorf("the lock in the restored cluster: %+v, %v", lease, err)
 	}
 }
 

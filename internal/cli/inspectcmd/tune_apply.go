@@ -15,12 +15,12 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -146,7 +146,20 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan, err := o.planApply(ctx, k, nodes)
+	clusters, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer connect.Close(clusters) //nolint:errcheck // the result of the restarts counts
+	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
+	held := &lock.Lock{Members: clusters[0].Sources(), Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
+	defer held.Release(ctx)
+	if nodes.Hold = held.Hold; !o.dryRun {
+		if err := held.Hold(ctx); err != nil {
+			return err
+		}
+	}
+	plan, err := o.planApply(ctx, k, clusters[0], nodes)
 	if err != nil {
 		return err
 	}
@@ -156,7 +169,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		return err
 	}
 	if !o.dryRun {
-		if err := o.carryOut(ctx, k, nodes, &plan); err != nil {
+		if err := o.carryOut(ctx, k, nodes, held, &plan); err != nil {
 			return err
 		}
 	}
@@ -207,7 +220,7 @@ func (o *tuneOptions) nodeShells(ctx context.Context, k *connect.Kubernetes, c d
 }
 
 // planApply chooses the flags, and refuses what can't work.
-func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout) (plan applied, err error) {
+func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *connect.Cluster, nodes *rollout.Rollout) (plan applied, err error) {
 	plan = applied{Flags: rollout.Flags{}, DryRun: o.dryRun, members: len(nodes.Nodes)}
 	if err := nodes.Failure(); err != nil { // of a run that was interrupted
 		if !o.dryRun {
@@ -215,11 +228,11 @@ func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, node
 		}
 		return plan, errors.Join(errors.New("an earlier run has failed"), err)
 	}
-	members, err := o.listMembers(ctx)
+	overview, err := c.Observe(ctx, o.Timeout) // a member that has just restarted may not answer yet: the nodes say who is healthy
 	if err != nil {
 		return plan, err
 	}
-	if err := rollout.Admit(nodes.Nodes, members, o.force); err != nil {
+	if err := rollout.Admit(nodes.Nodes, overview.Members, o.force); err != nil {
 		return plan, err
 	}
 	switch unfinished := nodes.Unfinished(); {
@@ -236,7 +249,7 @@ func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, node
 			return plan, err
 		}
 	}
-	if err := errors.Join(rollout.CheckLimits(plan.Flags, members), nodes.Check(ctx, plan.Flags)); err != nil {
+	if err := errors.Join(rollout.CheckLimits(plan.Flags, overview.Members), nodes.Check(ctx, plan.Flags)); err != nil {
 		return plan, err
 	}
 	if plan.Steps, err = rollout.NewPlan(nodes.Nodes, plan.Flags); err != nil {
@@ -247,17 +260,6 @@ func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, node
 	}
 	plan.Kubeadm, err = rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, true)
 	return plan, err
-}
-
-// listMembers returns etcd's members. A member that has just restarted may not answer yet: the nodes say who is healthy.
-func (o *tuneOptions) listMembers(ctx context.Context) (members []etcd.MemberView, err error) {
-	clusters, err := o.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, connect.Close(clusters)) }()
-	overview, err := clusters[0].Observe(ctx, o.Timeout)
-	return overview.Members, err
 }
 
 // suggested measures the cluster, and returns what --suggest would set.
@@ -286,7 +288,7 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 }
 
 // carryOut asks, restarts the members, and updates kubeadm's configuration. plan then has the restarts that were done.
-func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout, plan *applied) (err error) {
+func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout, held *lock.Lock, plan *applied) (err error) {
 	if len(plan.Steps) > 0 || plan.Kubeadm {
 		question := "Restart etcd's members with these changes, one at a time?"
 		if len(plan.Steps) == 0 {
@@ -297,6 +299,7 @@ func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes
 		}
 		if plan.Steps, err = nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
 			if ctx.Err() != nil {
+				held.Leave()
 				o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
 			}
 			return err

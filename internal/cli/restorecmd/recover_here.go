@@ -72,6 +72,11 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 // one node is enough.
 func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *recover.Proof, err error) {
 	options.Etcd = o.connectOwn
+	release, err := o.lockMembers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	if err := recover.Run(ctx, options); err != nil {
 		return nil, err
 	}

@@ -48,7 +48,10 @@ type Node struct {
 
 // Rollout is a connection to all control plane nodes.
 type Rollout struct {
-	Nodes  []*Node
+	Nodes []*Node
+	// Hold is called before each restart. It returns an error unless this command has the lock on the members.
+	Hold func(context.Context) error
+
 	notice func(string)
 	every  time.Duration // between two looks
 	known  []string      // the IDs of the jobs from before this run, and of its own
@@ -250,6 +253,9 @@ func (r *Rollout) Run(ctx context.Context, goal Flags, giveUpAfter time.Duration
 		}
 		steps, err := NewPlan(r.Nodes, goal)
 		if err != nil || len(steps) == 0 {
+			return done, err
+		}
+		if err := r.Hold(ctx); err != nil {
 			return done, err
 		}
 		step = steps[0]

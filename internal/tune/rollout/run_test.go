@@ -44,7 +44,7 @@ func newPlane(flags ...string) *plane {
 func (p *plane) open(t *testing.T) (context.Context, *Rollout) {
 	ctx, kill := context.WithCancel(t.Context())
 	p.kill = kill
-	r := &Rollout{notice: func(string) {}, every: time.Millisecond}
+	r := &Rollout{notice: func(string) {}, every: time.Millisecond, Hold: func(context.Context) error { return nil }}
 	for i, s := range p.states {
 		r.Nodes = append(r.Nodes, &Node{State: s, name: s.Member, send: func(ctx context.Context, q request) (State, error) { return p.serve(ctx, t, i, q) }})
 	}
@@ -143,6 +143,21 @@ func TestRun(t *testing.T) {
 			}
 			killed.want(t, test.goal)
 		}
+	}
+}
+
+func TestRunStopsWithoutTheLock(t *testing.T) {
+	p := newPlane()
+	ctx, r := p.open(t)
+	lost := errors.New("the lock is lost")
+	r.Hold = func(context.Context) error {
+		if len(p.restarted) > 0 {
+			return lost
+		}
+		return nil
+	}
+	if _, err := r.Run(ctx, Flags{"a": "b"}, time.Minute); !errors.Is(err, lost) || len(p.restarted) != 1 {
+		t.Errorf("restarted %q: %v", p.restarted, err)
 	}
 }
 
