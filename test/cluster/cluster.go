@@ -46,7 +46,10 @@ type Options struct {
 	Nodes int    // control planes, 1 to 9; zero means 1
 	// Events stores Kubernetes' Events in a second etcd, with a member on every node.
 	Events bool
-	Log    io.Writer // gets a line for each slow step; may be nil
+	// DefaultTimings gives kubelets and static pods the timings of a stock kubeadm cluster, in place of the short ones
+	// that save tests time.
+	DefaultTimings bool
+	Log            io.Writer // gets a line for each slow step; may be nil
 }
 
 // Cluster is a cluster on this machine.
@@ -186,7 +189,7 @@ func upLocked(ctx context.Context, clusters string, o Options) (*Cluster, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.build(ctx, original, o.Log); err != nil {
+	if err := c.build(ctx, original, o); err != nil {
 		return nil, errors.Join(err, c.abandon(ctx))
 	}
 	return c, nil
@@ -237,13 +240,18 @@ func claim(ctx context.Context, clusters string, o Options) (*Cluster, error) {
 }
 
 // build creates the cluster as a copy of original, and returns when all pods are ready.
-func (c *Cluster) build(ctx context.Context, original string, log io.Writer) error {
+func (c *Cluster) build(ctx context.Context, original string, o Options) error {
 	began := time.Now()
 	say := func(format string, args ...any) {
-		_, _ = fmt.Fprintf(log, "[%5.1fs] %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
+		_, _ = fmt.Fprintf(o.Log, "[%5.1fs] %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
 	}
 	if err := c.copyBaked(ctx, original); err != nil {
 		return err
+	}
+	if o.DefaultTimings {
+		if err := c.onAll(ctx, (*Node).useDefaultTimings); err != nil {
+			return err
+		}
 	}
 	if err := c.writeAccess(); err != nil {
 		return err
