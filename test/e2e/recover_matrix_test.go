@@ -19,7 +19,8 @@ import (
 // nodeProcess matches the process that does a node's part, for pkill.
 const nodeProcess = "'^../kubectl-etcd recover serve'"
 
-// TestRecoverInterrupted runs one recovery for each kind of fault, and causes that fault after each step.
+// TestRecoverInterrupted runs one recovery for each kind of fault, and causes that fault after each step. With -short,
+// it runs one kind, another one each day.
 func TestRecoverInterrupted(t *testing.T) {
 	ssh, victim, other := sshFolder(t), node(t, "node1"), node(t, "node2")
 	w := startWorkload(t)
@@ -33,18 +34,13 @@ func TestRecoverInterrupted(t *testing.T) {
 		caller = recoverCommand(ssh, args)
 		wait = begin(t, caller, []string{"recover", args})
 	}
-	must := func(t *testing.T, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	// interrupt causes a fault after each step from the first one on, and wants the new state in the end.
 	interrupt := func(t *testing.T, first recover.Phase, cause func()) result {
 		forgetRecoveries(t)
 		kubectl(t, "create", "configmap", "-n", "default", "after")
 		call(t)
 		t.Cleanup(func() { _ = caller.Process.Kill() })
+		faults, steps := 0, int(recover.Done-first)
 		for phase := first; phase < recover.Done; phase++ {
 			reached = awaitPhase(t, victim, phase, 4*time.Minute)
 			if reached < phase {
@@ -57,6 +53,10 @@ func TestRecoverInterrupted(t *testing.T) {
 			}
 			t.Logf("when %s is %s", victim.Name, reached)
 			cause()
+			faults++
+		}
+		if faults <= steps/2 {
+			t.Errorf("the fault came after only %d of %d steps", faults, steps)
 		}
 		got := wait()
 		t.Log(got.stderr + got.stdout)
@@ -68,15 +68,18 @@ func TestRecoverInterrupted(t *testing.T) {
 	}
 	// endure lets a fault last for five seconds, but not beyond the next step, which gets its own.
 	endure := func(t *testing.T) { awaitPhase(t, victim, reached+1, 5*time.Second) }
-	fault := func(name string, test func(*testing.T)) {
-		if !t.Run(name, test) {
-			t.FailNow()
-		}
+	type kind struct {
+		name string
+		test func(*testing.T)
 	}
+	var kinds []kind
+	fault := func(name string, test func(*testing.T)) { kinds = append(kinds, kind{name, test}) }
 	fault("the caller is killed", func(t *testing.T) {
 		interrupt(t, recover.Joined, func() {
 			must(t, caller.Process.Kill())
-			wait()
+			if got := wait(); got.code != -1 {
+				t.Errorf("the caller had ended by itself, with exit code %d:\n%s", got.code, got.stderr)
+			}
 			call(t)
 		})
 	})
@@ -90,6 +93,7 @@ func TestRecoverInterrupted(t *testing.T) {
 	fault("the network between two nodes is cut", func(t *testing.T) {
 		interrupt(t, recover.Joined, func() {
 			must(t, victim.Cut(t.Context(), other))
+			shell(t, victim, "! timeout 0.2 bash -c ': </dev/tcp/"+other.IP+"/22'")
 			endure(t)
 			must(t, victim.Mend(t.Context()))
 		})
@@ -108,7 +112,7 @@ func TestRecoverInterrupted(t *testing.T) {
 		})
 		shell(t, victim, "grep -rq 'bad record MAC' /var/log/pods") // the damage got past TCP
 	})
-	fault("a disk fills up", func(t *testing.T) { // before the data is prepared, that is a refusal: see below
+	fault("a disk fills up", func(t *testing.T) { // before the data is prepared, that is a refusal: TestRecoverGivesUp
 		useSmallDisk(t, victim)
 		frozen := func(script string) { // filling and freeing the disk take longer than some steps
 			shell(t, victim, "pkill -STOP -f "+nodeProcess+"; "+script+"; pkill -CONT -f "+nodeProcess)
@@ -125,11 +129,34 @@ func TestRecoverInterrupted(t *testing.T) {
 			must(t, victim.Start(t.Context(), cluster.Machine))
 		})
 	})
+	if testing.Short() {
+		today := time.Now().YearDay() % len(kinds)
+		kinds = kinds[today : today+1]
+	}
+	for _, k := range kinds {
+		if !t.Run(k.name, k.test) {
+			t.FailNow()
+		}
+	}
+}
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestRecoverGivesUp has faults that a recovery can't overcome. The cluster keeps its old data.
+func TestRecoverGivesUp(t *testing.T) {
+	ssh, victim := sshFolder(t), node(t, "node1")
+	w := startWorkload(t)
+	args := takeBackup(t).Path + " " + allBySSH + " --yes"
+	forgetRecoveries(t)
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "after") })
 	t.Run("a disk is full", func(t *testing.T) {
-		shell(t, victim, "mount -t tmpfs -o size=8m tmpfs /var/lib/etcd/recover")
+		shell(t, victim, "mkdir -p /var/lib/etcd/recover && mount -t tmpfs -o size=8m tmpfs /var/lib/etcd/recover")
 		defer shell(t, victim, "umount /var/lib/etcd/recover")
 		before := controlPlaneRestarts(t)
 		recoverWith(t, args, 7).wantStderr(t, "nothing was changed: node1", "space")
