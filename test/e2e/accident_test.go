@@ -23,7 +23,7 @@ import (
 // TestAccident removes a whole application, and brings it back with a kubeconfig alone, while Kubernetes cleans up after Jobs
 // and rollouts. It has its own cluster, which encrypts Secrets, and in which no other test deletes anything.
 func TestAccident(t *testing.T) {
-	useOwnCluster(t, cluster.Options{Name: "e2e-accident", Nodes: 1, Log: os.Stderr})
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-accident", Nodes: 1, Log: os.Stderr})
 	encryptSecrets(t)
 	makeNoise(t)
 	manifest := applyApp(t, "applied")

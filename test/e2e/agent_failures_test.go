@@ -28,33 +28,50 @@ const takeOverLimit = 30 * time.Second
 func TestAgentFailover(t *testing.T) {
 	o := newOperator(t)
 	o.install("")
-	stopLoad := underLoad(t)
-	step := func(name string, do func(*testing.T, *operator)) {
-		t.Run(name, func(sub *testing.T) {
-			o.t = sub
-			do(sub, o)
-		})
-		o.t = t
+	defer underLoad(t)()
+	nodes := shared.Nodes()
+	if testing.Short() {
+		nodes = []*cluster.Node{o.awaitState(2*time.Minute, "ok")}
 	}
-	for _, n := range shared.Nodes() {
-		step("the writer's node is switched off: "+n.Name, func(t *testing.T, o *operator) {
+	for _, n := range nodes {
+		o.step("the writer's node is switched off: "+n.Name, func(_ *testing.T, o *operator) {
 			o.moveWriterTo(n)
 			o.switchOff(n)
 		})
 	}
-	step("a member is replaced", replacesItsMember)
-	step("etcd is read-only", takesOverReadOnly)
-	step("no API server runs", func(t *testing.T, o *operator) {
-		writer := o.awaitState(2*time.Minute, "ok")
+	o.step("no API server runs", func(t *testing.T, o *operator) {
+		writer := o.awaitState(3*time.Minute, "ok")
 		stop(t, cluster.APIServer, shared.Nodes()...)
 		o.switchOff(writer)
 	})
 	o.awaitState(3*time.Minute, "ok")
 	o.note(node(t, "node0"), true)
 	o.wantExact(1)
+}
+
+// TestAgentOutlivesRepairs: the backup goes on through what an operator does to a broken cluster.
+func TestAgentOutlivesRepairs(t *testing.T) {
+	o := newOperator(t)
+	o.install("")
+	stopLoad := underLoad(t)
+	o.step("a member is replaced", replacesItsMember)
+	o.step("etcd is read-only", takesOverReadOnly)
+	o.awaitState(3*time.Minute, "ok")
+	o.note(node(t, "node0"), true)
+	o.wantExact(1)
 	stopLoad()
-	step("the cluster is recovered", goesOnAfterRecover)
+	o.step("the cluster is recovered", goesOnAfterRecover)
 	kubectl(t, "delete", "namespace", "load", "--wait=false", "--ignore-not-found")
+}
+
+// step runs a subtest, to which the operator reports meanwhile.
+func (o *operator) step(name string, do func(*testing.T, *operator)) {
+	t := o.t
+	t.Run(name, func(sub *testing.T) {
+		o.t = sub
+		do(sub, o)
+	})
+	o.t = t
 }
 
 // moveWriterTo stops the writer until the one on a node takes over.
@@ -239,7 +256,9 @@ func TestAgentAlerts(t *testing.T) {
 	t.Logf("status says so after %s", time.Since(gone).Round(time.Second))
 	readHealth(t, "--check", "H57", "--sample", "0").wants(t, "H57", "warning", "only up to")
 	o.note(node(t, "node0"), true)
-	fires(5*time.Minute-time.Since(gone), "EtcdBackupLate")
+	if !testing.Short() { // TestAlerts of test/chart has these minutes in simulated time
+		fires(5*time.Minute-time.Since(gone), "EtcdBackupLate")
+	}
 	o.store.away.Store(false)
 	o.awaitState(2*time.Minute, "ok")
 	o.wantExact(1)
@@ -257,6 +276,9 @@ func TestAgentAlerts(t *testing.T) {
 
 	helm("uninstall", "backup", "--wait", "--cascade=foreground")
 	o.run("status").wantStdout(t, "backup: none")
+	if testing.Short() {
+		return
+	}
 	eventually(t, 5*time.Minute, "the absence is an alert", func() error {
 		if got, err := server.Firing(t.Context()); !slices.Contains(got, "EtcdBackupAgentsAbsent") {
 			return fmt.Errorf("the alerts are %v: %w", got, err)

@@ -92,6 +92,7 @@ func TestBackupOfARunningCluster(t *testing.T) {
 }
 
 func TestBackupToStandardOutput(t *testing.T) {
+	t.Parallel()
 	got := runWithCerts(t, "backup", "-f", "-")
 	got.wantExit(t, 0)
 	path := filepath.Join(t.TempDir(), "piped.db")
@@ -103,6 +104,7 @@ func TestBackupToStandardOutput(t *testing.T) {
 }
 
 func TestBackupNamesItsFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, append([]string{"backup"}, certFlags()...)...)
 	c.Dir = dir

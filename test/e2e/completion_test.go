@@ -10,6 +10,7 @@ import (
 
 // TestCompletion asks the real kubectl, as shells do.
 func TestCompletion(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	run(t, "completion", "install", "--dir", dir).wantExit(t, 0)
 	for _, test := range []struct {

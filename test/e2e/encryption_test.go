@@ -13,6 +13,7 @@ import (
 // TestEncryptedAtRest lets a real API server encrypt its objects, then reads and undeletes them. It uses a
 // separate API server with its own controllers, because no other could read what it has encrypted.
 func TestEncryptedAtRest(t *testing.T) {
+	t.Parallel()
 	const key = `{keys: [{name: key1, secret: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]}`
 	for name, test := range map[string]struct {
 		resources string

@@ -23,12 +23,14 @@ import (
 )
 
 func TestWrongContextNamesTheRightOnes(t *testing.T) {
+	t.Parallel()
 	got := run(t, "status", "--context", "nowhere")
 	got.wantExit(t, 1)
 	got.wantStderr(t, `context "nowhere" does not exist`, "hint: use one of kubernetes-admin@kubernetes")
 }
 
 func TestNoKubeconfig(t *testing.T) {
+	t.Parallel()
 	got := runWith(t, []string{"KUBECONFIG=", "HOME=" + t.TempDir()}, "status")
 	got.wantExit(t, 1)
 	got.wantStderr(t, "error: no kubeconfig", "hint:", "--kubeconfig")
@@ -84,6 +86,7 @@ func kubeconfigOf(t *testing.T, namespace, account string) string {
 }
 
 func TestAPIServerDown(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	copyFile(t, shared.Kubeconfig(), path)
 	if out, err := exec.Command("kubectl", "--kubeconfig", path, "config", "set-cluster", "kubernetes",
@@ -132,6 +135,7 @@ func TestOneAPIServerDown(t *testing.T) {
 }
 
 func TestCertificatesThatDoNotDo(t *testing.T) {
+	t.Parallel()
 	authority := newAuthority(t)
 	foreign := authority.issue(t, time.Hour)
 	expired := clusterAuthority(t).issue(t, -time.Hour)
@@ -159,6 +163,7 @@ func TestCertificatesThatDoNotDo(t *testing.T) {
 
 // TestCertificateEndsSoon: the certificate works, but is reported as a finding.
 func TestCertificateEndsSoon(t *testing.T) {
+	t.Parallel()
 	for days, code := range map[int]int{20: 0, 5: 3} {
 		soon := clusterAuthority(t).issue(t, time.Duration(days)*24*time.Hour+time.Hour)
 		got := run(t, "status", "--cacert", shared.Certs()+"/ca.crt", "--cert", soon.crt, "--key", soon.key)

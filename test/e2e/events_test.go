@@ -24,7 +24,7 @@ const eventKey = "/registry/events/default/e2e-marker"
 // separately, never mixed with the main one, and a command that needs a single cluster asks
 // which one.
 func TestEventsCluster(t *testing.T) {
-	useOwnCluster(t, cluster.Options{Name: "e2e-events", Nodes: 1, Events: true, Log: os.Stderr})
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-events", Nodes: 1, Events: true, Log: os.Stderr})
 	markEvent(t)
 
 	t.Run("past", pastOfTwo) // first, because etcd forgets the event

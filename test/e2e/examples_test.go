@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -204,7 +206,9 @@ var exampleRuns = map[string]exampleRun{
 func TestExamples(t *testing.T) {
 	bench := newExampleBench(t)
 	run := map[string]bool{}
-	for _, line := range append(helpExamples(t), typedOnPages(t)...) {
+	lines := append(helpExamples(t), typedOnPages(t)...)
+	slices.SortStableFunc(lines, func(a, b string) int { return cmp.Compare(exampleRuns[a].age, exampleRuns[b].age) }) // the others fill the wait
+	for _, line := range lines {
 		if !run[line] {
 			run[line] = true
 			t.Run(line, func(t *testing.T) { bench.run(t, line, exampleRuns[line]) })
@@ -399,7 +403,7 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 		text = strings.Replace(text, old, fmt.Sprint("--until ", statusOf(t).highestRevision()-10), 1)
 	}
 	if how.goesOn {
-		text, how.exit = "timeout --preserve-status -s INT 20 "+text, 130
+		text, how.exit = "timeout --preserve-status -s INT 12 "+text, 130
 	}
 	got := finish(t, b.shell(t, dir, how.env, text), []string{line})
 	got.wantExit(t, how.exit)

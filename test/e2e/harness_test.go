@@ -2,6 +2,9 @@
 
 // Package e2e tests complete user journeys with the real binary, a real kubeadm
 // cluster of three control planes, and the real kubectl.
+//
+// With -short, a journey runs one of its similar cases, and leaves out waits that another test simulates.
+// A journey that calls t.Parallel changes nothing that another one looks at. Those run together, after all others.
 package e2e
 
 import (
@@ -15,7 +18,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,6 +37,11 @@ var (
 	sharedSince time.Time
 )
 
+var (
+	racePlugin = flag.Bool("race-plugin", false, "build the plugin with the race detector")
+	noShared   = flag.Bool("no-shared", false, "start no shared cluster, because the selected journeys have their own")
+)
+
 func TestMain(m *testing.M) {
 	flag.Parse()
 	os.Exit(runAll(m))
@@ -50,8 +57,9 @@ func runAll(m *testing.M) int {
 	defer os.RemoveAll(dir) //nolint:errcheck // a folder of the system's own
 	plugin = filepath.Join(dir, "kubectl-etcd")
 	build := staticBuild(ctx, plugin)
-	if !testing.Short() {
-		build = exec.CommandContext(ctx, "go", "build", "-race", "-o", plugin, "../../cmd/kubectl-etcd")
+	if *racePlugin {
+		build = exec.CommandContext(ctx, "go", "build", "-trimpath", "-race", "-o", plugin, "../../cmd/kubectl-etcd")
+		build.Env = append(os.Environ(), "CGO_ENABLED=1")
 	}
 	if out, err := build.CombinedOutput(); err != nil {
 		return fail(fmt.Errorf("build the plugin: %w: %s", err, out))
@@ -67,7 +75,7 @@ func runAll(m *testing.M) int {
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=20"); err != nil {
 		return fail(err)
 	}
-	if slices.Contains([]string{"^TestAccident$", "^TestTuneApply.*$"}, flag.Lookup("test.run").Value.String()) { // they have clusters of their own
+	if *noShared {
 		return m.Run()
 	}
 	shared, err = cluster.Up(ctx, sharedOptions())
@@ -92,15 +100,18 @@ func runAll(m *testing.M) int {
 	return code
 }
 
-// staticBuild builds the plugin as the README does.
+// staticBuild builds the plugin as make build does.
 func staticBuild(ctx context.Context, file string) *exec.Cmd {
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", file, "../../cmd/kubectl-etcd")
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", file, "../../cmd/kubectl-etcd")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	return build
 }
 
 // staticPlugin is a build that runs in a pod, which one with the race detector doesn't.
 var staticPlugin = sync.OnceValues(func() (string, error) {
+	if !*racePlugin {
+		return plugin, nil
+	}
 	if out, err := staticBuild(context.Background(), plugin+"-static").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the plugin: %w: %s", err, out)
 	}
@@ -110,8 +121,8 @@ var staticPlugin = sync.OnceValues(func() (string, error) {
 // programEnv returns the environment in which the plugin can copy a program into pods.
 func programEnv(t *testing.T) []string {
 	t.Helper()
-	if testing.Short() {
-		return nil
+	if !*racePlugin {
+		return nil // it copies itself
 	}
 	file, err := staticPlugin()
 	if err != nil {

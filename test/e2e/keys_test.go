@@ -72,9 +72,9 @@ func TestKeysStayInMemory(t *testing.T) {
 // to look through.
 func buildPlain(t *testing.T) string {
 	t.Helper()
-	binary := filepath.Join(t.TempDir(), "kubectl-etcd")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
-		t.Fatalf("build the plugin: %v: %s", err, out)
+	binary, err := staticPlugin()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return binary
 }

@@ -23,6 +23,7 @@ import (
 // which is how a cloud presents its control plane to a customer, and gives it a node of
 // that cloud.
 func TestManagedControlPlane(t *testing.T) {
+	t.Parallel()
 	api := startBareAPIServer(t)
 	api.kubectl(t, `apiVersion: v1
 kind: Node

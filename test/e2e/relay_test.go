@@ -35,12 +35,11 @@ var relayImage = sync.OnceValues(func() (archive []byte, err error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a folder of the system's own
-	binary, file := filepath.Join(dir, "kubectl-etcd"), filepath.Join(dir, "image.tar")
-	build := exec.Command("go", "build", "-trimpath", "-o", binary, "../../cmd/kubectl-etcd")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux")
-	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("build the relay: %w: %s", err, out)
+	binary, err := staticPlugin()
+	if err != nil {
+		return nil, err
 	}
+	file := filepath.Join(dir, "image.tar")
 	write := exec.Command("go", "run", ".", "-name", relayImageName, "-out", file, "linux/"+runtime.GOARCH+"="+binary)
 	write.Dir = "../image"
 	if out, err := write.CombinedOutput(); err != nil {

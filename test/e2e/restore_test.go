@@ -46,6 +46,7 @@ type restoreReport struct {
 // TestRestoreThreeMembers restores the real cluster's snapshot for three members on
 // loopback and starts real etcds on it: they are one cluster and have the source's hash.
 func TestRestoreThreeMembers(t *testing.T) {
+	t.Parallel()
 	report := takeBackup(t)
 	out := filepath.Join(t.TempDir(), "restored")
 	var peers, names []string
@@ -309,6 +310,7 @@ func replaceToken(command, token string) string {
 // TestRestoreRefusesWhatIsNoSnapshot: a clear message, the right exit code, and
 // nothing created.
 func TestRestoreRefusesWhatIsNoSnapshot(t *testing.T) {
+	t.Parallel()
 	report := takeBackup(t)
 	whole, err := os.ReadFile(report.Path)
 	if err != nil {

@@ -162,6 +162,7 @@ func TestStatusWithoutQuorum(t *testing.T) {
 }
 
 func TestStatusWatchAppendsOnAPipe(t *testing.T) {
+	t.Parallel()
 	c := pluginCommand([]string{"KUBECONFIG=" + shared.Kubeconfig()}, append([]string{"status", "--watch", "--interval", "500ms"}, certFlags()...)...)
 	got := interruptAfter(t, c, 8*time.Second)
 	if got.code != 130 {

@@ -112,9 +112,13 @@ func TestTuneApply(t *testing.T) {
 	waitReady(t)
 
 	// The command is killed whenever a member has begun to restart. The runs after the first don't repeat the value.
+	kills := 3
+	if testing.Short() {
+		kills = 1
+	}
 	const quota = "--quota-backend-bytes=8589934592"
 	args := []string{"tune", "--apply", "--yes", "--set", "quota-backend-bytes=8GiB"}
-	for changed := 1; changed <= 3; changed++ {
+	for changed := 1; changed <= kills; changed++ {
 		caller := pluginCommand(append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig()), args...)
 		wait := begin(t, caller, args)
 		for deadline := time.Now().Add(4 * time.Minute); strings.Count(strings.Join(manifests(t), ""), quota) < changed; time.Sleep(100 * time.Millisecond) {
@@ -129,18 +133,19 @@ func TestTuneApply(t *testing.T) {
 	}
 	tuneWith(t, "--apply --yes", 0).wantStdout(t, "3 of 3 members and kubeadm's configuration have "+quota)
 	waitReady(t)
+	wantInKubeadmConfig(t, "8589934592")
+}
 
+// TestTuneApplyMeasured sets the timeouts that tune has measured, under load.
+func TestTuneApplyMeasured(t *testing.T) {
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-tune", Nodes: 3, Log: os.Stderr})
+	defer watchQuorum(t)()
 	setDistances(t, triangle{150 * time.Millisecond, 0, 0})
 	stop := underLoad(t)
 	tuneWith(t, "--apply --yes", 0).wantStdout(t, "+ --heartbeat-interval=160", "ok: 3 of 3 members")
 	stop()
 	waitReady(t)
-	config := kubectl(t, "get", "configmap", "-n", "kube-system", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}")
-	for _, want := range []string{"8589934592", "heartbeat-interval", "election-timeout", "CompactHashCheck=true"} {
-		if !strings.Contains(config, want) {
-			t.Errorf("kubeadm's configuration lacks %s:\n%s", want, config)
-		}
-	}
+	wantInKubeadmConfig(t, "heartbeat-interval", "election-timeout", "CompactHashCheck=true")
 	eventually(t, 2*time.Minute, "Kubernetes shows the new pods", func() error {
 		if level, summary := readHealth(t, "--sample", "0", "--check", "H44").finding(t, "H44"); level != "ok" {
 			return fmt.Errorf("H44: %s: %s", level, summary)
@@ -148,6 +153,16 @@ func TestTuneApply(t *testing.T) {
 		return nil
 	})
 	tuneWith(t, "--suggest --yes", 0).wantStdout(t, "there is nothing to change")
+}
+
+func wantInKubeadmConfig(t *testing.T, parts ...string) {
+	t.Helper()
+	config := kubectl(t, "get", "configmap", "-n", "kube-system", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}")
+	for _, want := range parts {
+		if !strings.Contains(config, want) {
+			t.Errorf("kubeadm's configuration lacks %s:\n%s", want, config)
+		}
+	}
 }
 
 // TestTuneApplyToTheOnlyMember: a member that doesn't start takes the only API server with it.

@@ -58,7 +58,7 @@ func TestUndeleteCases(t *testing.T) {
 		t.Fatal(err)
 	}
 	undeleteWithDeadAPIService(newScene(t, t, "case-dead-api"))
-	time.Sleep(time.Until(end))
+	waitBesideOthers(t, end)
 	stay.Range(func(ns, before any) bool {
 		now := (&scene{T: t, ns: ns.(string)}).uids()
 		maps.DeleteFunc(now, func(name, _ string) bool { return before.(map[string]string)[name] == "" })

@@ -78,13 +78,19 @@ func TestUndeleteNamespace(t *testing.T) {
 			}
 		})
 	}
-	time.Sleep(time.Until(back.Add(2 * time.Minute)))
+	waitBesideOthers(t, back.Add(2*time.Minute))
 	if diff := cmp.Diff(before, shopObjects(t)); diff != "" {
 		t.Errorf("after two minutes (-before +now):\n%s", diff)
 	}
 	if phases := kubectl(t, "get", "pods", "-n", "boutique", "-o", "jsonpath={.items[*].status.phase}"); phases != "Running Running Running Running" {
 		t.Errorf("after two minutes the Pods are: %s", phases)
 	}
+}
+
+// waitBesideOthers lets the other journeys run, and returns when they have ended and the time has come.
+func waitBesideOthers(t *testing.T, until time.Time) {
+	t.Parallel()
+	time.Sleep(time.Until(until))
 }
 
 // deleteShop starts the deletion of the namespace. It returns the keys and values that have to come back, as etcd
