@@ -5,18 +5,24 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo deve
 RELAY_IMAGE ?=
 LDFLAGS := -s -w -X $(MODULE)/pkg/cmd.version=$(VERSION) -X $(MODULE)/pkg/cmd.relayImage=$(RELAY_IMAGE)
 
+# Everything is built with the same settings, so that the program, the tests, vet and the linter compile a package once.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# The tags of the tests that make test leaves out.
+TAGS := e2e,azurite,release,stores,older,tools,slow
+
 CLUSTER ?= dev
 NODES   ?= 3
 TESTCLUSTER = bin/testcluster
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-all test-unit test-e2e test-release test-azure soak release push-image lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
+.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 demo: build ## show the main tasks on three real etcd members; needs only Go
-	@CGO_ENABLED=0 go run -trimpath ./test/demo
+	@go run ./test/demo
 
 demo-cluster: build test-cluster-tool ## show them on a real control plane, with the agent and recover; needs root on Debian or Ubuntu
 	@test/demo/cluster.sh
@@ -25,31 +31,37 @@ docs: build test-cluster-tool ## draw the pictures in docs/images from real runs
 	@mkdir -p docs/images
 	@test/docs/pictures.sh
 
-# test/run/steps.go lists what runs, in order.
-test: ## run what every change must pass, with a real control plane of three nodes if you are root on Debian or Ubuntu
+# test/run has the steps of these targets.
+test: ## run the tests that need only Go
 	go run ./test/run
 
-test-all: ## run all tests, before a release; WITHIN=75m runs those that fit into that time
-	go run ./test/run -all $(if $(WITHIN),-within $(WITHIN))
+test-cluster: ## run the main journeys on a real control plane; needs root on Debian or Ubuntu
+	go run ./test/run -steps cluster
 
-test-unit: ## run the tests that need no cluster, with the race detector
-	go test -race -parallel 8 ./...
+test-changed: ## run the tests of CI: those two, the race detector, and the journeys that the changed files select
+	go run ./test/run -ci
 
-test-e2e: ## run the tests on a real cluster, and those of the test cluster itself
-	go test -tags e2e -count=1 -p 1 -timeout 5h ./test/cluster/... ./test/e2e/...
+test-all: ## run the tests for every day, or only some steps of any target (STEPS=race,recover)
+	go run ./test/run $(if $(STEPS),-steps '$(STEPS)',-all)
+
+test-release: ## run what make test-all leaves out: rare cases, other versions, and the release with krew (STEPS=release)
+	go run ./test/run $(if $(STEPS),-steps '$(STEPS)',-release)
 
 test-vm: build test-cluster-tool ## run the test cluster and recover with cgroup v2 and systemd, in qemu; needs root on Debian
 	@test/vm/vm.sh
 
 test-azure: ## test archives in Azure's storage, with the emulator Azurite; needs npm and node 10 or newer
-	go test -race -tags azurite -count=1 -run Azure ./pkg/store
+	CGO_ENABLED=1 go test -race -tags azurite -count=1 -run Azure ./pkg/store
 
 SEEDS ?= 200
 soak: ## archive random work on real etcds, restore it and compare (SEEDS=200)
-	SEEDS=$(SEEDS) go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
+	SEEDS=$(SEEDS) CGO_ENABLED=1 go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
+
+vet: ## run go vet, also on the tests that make test leaves out
+	go vet -tags $(TAGS) ./...
 
 lint: ## run golangci-lint, pinned in test/lint (NEW_SINCE=COMMIT reports only newer code)
-	go tool -modfile=test/lint/go.mod golangci-lint run --build-tags e2e,azurite,release,stores,older $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
+	go tool -modfile=test/lint/go.mod golangci-lint run --build-tags $(TAGS) $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
 
 bench: build test-cluster-tool ## measure the binary's size and speed, and compare it with kubectl port-forward and etcdctl
 	go run ./test/bench
@@ -58,13 +70,13 @@ clean: ## delete bin and dist; the cache of built binaries stays
 	rm -rf bin dist
 
 build: ## build bin/kubectl-etcd
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/kubectl-etcd ./cmd/kubectl-etcd
+	go build -ldflags '$(LDFLAGS)' -o bin/kubectl-etcd ./cmd/kubectl-etcd
 
 IMAGE ?= kubectl-etcd.dev/kubectl-etcd:$(VERSION)
 IMAGE_TAR ?= bin/image.tar
 
 linux: ## build bin/linux-amd64/kubectl-etcd and bin/linux-arm64/kubectl-etcd, for nodes
-	for arch in amd64 arm64; do GOOS=linux GOARCH=$$arch CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/kubectl-etcd ./cmd/kubectl-etcd || exit; done
+	for arch in amd64 arm64; do GOOS=linux GOARCH=$$arch go build -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/kubectl-etcd ./cmd/kubectl-etcd || exit; done
 
 # The binaries in the image need no digest of it, because the relay is started by name.
 image: linux ## write bin/image.tar for --relay-image, for amd64 and arm64 (IMAGE=name:tag)
@@ -76,9 +88,6 @@ RELEASE_IMAGE ?= kubectl-etcd.dev/kubectl-etcd
 
 release: ## build a release in dist, without publishing it: archives, SBOMs, checksums, the image, the chart, krew's manifest (VERSION=v1.2.3, RELEASE_IMAGE=registry/name)
 	@test/release/release.sh '$(RELEASE)' '$(RELEASE_IMAGE)'
-
-test-release: ## run make release and test the result: krew installs, upgrades and removes it, for every platform
-	go test -tags release -count=1 -timeout 60m ./test/release/...
 
 push-image: ## push the image from dist to its registry, with docker's login (VERSION=v1.2.3, RELEASE_IMAGE=registry/name)
 	cd test/image && go run . -name '$(RELEASE_IMAGE):$(RELEASE)' -push '$(abspath dist)/kubectl-etcd_$(RELEASE)_image.tar'

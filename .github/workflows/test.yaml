@@ -20,13 +20,15 @@ jobs:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
-          fetch-depth: 0 # the linter compares with the last release
+          fetch-depth: 0 # the linter compares with a release, and the tests with the commit before the change
       - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
           go-version-file: go.mod
           cache: false # root has caches of its own
       - name: lint and test # as root, for the test cluster
-        run: sudo env "PATH=$PATH" .ci/run
+        env:
+          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        run: sudo env "PATH=$PATH" "CI_BASE=$CI_BASE" .ci/run
 
   without-cluster:
     strategy:
@@ -46,4 +48,4 @@ jobs:
         with:
           go-version-file: go.mod
       - name: test
-        run: go run ./test/run -no-cluster
+        run: go run ./test/run

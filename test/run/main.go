@@ -1,10 +1,10 @@
 // Command run runs the project's tests. It ends with how long each package took, and with what it skipped and why.
 //
-//	go run ./test/run                   what make test runs
-//	go run ./test/run -all              everything, as make test-all does
-//	go run ./test/run -within 75m       everything that there is time for, the most valuable first
-//	go run ./test/run -steps race,past  only these steps; -help lists them
-//	go run ./test/run -no-cluster       only what needs no cluster
+//	go run ./test/run                      what make test runs
+//	go run ./test/run -ci                  what CI runs for the changed files
+//	go run ./test/run -all                 what make test-all runs
+//	go run ./test/run -release             what make test-all leaves out
+//	go run ./test/run -steps race,recover  only these steps; -help lists them
 //
 // If this machine can't run a cluster, the tests that need one are skipped. With CI=true, that is a failure.
 package main
@@ -15,21 +15,23 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
 func main() {
 	var o options
-	flag.BoolVar(&o.all, "all", false, "run everything")
-	flag.DurationVar(&o.within, "within", 0, "run everything that there is time for, the most valuable first")
+	flag.BoolVar(&o.ci, "ci", false, "run what every change must pass, and the steps that the changed files select; $CI_BASE names the commit before the change")
+	flag.BoolVar(&o.all, "all", false, "run the steps of make test-all")
+	flag.BoolVar(&o.release, "release", false, "run the steps that make test-all leaves out")
+	lanes := flag.Int("lanes", min(runtime.NumCPU(), 4), "how many clusters may run side by side")
 	flag.StringVar(&o.steps, "steps", "", "run only the steps with these `names`, separated by commas:"+describe(steps()))
 	flag.BoolVar(&o.noCluster, "no-cluster", false, "leave out the tests that need a cluster, also with CI=true")
 	flag.Parse()
-	plan, err := o.choose(steps())
+	plan, err := o.choose(steps(), func() ([]string, error) { return repository(".").changedFiles(os.Getenv("CI_BASE"), os.Stdout) })
 	if err == nil && flag.NArg() > 0 {
 		err = fmt.Errorf("%q is no flag; name steps with -steps", flag.Arg(0))
 	}
@@ -39,13 +41,14 @@ func main() {
 	}
 	ci, _ := strconv.ParseBool(os.Getenv("CI")) // anything else is no CI
 	r := &runner{
-		began: time.Now(), within: o.within, unsteady: unsteady(), results: results{out: os.Stdout},
+		lanes: *lanes, unsteady: unsteady(), results: results{out: os.Stdout},
 		noCluster: cluster.Supported(), needCluster: ci && !o.noCluster,
 		buildCluster: sync.OnceValue(buildCluster), buildServers: sync.OnceValue(buildServers),
 	}
 	if o.noCluster {
 		r.noCluster = errors.New("left out by -no-cluster")
 	}
+	r.results.print("running:" + describe(plan) + "\n")
 	passed := r.run(plan)
 	r.results.write()
 	if !passed {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -31,9 +32,11 @@ const (
 // output reads one call of go test -json. Like go test without -v, it shows nothing of the tests that pass. It prints each
 // package in one piece, because other packages may run at the same time.
 type output struct {
-	results *results
-	rest    bytes.Buffer       // the current, incomplete line
-	running map[string][]event // by package, until that ends
+	results  *results
+	step     string
+	progress bool               // show the name and the duration of each test as it ends
+	rest     bytes.Buffer       // the current, incomplete line
+	running  map[string][]event // by package, until that ends
 
 	lines   []*line  // results of its packages
 	failed  []string // the tests that failed, without subtests
@@ -67,6 +70,9 @@ func (o *output) read(e event) {
 	}
 	o.raced = o.raced || race.MatchString(e.Output)
 	o.running[e.Package] = append(o.running[e.Package], e)
+	if o.progress && e.Test != "" && !strings.Contains(e.Test, "/") && (e.Action == pass || e.Action == fail) {
+		o.results.print(fmt.Sprintf("%s: %s %s (%.0fs)\n", o.step, e.Action, e.Test, e.Elapsed))
+	}
 	if e.Test == "" && (e.Action == pass || e.Action == fail || e.Action == skip) {
 		o.endPackage(e)
 	}

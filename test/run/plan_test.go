@@ -1,50 +1,79 @@
 package main
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
+func names(plan []step) string {
+	var list []string
+	for _, s := range plan {
+		list = append(list, s.name)
+	}
+	return strings.Join(list, " ")
+}
+
+func changes(files ...string) func() ([]string, error) {
+	return func() ([]string, error) { return files, nil }
+}
+
 func TestChoose(t *testing.T) {
-	all := []step{{name: "a"}, {name: "b"}, {name: "c", about: "the third"}}
+	steps := []step{
+		{name: "a"}, {name: "b"}, {name: "c", about: "the third", suite: all, paths: []string{"pkg/c/"}},
+		{name: "d", suite: all, paths: []string{"pkg/d/"}}, {name: "e", suite: release},
+	}
 	for o, want := range map[options]string{
-		{}:                              "a",
-		{noCluster: true}:               "a",
-		{all: true}:                     "a b c",
-		{within: time.Minute}:           "a b c",
-		{steps: "c,b"}:                  "b c",
-		{steps: "b", all: true}:         "b",
-		{steps: "b", within: time.Hour}: "b",
+		{}:                         "a",
+		{noCluster: true}:          "a",
+		{ci: true}:                 "a b d",
+		{all: true}:                "a b c d",
+		{release: true}:            "e",
+		{all: true, release: true}: "a b c d e",
+		{steps: "e,b"}:             "b e",
+		{steps: "b", all: true}:    "b",
 	} {
-		plan, err := o.choose(all)
-		var got []string
-		for _, s := range plan {
-			got = append(got, s.name)
-		}
-		if err != nil || strings.Join(got, " ") != want {
-			t.Errorf("%+v: %q, %v, want %s", o, got, err, want)
+		plan, err := o.choose(steps, changes("pkg/c/c_test.go", "pkg/d/d.go", "README.md"))
+		if err != nil || names(plan) != want {
+			t.Errorf("%+v: %q, %v, want %s", o, names(plan), err, want)
 		}
 	}
-	for o, want := range map[options]string{{steps: "b,x"}: `no step "x"`, {steps: "b,"}: "the third", {within: -time.Second}: "negative"} {
-		if _, err := o.choose(all); err == nil || !strings.Contains(err.Error(), want) {
+	for o, want := range map[options]string{{steps: "b,x"}: `no step "x"`, {steps: "b,"}: "the third", {ci: true}: "no git"} {
+		_, err := o.choose(steps, func() ([]string, error) { return nil, errors.New("no git") })
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}
 	}
 }
 
-// However late it is, CI runs make test, and then the product's tests with the race detector.
-func TestRaceDetectorAlwaysRuns(t *testing.T) {
-	test, race := steps()[0], steps()[1]
-	if test.price != 0 || race.price != 0 {
-		t.Errorf("steps %s and %s can be skipped for their prices, %s and %s", test.name, race.name, test.price, race.price)
+func TestWhatCIRuns(t *testing.T) {
+	const everyChange = "unit race tools cluster"
+	for file, more := range map[string]string{
+		"README.md":                       "",
+		"pkg/recover/plan.go":             " recover",
+		"pkg/recover/plan_test.go":        "",
+		"test/e2e/recover_test.go":        " recover",
+		"internal/node/host.go":           " recover tune",
+		"internal/agent/daemon/daemon.go": " agent",
+	} {
+		if plan, err := (options{ci: true}).choose(steps(), changes(file)); err != nil || names(plan) != everyChange+more {
+			t.Errorf("%s: %q, %v, want %s", file, names(plan), err, everyChange+more)
+		}
 	}
-	for _, tree := range []string{"./cmd/...", "./internal/...", "./pkg/..."} {
-		if !slices.ContainsFunc(race.calls, func(c call) bool { return c.raceDetector() && !c.cluster && slices.Contains(c.packages, tree) }) {
-			t.Errorf("step %s does not run %s with the race detector", race.name, tree)
+}
+
+// A path that is left behind by a rename would select nothing.
+func TestPathsExist(t *testing.T) {
+	for _, s := range steps() {
+		for _, path := range s.paths {
+			if found, err := filepath.Glob("../../" + path + "*"); err != nil || len(found) == 0 {
+				t.Errorf("step %s: no file begins with %s: %v", s.name, path, err)
+			}
 		}
 	}
 }
@@ -53,42 +82,90 @@ func TestRaceDetectorAlwaysRuns(t *testing.T) {
 func TestStepsSayWhatNeedsACluster(t *testing.T) {
 	for _, s := range steps() {
 		for _, c := range s.calls {
-			if want := slices.Contains(c.flags, "-tags=e2e"); c.cluster != want {
-				t.Errorf("step %s, %q: needs a cluster: %t, want %t", s.name, c.packages, c.cluster, want)
+			if slices.Contains(c.flags, "-tags=e2e") && !c.cluster {
+				t.Errorf("step %s, %q doesn't say that it needs a cluster", s.name, c.packages)
 			}
 		}
 	}
 }
 
-func TestCgo(t *testing.T) {
-	for _, test := range []struct {
-		call call
-		want bool
-	}{
-		{call{flags: []string{"-short", "-race"}}, true}, {e2e(), true}, {e2e("-short"), false}, {call{packages: []string{"./..."}}, false},
-	} {
-		if got := test.call.cgo(); got != test.want {
-			t.Errorf("%+v: %t", test.call, got)
-		}
-	}
-}
-
-func TestUnsteadyAreJourneys(t *testing.T) {
-	files, err := filepath.Glob("../e2e/*_test.go")
+// testsIn returns the names of the tests in the files that match a pattern.
+func testsIn(t *testing.T, pattern string) (tests []string) {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var source strings.Builder
+	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		source.Write(content)
+		for _, match := range declaration.FindAllSubmatch(content, -1) {
+			tests = append(tests, string(match[1]))
+		}
+	}
+	return tests
+}
+
+// flagValue returns the value of a call's flag, such as "-run=".
+func flagValue(c call, name string) string {
+	for _, flag := range c.flags {
+		if value, ok := strings.CutPrefix(flag, name); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+func TestEveryJourneyRunsOnce(t *testing.T) {
+	journeys, runs := testsIn(t, "../e2e/*_test.go"), map[string][]string{}
+	for _, s := range journeySteps() {
+		for _, c := range s.calls {
+			run, skip := flagValue(c, "-run="), flagValue(c, "-skip=")
+			for name := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(run, "^Test("), ")$"), "|") {
+				if name != ".*" && !slices.Contains(journeys, "Test"+name) {
+					t.Errorf("step %s: test/e2e has no Test%s", s.name, name)
+				}
+			}
+			if !slices.Contains(c.flags, "-short") || slices.Contains(c.args, "-race-plugin") {
+				continue // repeats journeys on purpose
+			}
+			for _, test := range journeys {
+				if regexp.MustCompile(run).MatchString(test) && (skip == "" || !regexp.MustCompile(skip).MatchString(test)) {
+					runs[test] = append(runs[test], s.name)
+				}
+			}
+		}
+	}
+	for _, test := range journeys {
+		if len(runs[test]) != 1 {
+			t.Errorf("%s runs in the steps %q, want one", test, runs[test])
+		}
 	}
 	for test, why := range unsteady() {
-		if why == "" || !strings.Contains(source.String(), "\nfunc "+test+"(") {
-			t.Errorf("%s is not in test/e2e, or has no reason: %q", test, why)
+		if why == "" || !slices.Contains(journeys, test) {
+			t.Errorf("the unsteady %s is not in test/e2e, or has no reason: %q", test, why)
 		}
+	}
+}
+
+func TestEveryToolTestRuns(t *testing.T) {
+	var want []string
+	for _, tree := range []string{"cmd", "internal", "pkg", "test"} {
+		err := fs.WalkDir(os.DirFS("../.."), tree, func(dir string, entry fs.DirEntry, err error) error {
+			isTool := func(test string) bool { return strings.HasPrefix(test, "TestTool") }
+			if err == nil && entry.IsDir() && slices.ContainsFunc(testsIn(t, "../../"+dir+"/*_test.go"), isTool) {
+				want = append(want, "./"+dir)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if slices.Sort(want); !slices.Equal(toolPackages(), want) {
+		t.Errorf("toolPackages are %q, and tests named TestTool… are in %q", toolPackages(), want)
 	}
 }

@@ -17,6 +17,13 @@ type results struct {
 	mu      sync.Mutex
 	lines   []*line
 	skipped []skipped
+	periods []period
+}
+
+// period is the time from the start of a step's first call to the end of its last.
+type period struct {
+	step       string
+	from, till time.Time
 }
 
 // line is the last line of go test about a package: "ok" or "FAIL", its name and its duration.
@@ -32,8 +39,29 @@ type skipped struct {
 	what []string
 }
 
-// output returns a reader for the output of one go test call.
-func (r *results) output() *output { return &output{results: r, running: map[string][]event{}} }
+// output returns a reader for the output of one go test call. With progress, it shows each test as it ends.
+func (r *results) output(step string, progress bool) *output {
+	return &output{results: r, step: step, progress: progress, running: map[string][]event{}}
+}
+
+// timed notes when a call of a step ran.
+func (r *results) timed(step string, from, till time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.periods, func(p period) bool { return p.step == step })
+	if i < 0 {
+		r.periods = append(r.periods, period{step, from, till})
+		return
+	}
+	if from.Before(r.periods[i].from) {
+		r.periods[i].from = from
+	}
+	r.periods[i].till = till
+}
+
+func (r *results) passed() bool {
+	return !slices.ContainsFunc(r.lines, func(l *line) bool { return l.failed })
+}
 
 func (r *results) print(text string) {
 	r.mu.Lock()
@@ -67,16 +95,19 @@ func (r *results) skip(why, what string) {
 // mostNamed is the largest number of tests that are named for one reason.
 const mostNamed = 12
 
-// write prints the packages that passed, sorted by duration, then what was skipped, and then the failures.
+// write prints the packages that passed, sorted by duration, then the time of each step, what was skipped, and then the failures.
 func (r *results) write() {
 	slices.SortStableFunc(r.lines, func(a, b *line) int { return cmp.Compare(a.took, b.took) })
-	var passed, skips, failed strings.Builder
+	var passed, times, skips, failed strings.Builder
 	for _, l := range r.lines {
 		if l.failed {
 			failed.WriteString(l.text + "\n")
 		} else {
 			passed.WriteString(l.text + "\n")
 		}
+	}
+	for _, p := range r.periods {
+		fmt.Fprintf(&times, "step %s took %s\n", p.step, p.till.Sub(p.from).Round(time.Second))
 	}
 	for _, s := range slices.Backward(r.skipped) { // the cluster is skipped first, and matters most
 		fmt.Fprintf(&skips, "skipped: %s\n", s.why)
@@ -87,7 +118,7 @@ func (r *results) write() {
 			fmt.Fprintf(&skips, "\tand %d more\n", more)
 		}
 	}
-	for _, part := range []string{passed.String(), skips.String(), failed.String()} {
+	for _, part := range []string{passed.String(), times.String(), skips.String(), failed.String()} {
 		if part != "" {
 			r.print("\n" + part)
 		}

@@ -10,7 +10,7 @@ import (
 func TestResults(t *testing.T) {
 	var out strings.Builder
 	r := results{out: &out}
-	one, two := r.output(), r.output()
+	one, two := r.output("one", false), r.output("two", false)
 	for _, part := range []struct {
 		to   *output
 		text string

@@ -1,18 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
-// runner runs steps, and decides what is skipped and what is repeated.
+// runner runs steps, and decides what is repeated.
 type runner struct {
-	began       time.Time
-	within      time.Duration     // 0 means no limit
+	lanes       int               // how many calls may run side by side, each with a cluster of its own
 	noCluster   error             // why no cluster is started; nil if one is
 	needCluster bool              // a skipped cluster is a failure
 	unsteady    map[string]string // the tests that may be repeated, and why
@@ -22,73 +24,89 @@ type runner struct {
 	results results
 }
 
+// job is a call of a step.
+type job struct {
+	step string
+	call
+}
+
 // errTests means that go test has failed, and has said why.
 var errTests = errors.New("tests have failed")
 
-// run runs the steps one after the other, even after a failure, and reports whether all have
-// passed.
+// run runs all calls of the steps, even after a failure, and reports whether all have passed. Those that can't run beside
+// others come first and take turns, because a cluster that shares few cores with the compiler misses its time limits.
 func (r *runner) run(plan []step) bool {
-	passed, ran := true, false
+	var alone, beside []job
 	for _, s := range plan {
-		calls := s.calls
-		if r.noCluster != nil && slices.ContainsFunc(calls, needsCluster) {
-			calls = slices.DeleteFunc(slices.Clone(calls), needsCluster)
-			r.results.skip(r.noCluster.Error(), fmt.Sprintf("the tests on a cluster (step %s)", s.name))
-			if r.needCluster {
-				r.results.fail(s.name, errors.New("CI=true, but the cluster was skipped; run as root on Linux, or pass -no-cluster"))
-				passed = false
+		for _, c := range s.calls {
+			switch {
+			case c.cluster && r.noCluster != nil:
+				r.results.skip(r.noCluster.Error(), fmt.Sprintf("the tests on a cluster (step %s)", s.name))
+				if r.needCluster {
+					r.results.fail(s.name, errors.New("CI=true, but the cluster was skipped; run as root on Linux, or pass -no-cluster"))
+				}
+			case c.beside:
+				beside = append(beside, job{s.name, c})
+			default:
+				alone = append(alone, job{s.name, c})
 			}
 		}
-		if len(calls) == 0 {
-			continue
-		}
-		if s.price > 0 && r.within > 0 && time.Since(r.began)+s.price > r.within {
-			r.results.skip("no time was left", fmt.Sprintf("%s (step %s, about %s)", s.about, s.name, s.price))
-			continue
-		}
-		passed, ran = r.step(s.name, calls) && passed, true
 	}
-	if !ran {
+	if len(alone)+len(beside) == 0 {
 		r.results.fail("run", errors.New("every step was skipped"))
 	}
-	return passed && ran
+	r.inLanes(1, alone)
+	r.inLanes(max(r.lanes, 1), beside)
+	return r.results.passed()
 }
 
-func needsCluster(c call) bool { return c.cluster }
+// inLanes starts the jobs in their order, each as soon as a lane is free.
+func (r *runner) inLanes(lanes int, jobs []job) {
+	queue := make(chan job, len(jobs))
+	for _, j := range jobs {
+		if err := r.build(j.call); err != nil {
+			r.results.fail(j.step, err)
+			continue
+		}
+		queue <- j
+	}
+	close(queue)
+	var running sync.WaitGroup
+	for lane := range lanes {
+		running.Go(func() {
+			for j := range queue {
+				began := time.Now()
+				if err := r.call(j, lane); err != nil && !errors.Is(err, errTests) {
+					r.results.fail(j.step, err)
+				}
+				r.results.timed(j.step, began, time.Now())
+			}
+		})
+	}
+	running.Wait()
+}
 
-// step runs the calls of a step, even after a failure, and reports whether all have passed. They take turns, because a
-// cluster that shares few cores with the compiler misses its time limits.
-func (r *runner) step(name string, calls []call) bool {
-	if slices.ContainsFunc(calls, needsCluster) {
+// build builds the programs that a call needs, if they are not in the cache.
+func (r *runner) build(c call) error {
+	if c.cluster {
 		if err := r.buildCluster(); err != nil {
-			r.results.fail(name, err)
-			return false
-		}
-	}
-	passed := true
-	for _, c := range calls {
-		err := r.call(c)
-		if err != nil && !errors.Is(err, errTests) {
-			r.results.fail(name, err)
-		}
-		passed = passed && err == nil
-	}
-	return passed
-}
-
-// call runs go test, and repeats the tests that may be repeated.
-func (r *runner) call(c call) error {
-	if c.servers {
-		if err := r.buildServers(); err != nil {
 			return err
 		}
 	}
-	first, err := r.goTest(c)
-	if err == nil || !r.mayRepeat(c, first) {
+	if c.servers {
+		return r.buildServers()
+	}
+	return nil
+}
+
+// call runs go test, and repeats the tests that may be repeated.
+func (r *runner) call(j job, lane int) error {
+	first, err := r.goTest(j, lane)
+	if err == nil || !r.mayRepeat(j.call, first) {
 		return err
 	}
-	c.flags = append(slices.Clone(c.flags), "-run=^("+strings.Join(first.failed, "|")+")$") // the last -run counts
-	if _, err = r.goTest(c); err == nil {
+	j.flags = append(slices.Clone(j.flags), "-run=^("+strings.Join(first.failed, "|")+")$") // the last -run counts
+	if _, err = r.goTest(j, lane); err == nil {
 		first.passedAgain(r.unsteady)
 	}
 	return err
@@ -104,17 +122,18 @@ func (r *runner) mayRepeat(c call, first *output) bool {
 }
 
 // goTest runs go test, and returns its output.
-func (r *runner) goTest(c call) (*output, error) {
-	args := []string{"go", "test", "-json", "-timeout=75m"}
+func (r *runner) goTest(c job, lane int) (*output, error) {
+	args := []string{"go", "test", "-json", "-timeout=75m", "-vet=off"} // make vet checks more
 	if !c.cached {
 		args = append(args, "-count=1")
 	}
-	args = slices.Concat(args, c.flags, c.packages)
-	out := r.results.output()
+	args = slices.Concat(args, c.flags, c.packages, c.args)
+	out := r.results.output(c.step, c.cluster)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, out, out
-	if c.cgo() {
-		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
+	cmd.Env = append(cmd.Environ(), fmt.Sprintf("E2E_CLUSTER=%s%d", cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), lane))
+	if c.raceDetector() {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}
 	err := cmd.Run()
 	out.end()

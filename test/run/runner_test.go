@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // sample has the tests that the runner runs here. Those that call first fail only the first time.
@@ -71,7 +70,7 @@ func newLab(t *testing.T) *lab {
 	l := &lab{dir: t.TempDir()}
 	l.write(t, "go.mod", "module example.com/m\n")
 	l.write(t, "m_test.go", sample)
-	l.began, l.results.out = time.Now(), &l.out
+	l.results.out = &l.out
 	l.unsteady = map[string]string{"TestListed": "it is slow", "TestBroken": "x", "TestRaces": "x", "TestRacesQuietly": "x", "TestPanics": "x"}
 	l.buildCluster = func() error { l.built = true; return nil }
 	return l
@@ -85,7 +84,7 @@ func (l *lab) write(t *testing.T, name, content string) {
 }
 
 func (l *lab) tests(names string, cluster bool) call {
-	return call{dir: l.dir, flags: []string{"-vet=off", "-run=^Test(" + names + ")$"}, packages: []string{"."}, cluster: cluster}
+	return call{dir: l.dir, flags: []string{"-run=^Test(" + names + ")$"}, packages: []string{"."}, cluster: cluster}
 }
 
 func (l *lab) ran(test string) bool {
@@ -157,20 +156,36 @@ func TestSkippingEverythingFails(t *testing.T) {
 	l.expect(t, false, "every step was skipped", step{calls: []call{l.tests("Journey", true)}})
 }
 
-func TestWithin(t *testing.T) {
+// Each of the two tests waits for the other one, so they pass only side by side.
+func TestLanes(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	l.began, l.within = time.Now().Add(-2*time.Hour), time.Hour
-	l.expect(t, true, "skipped: no time was left\n\tthe rest (step rest, about 1s)\n",
-		step{calls: []call{l.tests("Sound", false)}}, step{"rest", "the rest", time.Second, []call{l.tests("Journey", true)}})
-	if !l.ran("TestSound") || l.ran("TestJourney") || l.built {
-		t.Error("when the time is over, want only the step without a price")
+	l.write(t, "lanes_test.go", `package m
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestMeets(t *testing.T) {
+	if err := os.Mkdir(os.Getenv("E2E_CLUSTER")+".cluster", 0o700); err != nil {
+		t.Fatal(err)
 	}
-	l.within = 4 * time.Hour
-	l.expect(t, true, "(step long, about 3h0m0s)",
-		step{"long", "", 3 * time.Hour, []call{l.tests("Broken", false)}}, step{"short", "", time.Hour, []call{l.tests("Journey", true)}})
-	if !l.ran("TestJourney") || !l.built {
-		t.Error("a step that fits has not run after one that does not")
+	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		if found, _ := filepath.Glob("*.cluster"); len(found) == 2 {
+			return
+		}
+	}
+	t.Error("no other call runs")
+}
+`)
+	meets := l.tests("Meets", true)
+	meets.beside, l.lanes = true, 2
+	summary := l.expect(t, true, "both: pass TestMeets", step{name: "both", calls: []call{meets, meets}})
+	if strings.Count(summary, "step both took ") != 1 {
+		t.Errorf("want the time of the step once:\n%s", summary)
 	}
 }
 
