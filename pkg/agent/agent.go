@@ -105,7 +105,9 @@ func literal(args []string) []string {
 }
 
 // Objects returns a Deployment with a single backup, which stops when its node fails, and can't be asked how far it
-// is. [DaemonSet] has neither fault.
+// is.
+//
+// Deprecated: Use [DaemonSet], which has neither fault.
 func Objects(o Options) []runtime.Object {
 	labels := map[string]string{"app.kubernetes.io/name": appName, "app.kubernetes.io/instance": o.Name}
 	one, none := int32(1), int32(0)

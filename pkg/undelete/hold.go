@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// hold reads into memory what a deletion that has begun will remove. revision is as for [AfterDeletion].
+// hold reads into memory what a deletion that has begun will remove. revision is as in [Wait].
 func hold(ctx context.Context, s past.Source, target Target, revision int64) (w *Waited, err error) {
 	if revision == 0 {
 		deletion, err := past.FindDeletion(ctx, s, target.key)
@@ -107,7 +107,7 @@ func (w *Waited) goes(key string) bool {
 	return ok && (w.target.contains(o) || w.owned[key])
 }
 
-// Ahead is [AfterDeletion] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
+// Ahead is [Await] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
 // ended.
 func Ahead(ctx context.Context, s past.Source, target Target, revision int64) (*Waited, error) {
 	w, err := hold(ctx, s, target, revision)

@@ -80,11 +80,9 @@ func CheckTerminating(ctx context.Context, live past.Source, target Target) erro
 	return err
 }
 
-// AfterDeletion waits until a terminating namespace is gone, because anything written back earlier would be deleted
-// again. It keeps the namespace's contents in memory. It also sets the namespace's volumes to Retain, because the
-// Delete policy would destroy their disks; [Waited.Release] undoes that. agree is called once everything has been read,
-// because etcd may compact the data while the user decides. say is called with what is being waited for. volumes may be
-// nil if there is no API server. revision is the one to bring back; 0 means the last one before the deletion.
+// AfterDeletion is [Await] for a namespace, with the fields of [Wait] as arguments.
+//
+// Deprecated: Use [Await].
 func AfterDeletion(ctx context.Context, s past.Source, target Target, revision int64, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (*Waited, error) {
 	w, err := Await(ctx, s, target, Wait{Revision: revision, Volumes: volumes, Agree: agree, Say: say})
 	if err != nil {
@@ -96,7 +94,9 @@ func AfterDeletion(ctx context.Context, s past.Source, target Target, revision i
 	return w, nil
 }
 
-// Await is [AfterDeletion] for a namespace, a definition or [Several] objects, which can also end a deletion that is blocked.
+// Await waits until a terminating namespace, a definition or [Several] objects are gone, because anything written back
+// earlier would be deleted again. It keeps their contents in memory, and can end a deletion that is blocked. It also sets
+// their volumes to Retain, because the Delete policy would destroy the disks; [Waited.Release] undoes that.
 // If it fails after it may have changed something, it returns the Waited too.
 func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, error) {
 	w, err := hold(ctx, s, target, o.Revision)

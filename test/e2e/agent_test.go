@@ -135,7 +135,7 @@ func TestAgentTakesOver(t *testing.T) {
 	kubectl(t, "create", "secret", "generic", "-n", "kube-system", "etcd-archive", "--from-literal=AWS_ACCESS_KEY_ID="+o.store.AccessKey, "--from-literal=AWS_SECRET_ACCESS_KEY="+o.store.SecretKey)
 	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "etcd-archive") })
 	const pki = "/etc/kubernetes/pki/etcd/"
-	old, err := yaml.Marshal(agent.Objects(agent.Options{
+	old, err := yaml.Marshal(agent.Objects(agent.Options{ //nolint:staticcheck // clusters still run this Deployment
 		Namespace: "kube-system", Name: "old-agent", Image: relayImageName, EnvFrom: "etcd-archive", CA: pki + "ca.crt", Cert: pki + "healthcheck-client.crt", Key: pki + "healthcheck-client.key",
 		Args: []string{
 			"--endpoints", endpoints(t), "--archive", "s3://bucket/etcd?use_path_style=true&endpoint=" + o.store.plain, "--archive-name", "prod", "--archive-etcd", "main",

@@ -78,7 +78,7 @@ func settled(t *testing.T, flags string, installed []string) (*installOptions, e
 	}
 	site := &agentSite{freePort: agent.DefaultPort}
 	if installed != nil {
-		site.installed.Deployment = agent.Objects(agent.Options{EnvFrom: "keys", SignKey: "signer", Args: installed})[0].(*appsv1.Deployment)
+		site.installed.Deployment = agent.Objects(agent.Options{EnvFrom: "keys", SignKey: "signer", Args: installed})[0].(*appsv1.Deployment) //nolint:staticcheck // clusters still run this Deployment
 	}
 	return o, o.settle(site)
 }

@@ -30,7 +30,7 @@ func TestFallbackArchive(t *testing.T) {
 		"one that signs":     {namespace: "kube-system", etcd: "main", location: "s3://a", want: "s3://a", signKey: "key"},
 	} {
 		installed := agent.Options{SignKey: test.signKey, Args: []string{"--archive", test.location, "--archive-name", "prod", "--archive-etcd", test.etcd}}
-		template := agent.Objects(installed)[0].(*appsv1.Deployment).Spec.Template
+		template := agent.Objects(installed)[0].(*appsv1.Deployment).Spec.Template //nolint:staticcheck // clusters still run this Deployment
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		pod.Namespace, pod.Annotations, pod.Spec.NodeName = test.namespace, map[string]string{test.annotation: ""}, "node1"
 		var announced, read Archive
