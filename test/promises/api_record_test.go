@@ -15,8 +15,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// writeAPI records the API of the module in the folder source.
-func writeAPI(t *testing.T, source string) {
+// writeAPI records the API of the module in the folder source in a file.
+func writeAPI(t *testing.T, source, file string) {
 	t.Helper()
 	loaded, err := load(source)
 	if err != nil {
@@ -45,7 +45,7 @@ func writeAPI(t *testing.T, source string) {
 	if err := errors.Join(files.Close(), packer.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(releasedAPI, packed.Bytes(), 0o644); err != nil {
+	if err := os.WriteFile(file, packed.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,29 +20,74 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// releasedAPI has the export data of each released package, as gcexportdata writes it. So the test needs no history,
-// and the format depends on go.mod, not on the version of Go.
-const releasedAPI = "testdata/3f9c6bb/api.tar.zst"
+// releases are the commits that count as released, the last one last.
+var releases = []string{"3f9c6bb", "55795600"}
 
-var recordAPI = flag.String("record-api", "", "write "+releasedAPI+" from the release's source in this `folder`")
+// releasedAPI has the export data of each package of a release, as gcexportdata writes it. So the test needs no history,
+// and the format depends on go.mod, not on the version of Go.
+func releasedAPI(release string) string { return "testdata/" + release + "/api.tar.zst" }
+
+// newNames lists what pkg exports on purpose, and the last release did not.
+const newNames = "testdata/new-go-names.txt"
+
+var recordAPI = flag.String("record-api", "", "record the API of a release from its source in this `folder`, which has the release's name")
 
 func TestGoAPI(t *testing.T) {
-	t.Parallel()
 	if *recordAPI != "" {
-		writeAPI(t, *recordAPI)
+		writeAPI(t, *recordAPI, releasedAPI(filepath.Base(*recordAPI)))
 	}
-	old, now := &apidiff.Module{Path: module, Packages: readAPI(t)}, &apidiff.Module{Path: module}
+	t.Parallel()
+	for _, release := range releases {
+		for _, change := range changesSince(t, release) {
+			if !change.Compatible && !onlyMoved(change) {
+				t.Errorf("since %s: %s; keep the old name working, for example in deprecated.go", release, change.Message)
+			}
+		}
+	}
+}
+
+// internalFolder matches what comes before the name of a package under internal.
+var internalFolder = regexp.MustCompile(regexp.QuoteMeta(module) + `/internal/(\w+/)*`)
+
+// onlyMoved reports whether a signature differs only in the folder of an internal type, which no other program can name.
+func onlyMoved(change apidiff.Change) bool {
+	_, signatures, _ := strings.Cut(change.Message, ": changed from ")
+	from, to, found := strings.Cut(signatures, " to ")
+	return found && from != to && internalFolder.ReplaceAllString(from, "internal/") == internalFolder.ReplaceAllString(to, "internal/")
+}
+
+// Every exported name under pkg is a promise, so none is added by accident.
+func TestGoAPIGrowsOnlyOnPurpose(t *testing.T) {
+	t.Parallel()
+	var added, listed []string
+	for _, change := range changesSince(t, releases[len(releases)-1]) {
+		if change.Compatible {
+			added = append(added, change.Message)
+		}
+	}
+	for line := range strings.Lines(string(read(t, newNames))) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			listed = append(listed, line)
+		}
+	}
+	for _, line := range without(added, listed) {
+		t.Errorf("%s\nunexport it, or move it to internal; if other programs need it, add that line to %s", line, newNames)
+	}
+	for _, line := range without(listed, added) {
+		t.Errorf("%s has a line that is not true; remove it: %s", newNames, line)
+	}
+}
+
+func changesSince(t *testing.T, release string) []apidiff.Change {
+	t.Helper()
+	old, now := &apidiff.Module{Path: module, Packages: readAPI(t, releasedAPI(release))}, &apidiff.Module{Path: module}
 	if len(old.Packages) == 0 {
-		t.Fatalf("%s has no packages", releasedAPI)
+		t.Fatalf("%s has no packages", releasedAPI(release))
 	}
 	for _, p := range public(today(t)) {
 		now.Packages = append(now.Packages, p.Types)
 	}
-	for _, change := range apidiff.ModuleChanges(old, now).Changes {
-		if !change.Compatible {
-			t.Errorf("%s; keep the old name working, for example in deprecated.go", change.Message)
-		}
-	}
+	return apidiff.ModuleChanges(old, now).Changes
 }
 
 // public returns the packages that other programs can import.
@@ -50,9 +97,9 @@ func public(all []*packages.Package) []*packages.Package {
 	})
 }
 
-func readAPI(t *testing.T) (released []*types.Package) {
+func readAPI(t *testing.T, file string) (released []*types.Package) {
 	t.Helper()
-	unpacked, err := zstd.NewReader(bytes.NewReader(read(t, releasedAPI)))
+	unpacked, err := zstd.NewReader(bytes.NewReader(read(t, file)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func TestReleasedArchives(t *testing.T) {
 		{"fork", " --identity archive-key.txt", []string{"states.jsonl", "states-after-fork.jsonl"}},
 	} {
 		t.Run(archive.name, func(t *testing.T) {
-			enterArchives(t)
+			enterArchives(t, "3f9c6bb")
 			from := " --archive " + archive.name + archive.keys
 			listed := run(t, "backups -o json --archive "+archive.name)
 			checkContains(t, listed, read(t, archive.name+".json"))
@@ -92,7 +92,7 @@ func TestReleasedArchives(t *testing.T) {
 
 // The changes keep their times, and a time leads to the state of that moment.
 func TestReleasedTimes(t *testing.T) {
-	enterArchives(t)
+	enterArchives(t, "3f9c6bb")
 	recorded := read(t, "changes.jsonl")
 	checkContains(t, run(t, "tail --archive plain --from 1 -o json"), recorded)
 	changes, states := decode[struct{ Time time.Time }](t, recorded), decode[state](t, read(t, "states.jsonl"))
@@ -102,12 +102,12 @@ func TestReleasedTimes(t *testing.T) {
 	checkDatabase(t, "then.db", states[len(states)-2])
 }
 
-// enterArchives changes to a copy of the release's archives, because verify writes to them. It also hides the user's
+// enterArchives changes to a copy of a release's archives, because verify writes to them. It also hides the user's
 // settings.
-func enterArchives(t *testing.T) {
+func enterArchives(t *testing.T, release string) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/3f9c6bb/archives")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release, "archives"))); err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)

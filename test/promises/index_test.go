@@ -20,7 +20,7 @@ type indexed struct {
 func TestReleasedArchivesCanBeIndexed(t *testing.T) {
 	for _, name := range []string{"plain", "encrypted", "fork"} {
 		t.Run(name, func(t *testing.T) {
-			enterArchives(t)
+			enterArchives(t, "3f9c6bb")
 			line := "index -o json --identity archive-key.txt --archive " + name
 			first, second := decode[indexed](t, run(t, line))[0], decode[indexed](t, run(t, line))[0]
 			for i, item := range first.Items {
@@ -39,7 +39,7 @@ func TestReleasedArchivesCanBeIndexed(t *testing.T) {
 
 // index vouches for nothing that it could not check.
 func TestReleasedArchivesThatIndexRefuses(t *testing.T) {
-	enterArchives(t)
+	enterArchives(t, "3f9c6bb")
 	run(t, "keygen --signing -f stranger")
 	segments, err := filepath.Glob("plain/test/main/*/seg-*")
 	if err != nil || len(segments) < 2 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -42,6 +43,24 @@ func TestListsOnlyGrow(t *testing.T) {
 		}
 		if after := read(t, file); string(after) != test.after {
 			t.Errorf("%s: the list is %q, want %q", test.name, after, test.after)
+		}
+	}
+}
+
+// Today's lists are compared with the program, so they must have every line of the release's.
+func TestReleasedLists(t *testing.T) {
+	files, err := filepath.Glob("testdata/55795600/lists/*.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("the release's lists are %v: %v", files, err)
+	}
+	packageName := regexp.MustCompile(`\w+\.Err`) // an error under internal may move
+	lines := func(file string) []string {
+		return strings.Split(packageName.ReplaceAllString(string(read(t, file)), "Err"), "\n")
+	}
+	for _, file := range files {
+		list := filepath.Join("testdata", filepath.Base(file))
+		if gone := without(lines(file), lines(list)); len(gone) > 0 {
+			t.Errorf("%s has lost lines that were released:\n%s", list, strings.Join(gone, "\n"))
 		}
 	}
 }
