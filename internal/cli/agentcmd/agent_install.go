@@ -101,7 +101,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer site.close(ctx)
+	defer site.shells.Close(ctx)
 	if err := o.settle(site); err != nil {
 		return err
 	}

@@ -32,9 +32,7 @@ type agentSite struct {
 	installed agent.Installed
 	lastNode  string // of a single agent that is installed
 	freePort  int    // one that no other agent has
-
-	mu     sync.Mutex
-	shells map[string]*relay.Shell // by node
+	shells    cli.PodShells
 }
 
 // withApps adds the API group of DaemonSets to a client.
@@ -118,7 +116,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 
 func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) *agentSite {
 	var saying sync.Mutex
-	site := &agentSite{k: k, cluster: cluster, shells: map[string]*relay.Shell{}}
+	site := &agentSite{k: k, cluster: cluster, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
 	site.Installer = agent.Installer{Client: withApps{k.Client, k.Apps}, Dial: k.DialPod, Notice: func(text string) {
 		saying.Lock()
 		defer saying.Unlock()
@@ -131,7 +129,7 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 		site.Nodes = append(site.Nodes, agent.Node{
 			Name: pod.Node, Ready: pod.NodeReady, EtcdReady: pod.Ready,
 			Shell: func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
-				shell, err := site.shell(ctx, pod, o.HelperImage)
+				shell, err := site.shells.On(ctx, k, pod)
 				if err != nil {
 					return err
 				}
@@ -140,33 +138,6 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 		})
 	}
 	return site
-}
-
-// shell returns the one shell on a pod's node.
-func (s *agentSite) shell(ctx context.Context, pod discover.Pod, image string) (_ *relay.Shell, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.shells[pod.Node] == nil {
-		shell, err := s.k.Shell(ctx, pod, image)
-		if err != nil {
-			return nil, err
-		}
-		s.shells[pod.Node] = shell
-	}
-	return s.shells[pod.Node], nil
-}
-
-// close deletes the privileged pods.
-func (s *agentSite) close(ctx context.Context) {
-	var closing sync.WaitGroup
-	for _, shell := range s.shells {
-		closing.Go(func() {
-			if err := shell.Close(ctx); err != nil {
-				s.Notice("warning: " + err.Error())
-			}
-		})
-	}
-	closing.Wait()
 }
 
 // explain adds the next steps to an error of Install or Uninstall.

@@ -50,7 +50,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	if err != nil {
 		return err
 	}
-	defer site.close(ctx)
+	defer site.shells.Close(ctx)
 	plan := site.PlanRemoval(site.installed)
 	if len(plan.Objects) == 0 {
 		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))

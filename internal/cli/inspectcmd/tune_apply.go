@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,12 +15,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -132,13 +131,14 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	shells, closeShells, err := o.nodeShells(ctx, k, main)
+	shells := &cli.PodShells{Session: o.Session, Image: o.HelperImage}
+	defer shells.Close(ctx)
+	targets, err := o.targets(ctx, k, main, shells)
 	if err != nil {
 		return err
 	}
-	defer closeShells()
 	var telling sync.Mutex
-	nodes, err := rollout.Open(ctx, shells, program, func(text string) {
+	nodes, err := rollout.Open(ctx, targets, program, func(text string) {
 		telling.Lock()
 		defer telling.Unlock()
 		o.Noticef("%s", text)
@@ -181,42 +181,14 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	return screen.Flush()
 }
 
-// nodeShells returns a shell for each node of a cluster, if the user allows their pods.
-func (o *tuneOptions) nodeShells(ctx context.Context, k *connect.Kubernetes, c discover.Cluster) (shells map[string]nodeprogram.Shell, closeAll func(), err error) {
-	var (
-		all           []*relay.Shell
-		names, images []string
-	)
-	shells = map[string]nodeprogram.Shell{}
+// targets returns a pod for each node of a cluster.
+func (o *tuneOptions) targets(ctx context.Context, k *connect.Kubernetes, c discover.Cluster, shells *cli.PodShells) ([]node.Target, error) {
 	for _, pod := range c.Pods {
 		if !pod.NodeReady {
-			return nil, nil, fmt.Errorf("%w: node %s is not ready", rollout.ErrUnhealthy, pod.Node)
-		}
-		shell, err := k.Shell(ctx, pod, o.HelperImage)
-		if err != nil {
-			return nil, nil, err
-		}
-		all, names, shells[pod.Node] = append(all, shell), append(names, pod.Node), shell.Run
-		if !slices.Contains(images, shell.Image) {
-			images = append(images, shell.Image)
+			return nil, fmt.Errorf("%w: node %s is not ready", rollout.ErrUnhealthy, pod.Node)
 		}
 	}
-	if !o.yes {
-		o.NoticeWrapped("Reading and changing etcd's manifests needs a temporary privileged pod on each of %s (image %s).", strings.Join(names, ", "), strings.Join(images, ", "))
-		if !o.AtTerminal() {
-			return nil, nil, cli.Usagef("these pods need confirmation, and there is no terminal to ask").Hint("to allow them, and all that the command does: %s", rerun.Add("--yes"))
-		}
-	}
-	return shells, func() {
-		failed := make([]error, len(all))
-		var closing sync.WaitGroup
-		for i, shell := range all {
-			closing.Go(func() { failed[i] = shell.Close(ctx) })
-		}
-		if closing.Wait(); errors.Join(failed...) != nil {
-			o.NoticeWrapped("note: a temporary pod could not be deleted, and ends within an hour: %v", errors.Join(failed...))
-		}
-	}, o.Agreed(ctx, "Start these pods? That restarts nothing.", o.yes)
+	return shells.Ask(ctx, k, c, o.yes, command.Textf("or reach the nodes by SSH: %s", rerun.Set("--ssh", rerun.Login)))
 }
 
 // planApply chooses the flags, and refuses what can't work.

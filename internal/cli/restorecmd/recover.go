@@ -54,7 +54,7 @@ type recoverOptions struct {
 	overrule  []string
 	overruled []recover.ObstacleKind // overrule, parsed
 
-	ssh     []string
+	ssh     cli.SSHHosts
 	image   string
 	program string
 	newest  bool               // the archive is restored only if no node has newer data
@@ -112,7 +112,7 @@ func (o *recoverOptions) complete(args []string) error {
 
 func (o *recoverOptions) addFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "do only this node's part; run it as root on each control plane node")
-	c.Flags().StringSliceVar(&o.ssh, "ssh", nil, "reach the nodes by SSH at these `HOSTS`: root@node0,root@node1,… or root@{node}")
+	o.ssh.AddFlag(c.Flags())
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().StringVar(&o.image, "helper-image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
 	cli.AddSpelling(c.Flags(), "helper-image", "image")

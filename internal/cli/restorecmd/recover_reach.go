@@ -3,24 +3,21 @@ package restorecmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 var bySSH = command.Textf("if Kubernetes is down, name the control plane nodes: %s", rerun.Set("--ssh", rerun.Login))
@@ -57,32 +54,16 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 			return recover.ErrPartial
 		}
 	}
-	var (
-		targets []remote.Target
-		shells  []*relay.Shell
-	)
-	if len(o.ssh) > 0 {
-		targets, err = o.sshTargets(ctx)
-	} else {
-		shells, err = o.podShells(ctx)
-	}
+	shells := &cli.PodShells{Session: o.Session, Image: o.image}
+	defer shells.Close(ctx)
+	found, err := o.targets(ctx, shells)
 	if err != nil {
 		return err
 	}
-	for _, shell := range shells {
-		targets = append(targets, remote.Target{Name: shell.Node, Shell: shell.Run, Parallel: true})
+	var targets []remote.Target
+	for _, t := range found {
+		targets = append(targets, remote.Target{Name: t.Name, Host: t.Host, Shell: remote.Shell(t.Shell), Parallel: t.Parallel})
 	}
-	defer func() {
-		var closing sync.WaitGroup
-		for _, shell := range shells {
-			closing.Go(func() {
-				if err := shell.Close(ctx); err != nil {
-					o.tell("warning: " + err.Error())
-				}
-			})
-		}
-		closing.Wait()
-	}()
 	nodes, failed := remote.Open(ctx, targets, o.NodeProgram(o.program), o.tell)
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
@@ -90,7 +71,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	case errors.Is(err, remote.ErrProgram), refuses(err) && (len(nodes) == 0 || !o.onlyLooks && remote.UnderWay(nodes) == nil):
 		return err
 	case len(nodes) == 0 && len(o.ssh) > 0:
-		return cli.WithHint(err, "check that you can log in and become root: ssh %s sudo -n true", command.Quote(targets[0].Name))
+		return cli.LoginHint(err, found[0])
 	case len(nodes) == 0:
 		return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), err), bySSH,
 			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
@@ -135,67 +116,32 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 	return k, main, err
 }
 
-// sshTargets returns the hosts of --ssh. The names for {node} come from Kubernetes, or else from the snapshot file.
-func (o *recoverOptions) sshTargets(ctx context.Context) (targets []remote.Target, err error) {
-	var nodes []restore.Target
-	if strings.Contains(strings.Join(o.ssh, ","), "{node}") {
-		_, main, err := o.findMain(ctx)
-		for _, pod := range main.Pods {
-			nodes = append(nodes, restore.Target{Name: pod.Node, PeerURLs: pod.PeerURLs})
-		}
-		if o.file != nil && len(nodes) < len(o.file.File.Members) { // an API server on an empty etcd doesn't know all the nodes
-			for _, m := range o.file.File.Members {
-				if !slices.ContainsFunc(nodes, func(n restore.Target) bool { return n.Name == m.Name }) {
-					nodes = append(nodes, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
-				}
-			}
-		}
-		// ssh may pass a name to a shell.
-		nodes = slices.DeleteFunc(nodes, func(n restore.Target) bool { return len(validation.IsDNS1123Subdomain(n.Name)) > 0 })
-		if len(nodes) == 0 {
-			return nil, cli.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
-		}
-		if err := o.refuseOwner(&main.Owner); err != nil {
-			return nil, err
-		}
+// targets returns the hosts of --ssh, or else pods. The names for {node} come from Kubernetes, or else from the snapshot
+// file.
+func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells) ([]node.Target, error) {
+	if len(o.ssh) > 0 && !strings.Contains(strings.Join(o.ssh, ","), "{node}") {
+		return o.ssh.Targets(nil), nil
 	}
-	for _, host := range o.ssh {
-		if !strings.Contains(host, "{node}") {
-			targets = append(targets, remote.Target{Name: host, Shell: remote.SSH(host)})
-			continue
-		}
-		for _, n := range nodes {
-			name := strings.ReplaceAll(host, "{node}", n.Name)
-			targets = append(targets, remote.Target{Name: name, Host: n.Host(), Shell: remote.SSH(name)})
-		}
-	}
-	return targets, nil
-}
-
-// podShells returns a shell for each control plane node that is ready, if the user allows their pods.
-func (o *recoverOptions) podShells(ctx context.Context) (shells []*relay.Shell, err error) {
 	k, main, err := o.findMain(ctx)
-	if err != nil {
-		return nil, err
-	}
 	if err := o.refuseOwner(&main.Owner); err != nil {
 		return nil, err
 	}
-	for _, pod := range main.Pods {
-		if !pod.NodeReady {
-			o.Noticef("warning: node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s", pod.Node, rerun.Set("--ssh", rerun.Login).With(o.HintFlags))
-			continue
-		}
-		shell, err := k.Shell(ctx, pod, o.image)
+	if len(o.ssh) == 0 {
 		if err != nil {
-			return nil, cli.WithHints(err, bySSH)
+			return nil, err
 		}
-		shells = append(shells, shell)
-		o.Noticef("%s needs a temporary privileged pod (image %s)", pod.Node, shell.Image)
+		return shells.Ask(ctx, k, main, o.yes, bySSH)
 	}
-	if !o.yes && !o.AtTerminal() {
-		return nil, cli.Usagef("these pods need confirmation, and there is no terminal to ask").Hints(
-			command.Textf("to allow them, and all that the command does: %s", rerun.Add("--yes")), bySSH)
+	if o.file != nil && len(main.Pods) < len(o.file.File.Members) { // an API server on an empty etcd doesn't know all the nodes
+		for _, m := range o.file.File.Members {
+			if !slices.ContainsFunc(main.Pods, func(pod discover.Pod) bool { return pod.Node == m.Name }) {
+				main.Pods = append(main.Pods, discover.Pod{Node: m.Name, PeerURLs: m.PeerURLs})
+			}
+		}
 	}
-	return shells, o.Agreed(ctx, fmt.Sprintf("Start a temporary privileged pod in %s on each of these nodes, to look at it? That stops nothing.", main.Namespace), o.yes)
+	targets := o.ssh.Targets(main.Pods)
+	if len(targets) == len(o.ssh.Targets(nil)) {
+		return nil, cli.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
+	}
+	return targets, nil
 }

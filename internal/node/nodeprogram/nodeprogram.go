@@ -19,14 +19,14 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // Home is the folder on each node that has the copies.
-const Home = "/var/lib/kubectl-etcd"
+const Home = node.Home
 
 const (
-	name = "kubectl-etcd"
 	// maxSize is several times the size of any build, in bytes.
 	maxSize = 512 << 20
 	// answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
@@ -39,9 +39,6 @@ var (
 	// ErrDynamic means that the program needs the system's C library, which etcd's image doesn't have.
 	ErrDynamic = errors.New("this build of kubectl-etcd needs the C library, so it can't run in a pod")
 )
-
-// Shell runs a script as root on one node. stdin may be nil.
-type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
 
 // Program is a build of kubectl-etcd.
 type Program struct {
@@ -100,28 +97,27 @@ func LoadForPod(file string) (*Program, error) {
 
 // Prepare starts to compress the program, so that a later copy doesn't wait for that.
 func (p *Program) Prepare() {
-	go func() { _, _ = p.packed() }() // Replace gets the error again
+	go func() { _, _ = p.packed() }() // replace gets the error again
 }
 
 // Path returns where a node keeps this build for pods. Each build has its own folder, so a pod never gets another
 // one, and the pods of a restored cluster find theirs.
-func (p *Program) Path() string { return path.Join(Home, p.sha256, name) }
+func (p *Program) Path() string { return path.Join(Home, p.sha256, node.Program) }
 
-// Found is what a node has at a path.
-type Found struct {
+// found is what a node has at a path.
+type found struct {
 	path    string
 	machine string
 	sha256  string // empty if there is no file
 }
 
-// Look asks a node for its processor, and for the file at a path.
-func Look(ctx context.Context, shell Shell, file string) (Found, error) {
+// look asks a node for its processor, and for the file at a path.
+func look(ctx context.Context, shell node.Shell, file string) (found, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	var out lastLine
-	err := shell(ctx, `echo "$(uname -m)" "$(sha256sum `+command.Quote(file)+` 2>/dev/null)"`, nil, &out)
-	fields := append(strings.Fields(out.String()), "", "")
-	return Found{path: file, machine: fields[0], sha256: fields[1]}, err
+	answer, err := shell.Ask(ctx, `echo "$(uname -m)" "$(sha256sum `+command.Quote(file)+` 2>/dev/null)"`, nil)
+	fields := append(strings.Fields(string(answer)), "", "")
+	return found{path: file, machine: fields[0], sha256: fields[1]}, err
 }
 
 // copyScript stores its input as $file, provided the input's SHA-256 is $sum. It deletes what a killed copy has left.
@@ -129,9 +125,9 @@ const copyScript = `set -e; umask 077; mkdir -p "${file%/*}"; cd "${file%/*}"; `
 	`find . -maxdepth 1 -type f -name 'new.[0-9]*' -mmin +10 -delete 2>/dev/null || true; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
 	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ "$file"`
 
-// Replace puts the program in the place of what Look has found, unless that is the same. The file appears whole or
+// replace puts the program in the place of what look has found, unless that is the same. The file appears whole or
 // not at all. copying is called before the transfer.
-func (p *Program) Replace(ctx context.Context, shell Shell, found Found, copying func()) error {
+func (p *Program) replace(ctx context.Context, shell node.Shell, found found, copying func()) error {
 	switch {
 	case p.machine != found.machine:
 		return fmt.Errorf("%w: for Linux on %s", ErrBuild, found.machine)
@@ -147,12 +143,37 @@ func (p *Program) Replace(ctx context.Context, shell Shell, found Found, copying
 }
 
 // Copy makes sure that a node has the program at its Path.
-func (p *Program) Copy(ctx context.Context, shell Shell, copying func()) error {
-	found, err := Look(ctx, shell, p.Path())
+func (p *Program) Copy(ctx context.Context, shell node.Shell, copying func()) error {
+	found, err := look(ctx, shell, p.Path())
 	if err != nil {
 		return err
 	}
-	return p.Replace(ctx, shell, found, copying)
+	return p.replace(ctx, shell, found, copying)
+}
+
+// Install makes sure that each target has the program at a path, and then calls next for it. It works on all at once,
+// and returns the errors of those that have failed, with their names.
+func (p *Program) Install(ctx context.Context, targets []node.Target, file string, notice func(string), next func(target int) error) []error {
+	looks := make([]func() (found, error), len(targets))
+	for i, t := range targets {
+		looks[i] = sync.OnceValues(func() (found, error) { return look(ctx, t.Shell, file) })
+		if !t.Parallel {
+			_, _ = looks[i]() // one after the other, because ssh may ask about a host key
+		}
+	}
+	return node.Each(targets, func(i int, t node.Target) error {
+		found, err := looks[i]()
+		if err == nil {
+			err = p.replace(ctx, t.Shell, found, func() { notice("copying this program to " + t.Name) })
+		}
+		if err == nil {
+			err = next(i)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.Name, err)
+		}
+		return nil
+	})
 }
 
 // pruneScript deletes the folders of builds in $home, except those in $used and the newest $spare of the others.
@@ -161,7 +182,7 @@ const pruneScript = `cd "$home" 2>/dev/null || exit 0; for build in $(ls -t | gr
 	`if [ "$spare" -gt 0 ]; then spare=$((spare - 1)); else rm -rf "$build" || exit; fi; done; cd /; rmdir "$home" 2>/dev/null || true`
 
 // Prune deletes the copies for pods from a node, except those at the paths in used, and the newest spare others.
-func Prune(ctx context.Context, shell Shell, used []string, spare int) error {
+func Prune(ctx context.Context, shell node.Shell, used []string, spare int) error {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	builds := make([]string, len(used))
@@ -169,18 +190,4 @@ func Prune(ctx context.Context, shell Shell, used []string, spare int) error {
 		builds[i] = path.Base(path.Dir(file))
 	}
 	return shell(ctx, fmt.Sprintf("home=%s; used=%s; spare=%d; %s", Home, command.Quote(strings.Join(builds, " ")), spare, pruneScript), nil, io.Discard)
-}
-
-// lastLine keeps the end of a node's output, which a login script may precede.
-type lastLine struct{ text []byte }
-
-func (l *lastLine) Write(p []byte) (int, error) {
-	l.text = append(l.text, p...)
-	l.text = l.text[max(0, len(l.text)-4096):]
-	return len(p), nil
-}
-
-func (l *lastLine) String() string {
-	text := bytes.TrimSpace(l.text)
-	return string(text[bytes.LastIndexByte(text, '\n')+1:])
 }

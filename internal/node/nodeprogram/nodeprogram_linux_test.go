@@ -13,11 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
-// node returns this machine's shell, with a folder of the test's in the place of Home.
-func node(t *testing.T) (shell nodeprogram.Shell, home string) {
+// local returns this machine's shell, with a folder of the test's in the place of Home.
+func local(t *testing.T) (shell node.Shell, home string) {
 	home = filepath.Join(t.TempDir(), "home")
 	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
 		c := exec.CommandContext(ctx, "sh", "-c", strings.ReplaceAll(script, nodeprogram.Home, home))
@@ -31,7 +32,7 @@ func TestCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shell, home := node(t)
+	shell, home := local(t)
 	file := strings.Replace(program.Path(), nodeprogram.Home, home, 1)
 	cut := func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
 		if stdin != nil {
@@ -86,7 +87,7 @@ func TestProgramsThatCannotRun(t *testing.T) {
 }
 
 func TestPrune(t *testing.T) {
-	shell, home := node(t)
+	shell, home := local(t)
 	build := func(digit string) string { return strings.Repeat(digit, 64) }
 	for age, name := range []string{build("a"), build("b"), build("c"), build("d"), "job"} {
 		at := time.Now().Add(-time.Duration(age) * time.Hour)

@@ -1,10 +1,14 @@
 package nodeprogram
 
-import corev1 "k8s.io/api/core/v1"
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+)
 
 const (
 	volume = "program"
-	inPod  = "/" + name
+	inPod  = "/" + node.Program
 )
 
 // RunIn makes the first container of a pod run the node's copy at a path, instead of its image's own program.

@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -108,7 +109,7 @@ func (m machine) replace(from, to string) error {
 	case string(text) != from:
 		return errors.New("something else has changed " + m.file)
 	}
-	return writeFile(m.file, to)
+	return node.WriteFile(m.file, to)
 }
 
 // await waits until the member runs with a manifest and has caught up, and its API server is ready if it was before.
@@ -134,7 +135,7 @@ func (j *Job) await(ctx context.Context, m machine, manifest string) error {
 		if last = pid; steady == steadyLooks {
 			return nil
 		}
-		if !etcd.Sleep(ctx, m.every) {
+		if wait.Sleep(ctx, m.every) != nil {
 			return ctx.Err()
 		}
 	}

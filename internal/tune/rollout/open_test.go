@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
@@ -51,7 +52,7 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 				}
 				return err
 			}
-			if _, err := Open(t.Context(), map[string]nodeprogram.Shell{"node0": shell}, &nodeprogram.Program{}, func(string) {}); !errors.Is(err, c.want) {
+			if _, err := Open(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, &nodeprogram.Program{}, func(string) {}); !errors.Is(err, c.want) {
 				t.Errorf("%v for %s: got %v, want %v", c.failure, c.lasts, err, c.want)
 			}
 		})

@@ -2,25 +2,25 @@ package rollout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -57,31 +57,21 @@ type Rollout struct {
 	known  []string      // the IDs of the jobs from before this run, and of its own
 }
 
-// Open copies a program to the nodes that don't have it, by their names, and waits until none is restarting its member.
-func Open(ctx context.Context, shells map[string]nodeprogram.Shell, program *nodeprogram.Program, notice func(string)) (*Rollout, error) {
-	r := &Rollout{notice: notice, every: time.Second}
-	for _, name := range slices.Sorted(maps.Keys(shells)) {
-		r.Nodes = append(r.Nodes, &Node{name: name, send: through(shells[name], program.Path())})
+// Open copies a program to the targets that don't have it, and waits until none is restarting its member.
+func Open(ctx context.Context, targets []node.Target, program *nodeprogram.Program, notice func(string)) (r *Rollout, err error) {
+	r = &Rollout{notice: notice, every: time.Second}
+	for _, t := range targets {
+		r.Nodes = append(r.Nodes, &Node{name: t.Name, send: through(t.Shell, program.Path())})
 	}
-	if err := r.each(func(n *Node) error { return r.install(ctx, n, program, shells[n.name]) }); err != nil {
+	// The API server may fail meanwhile, if an interrupted run is still restarting its member.
+	node.Patience{Limit: patience, Notice: notice}.Reconnect(ctx, "the nodes", func() bool {
+		err = errors.Join(program.Install(ctx, targets, program.Path(), notice, func(int) error { return nil })...)
+		return !mayPass(err)
+	})
+	if err != nil {
 		return nil, err
 	}
 	return r, r.begin(ctx)
-}
-
-// install copies the program to a node. The API server may fail meanwhile, if an interrupted run is still restarting
-// its member.
-func (r *Rollout) install(ctx context.Context, n *Node, program *nodeprogram.Program, shell nodeprogram.Shell) error {
-	for began, said := time.Now(), false; ; etcd.Sleep(ctx, r.every) {
-		err := program.Copy(ctx, shell, func() {})
-		if !mayPass(err) || ctx.Err() != nil || time.Since(began) > patience {
-			return err
-		}
-		if !said {
-			r.sayUnreached(n, began.Add(patience))
-			said = true
-		}
-	}
 }
 
 // mayPass reports whether an error is one of those that an API server causes while its etcd is away.
@@ -94,10 +84,6 @@ func mayPass(err error) bool {
 	}
 	return errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, tunnel.ErrDropped) || errors.As(err, new(net.Error)) ||
 		errors.Is(err, relay.ErrLate) // the kubelet can't report the pod
-}
-
-func (r *Rollout) sayUnreached(n *Node, until time.Time) {
-	r.notice(fmt.Sprintf("%s: no connection for now; trying until %s", n.name, until.Format("15:04 MST")))
 }
 
 // begin looks at all nodes, and waits for those that an earlier run has told to restart their member.
@@ -120,19 +106,17 @@ func (r *Rollout) begin(ctx context.Context) error {
 }
 
 // through returns a func that runs [Serve] on a node.
-func through(shell nodeprogram.Shell, program string) func(context.Context, request) (State, error) {
+func through(shell node.Shell, program string) func(context.Context, request) (State, error) {
 	return func(ctx context.Context, r request) (s State, err error) {
 		ctx, cancel := context.WithTimeout(ctx, answerLimit)
 		defer cancel()
-		var in, out bytes.Buffer
-		if err := json.NewEncoder(&in).Encode(r); err != nil {
+		text, err := json.Marshal(r)
+		if err != nil {
 			return s, err
 		}
-		if err := shell(ctx, "exec "+command.Join([]string{program, ServeCommand}), &in, &out); err != nil {
-			return s, err
-		}
-		if err = json.Unmarshal(out.Bytes(), &s); out.Len() == 0 {
-			err = io.ErrUnexpectedEOF
+		answer, err := shell.Ask(ctx, "exec "+command.Join([]string{program, ServeCommand}), bytes.NewReader(text))
+		if err == nil {
+			err = json.Unmarshal(answer, &s)
 		}
 		return s, err
 	}
@@ -140,39 +124,29 @@ func through(shell nodeprogram.Shell, program string) func(context.Context, requ
 
 // each runs do for all nodes at once.
 func (r *Rollout) each(do func(*Node) error) error {
-	failed := make([]error, len(r.Nodes))
-	var doing sync.WaitGroup
-	for i, n := range r.Nodes {
-		doing.Go(func() {
-			if err := do(n); err != nil {
-				failed[i] = fmt.Errorf("%s: %w", n.name, err)
-			}
-		})
-	}
-	doing.Wait()
-	return errors.Join(failed...)
+	return errors.Join(node.Each(r.Nodes, func(_ int, n *Node) error {
+		if err := do(n); err != nil {
+			return fmt.Errorf("%s: %w", n.name, err)
+		}
+		return nil
+	})...)
 }
 
 // ask sends a request until the node answers, and records its state. Every request may be repeated.
-func (r *Rollout) ask(ctx context.Context, n *Node, q request, limit time.Duration) error {
-	for began, said := time.Now(), false; ; {
-		s, err := n.send(ctx, q)
-		switch {
-		case err == nil && s.Refusal != "":
-			return errors.New(s.Refusal)
-		case err == nil:
-			n.State = s
-			return nil
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case time.Since(began) >= limit:
-			return fmt.Errorf("%w: %w", ErrUnreached, err)
-		case !said && time.Since(began) > patience/4:
-			r.sayUnreached(n, began.Add(limit))
-			said = true
-		}
-		etcd.Sleep(ctx, r.every)
+func (r *Rollout) ask(ctx context.Context, n *Node, q request, limit time.Duration) (err error) {
+	var s State
+	node.Patience{Limit: limit, Quiet: patience / 4, Notice: r.notice}.Reconnect(ctx, n.name, func() bool {
+		s, err = n.send(ctx, q)
+		return err == nil
+	})
+	switch {
+	case err != nil:
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w: %w", ErrUnreached, err))
+	case s.Refusal != "":
+		return errors.New(s.Refusal)
 	}
+	n.State = s
+	return nil
 }
 
 func (r *Rollout) look(ctx context.Context) error {
@@ -181,7 +155,7 @@ func (r *Rollout) look(ctx context.Context) error {
 
 // await waits for the end of a node's job.
 func (r *Rollout) await(ctx context.Context, n *Node) error {
-	for began := time.Now(); n.Job.running(); etcd.Sleep(ctx, r.every) {
+	for began := time.Now(); n.Job.running(); _ = wait.Sleep(ctx, r.every) {
 		limit := 2*n.Job.GiveUpAfter + patience // for the new manifest, and then the old one
 		if time.Since(began) > limit {
 			return fmt.Errorf("%w: the restart of %s doesn't end", ErrUnreached, n.Member)
@@ -276,7 +250,7 @@ func (r *Rollout) Run(ctx context.Context, goal Flags, giveUpAfter time.Duration
 
 // healthy waits until one short look finds that no member restarts, and all have caught up.
 func (r *Rollout) healthy(ctx context.Context) error {
-	for began, said := time.Now(), false; ; etcd.Sleep(ctx, r.every) {
+	for began, said := time.Now(), false; ; _ = wait.Sleep(ctx, r.every) {
 		looked := time.Now()
 		if err := r.look(ctx); err != nil {
 			return err

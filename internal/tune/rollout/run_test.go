@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
@@ -260,7 +261,7 @@ func TestJob(t *testing.T) {
 		if name == "found days later" {
 			job.Received = job.Received.AddDate(0, 0, -2)
 		}
-		err := errors.Join(writeFile(file, test.file), job.do(t.Context(), machine{
+		err := errors.Join(node.WriteFile(file, test.file), job.do(t.Context(), machine{
 			file: file, every: time.Millisecond, lastWords: func(time.Time) string { return "" }, save: func(j *Job) error { saved = *j; return nil },
 			process: func(manifest string) int { return map[string]int{"old": 3, "new": test.pid()}[manifest] },
 			probe: func(context.Context) recover.Probe {

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,9 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -30,9 +26,13 @@ const (
 
 const (
 	// OldManifest is where a node keeps etcd's manifest from before its last job, for a person.
-	OldManifest = nodeprogram.Home + "/etcd.yaml.before"
+	OldManifest = node.Home + "/etcd.yaml.before"
 
-	jobFile = nodeprogram.Home + "/rollout.json"
+	jobFile = node.Home + "/rollout.json"
+	// serving is held while a request is answered.
+	serving node.Lock = jobFile + "/serve"
+	// working is held by the process that restarts the member.
+	working node.Lock = jobFile + "/work"
 	// remembered is how long a run that was interrupted is continued.
 	remembered = 24 * time.Hour
 )
@@ -70,20 +70,20 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 }
 
 func serve(ctx context.Context, r request) (s State, err error) {
-	node, journal, err := recover.Here()
+	here, journal, err := recover.Here()
 	if err != nil {
 		return s, errors.New(strings.TrimPrefix(err.Error(), recover.ErrUnsupported.Error()+": "))
 	}
 	if journal.UnderWay() {
 		return s, errors.New("a recovery is under way")
 	}
-	s = State{Member: node.Member, File: manifestOf(node), Probe: node.Probe(ctx)}
+	s = State{Member: here.Member, File: manifestOf(here), Probe: here.Probe(ctx)}
 	// What a recovery can't start with, a restart can't either. The API server is not restarted.
-	s.Obstacles = slices.DeleteFunc(node.Obstacles(), func(o recover.Obstacle) bool { return o.Kind == recover.UnknownKeys })
+	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool { return o.Kind == recover.UnknownKeys })
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
 		return s, errors.New(s.File + " is a link; put the file itself there")
 	}
-	unlock, err := lock(ctx, "serve", 30*time.Second)
+	unlock, err := serving.Take(ctx, 30*time.Second)
 	if err != nil {
 		return s, err
 	}
@@ -105,7 +105,7 @@ func serve(ctx context.Context, r request) (s State, err error) {
 		return s, errors.New("something else is changing " + s.File)
 	default:
 		s.Job, r.Start.Answered, r.Start.Received = r.Start, s.Answers, time.Now()
-		if err = writeFile(OldManifest, s.Manifest); err == nil {
+		if err = node.WriteFile(OldManifest, s.Manifest); err == nil {
 			err = saveJob(s.Job)
 		}
 	}
@@ -117,24 +117,26 @@ func serve(ctx context.Context, r request) (s State, err error) {
 
 func manifestOf(n *recover.Node) string { return filepath.Join(n.Kubernetes, "manifests", "etcd.yaml") }
 
+// worker returns the process that runs [Work].
+func worker() node.Job {
+	return node.Job{Description: "restart of etcd", Dir: node.Home + "/rollout", Args: []string{ServeCommand, WorkArgument}}
+}
+
 // startWorker starts [Work], unless it runs. So a job goes on after the node was restarted.
 func startWorker(ctx context.Context) error {
-	unlock, err := lock(ctx, WorkArgument, 0)
-	if err != nil {
-		return nil
-	}
-	unlock()
 	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	const untilDone = `for _ in $(seq 20); do "$@" && exit; sleep 1; done`
-	return nodeprogram.Detach(ctx, "restart of etcd", "/bin/sh", "-c", untilDone, "sh", program, ServeCommand, WorkArgument)
+	return worker().Start(ctx, program, func() bool {
+		job, _ := loadJob() // the next request reports a damaged one
+		return !job.running()
+	})
 }
 
 // Work does this node's job, if it has one that has not ended.
 func Work(ctx context.Context) error {
-	unlock, err := lock(ctx, WorkArgument, time.Second)
+	unlock, err := working.Take(ctx, time.Second)
 	if err != nil {
 		return nil // another process does it
 	}
@@ -143,67 +145,26 @@ func Work(ctx context.Context) error {
 	if err != nil || !job.running() {
 		return err
 	}
-	node, _, err := recover.Here()
+	here, _, err := recover.Here()
 	if err != nil {
 		return err
 	}
 	return job.do(ctx, machine{
-		file: manifestOf(node), every: time.Second / 2, probe: node.Probe, process: process, save: saveJob,
+		file: manifestOf(here), every: time.Second / 2, probe: here.Probe, process: process, save: saveJob,
 		lastWords: func(since time.Time) string { return lastWords("/var/log/pods", since) },
 	})
 }
 
-// lock is an abstract socket, which is released when its process exits.
-func lock(ctx context.Context, name string, wait time.Duration) (unlock func(), err error) {
-	for began := time.Now(); ; {
-		socket, err := (&net.ListenConfig{}).Listen(ctx, "unix", "@"+jobFile+"/"+name)
-		if err == nil {
-			return func() { _ = socket.Close() }, nil
-		}
-		if time.Since(began) >= wait || !etcd.Sleep(ctx, time.Second/10) {
-			return nil, err
-		}
-	}
-}
-
+// loadJob returns the last job, or nil if there is none, or it has ended long ago.
 func loadJob() (*Job, error) {
-	text, err := os.ReadFile(jobFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	job := &Job{}
-	if err == nil {
-		err = json.Unmarshal(text, job)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", jobFile, err)
-	}
-	if !job.running() && time.Since(job.Ended).Abs() > remembered {
-		return nil, nil
+	job, err := node.Load(jobFile, &Job{})
+	if job == nil || !job.running() && time.Since(job.Ended).Abs() > remembered {
+		return nil, err
 	}
 	return job, nil
 }
 
-func saveJob(job *Job) error {
-	text, err := json.Marshal(job)
-	if err != nil {
-		return err
-	}
-	return writeFile(jobFile, string(text))
-}
-
-// writeFile replaces a file at once. The temporary file is hidden, so the kubelet ignores it.
-func writeFile(path, text string) error {
-	file, err := durable.Create(path, true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if _, err := io.WriteString(file, text); err != nil {
-		return err
-	}
-	return file.Commit()
-}
+func saveJob(job *Job) error { return node.Save(jobFile, job) }
 
 // rejected returns what the running etcd's program says about flags that it can't parse. With --version, it does
 // nothing else. If the program can't be run, the flags pass: a member that doesn't start gets its old manifest.

@@ -9,9 +9,9 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -37,19 +37,13 @@ func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	var (
-		asking sync.WaitGroup
-		found  = make([][]recover.Obstacle, len(jobs))
-		failed = make([]error, len(jobs))
-	)
-	for i, job := range jobs {
-		asking.Go(func() {
-			if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
-				failed[i] = fmt.Errorf("%w: %s: %w", recover.ErrRefused, job.node.Member, err)
-			}
-		})
-	}
-	asking.Wait()
+	found := make([][]recover.Obstacle, len(jobs))
+	failed := node.Each(jobs, func(i int, job Job) error {
+		if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
+			return fmt.Errorf("%w: %s: %w", recover.ErrRefused, job.node.Member, err)
+		}
+		return nil
+	})
 	var all []recover.Obstacle
 	met := slices.Concat(found...)
 	for i, job := range jobs {
@@ -72,7 +66,7 @@ func examine(ctx context.Context, n *recover.Node, job *Job, in io.Reader) ([]re
 		needs.Size = 0
 	}
 	found := n.Lacks(needs)
-	if running() { // an earlier job has the port, and answers the others on it
+	if worker().Running() { // an earlier job has the port, and answers the others on it
 		return found, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, meetLimit)

@@ -6,24 +6,24 @@
 package remote
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"sync"
+	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // Home is the folder on each node that has this program, and the job with its log.
-const Home = nodeprogram.Home
+const Home = node.Home
 
 // Program is where each node has this program.
-const Program = Home + "/kubectl-etcd"
+const Program = Home + "/" + node.Program
 
 // ErrProgram means that the program to copy can't run on a node.
 var ErrProgram = nodeprogram.ErrBuild
@@ -33,6 +33,9 @@ const answerLimit = 3 * time.Minute
 
 // Shell runs a script as root on one node. stdin may be nil.
 type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
+
+// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
+func SSH(destination string) Shell { return Shell(node.SSH(destination)) }
 
 // Target is a way to access a node.
 type Target struct {
@@ -53,7 +56,7 @@ type Node struct {
 	// Examines is false if the node's program is too old for [Obstacles] and [Loss].
 	Examines bool `json:"examines,omitempty"`
 
-	shell Shell
+	shell node.Shell
 	job   *Job // the job to start
 }
 
@@ -61,43 +64,27 @@ type Node struct {
 // default the running one. It returns the nodes that have answered, the one with the newest data first, and why the
 // others have not.
 func Open(ctx context.Context, targets []Target, program string, notice func(string)) (nodes []*Node, failed []error) {
-	var (
-		mu      sync.Mutex
-		opening sync.WaitGroup
-	)
-	load := sync.OnceValues(func() (*nodeprogram.Program, error) { return nodeprogram.Load(program) })
-	for _, t := range targets {
-		shell := nodeprogram.Shell(t.Shell)
-		look := sync.OnceValues(func() (nodeprogram.Found, error) { return nodeprogram.Look(ctx, shell, Program) })
-		if !t.Parallel {
-			_, _ = look() // one after the other, because ssh may ask about a host key
-		}
-		opening.Go(func() {
-			found, err := look()
-			n := &Node{shell: t.Shell}
-			var own *nodeprogram.Program
-			if err == nil {
-				own, err = load()
-			}
-			if err == nil {
-				err = own.Replace(ctx, shell, found, func() { notice("copying this program to " + t.Name) })
-			}
-			if err == nil {
-				err = n.ask(ctx, request{Op: opLook}, n)
-			}
-			if err == nil && t.Host != "" && t.Host != n.Host {
-				err = fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, t.Host)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				failed = append(failed, fmt.Errorf("%s: %w", t.Name, err))
-				return
-			}
-			nodes = append(nodes, n)
-		})
+	own, err := nodeprogram.Load(program)
+	if err != nil {
+		return nil, []error{err}
 	}
-	opening.Wait()
+	var all []node.Target
+	for _, t := range targets {
+		all = append(all, node.Target{Name: t.Name, Shell: node.Shell(t.Shell), Parallel: t.Parallel})
+	}
+	nodes = make([]*Node, len(all))
+	failed = own.Install(ctx, all, Program, notice, func(i int) error {
+		n := &Node{shell: all[i].Shell}
+		if err := n.ask(ctx, request{Op: opLook}, n); err != nil {
+			return err
+		}
+		if host := targets[i].Host; host != "" && host != n.Host {
+			return fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, host)
+		}
+		nodes[i] = n
+		return nil
+	})
+	nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return n == nil })
 	order(nodes)
 	return nodes, failed
 }
@@ -111,14 +98,14 @@ func (n *Node) ask(ctx context.Context, r request, answer any) error {
 
 // call runs [Serve] on the node, and decodes its answer, unless answer is nil.
 func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
-	var out bounded
-	if err := n.shell(ctx, r.script(), stdin, &out); err != nil {
-		return withCodes(err, out.lastLine())
+	line, err := n.shell.Ask(ctx, r.script(), stdin)
+	if err != nil {
+		return withCodes(err, line)
 	}
 	if answer == nil {
 		return nil
 	}
-	if err := json.Unmarshal(out.lastLine(), answer); err != nil {
+	if err := json.Unmarshal(line, answer); err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
 	}
 	return nil
@@ -127,19 +114,4 @@ func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any)
 func (r request) script() string {
 	text, _ := json.Marshal(r) // it has only plain values
 	return "exec " + command.Join([]string{Program, "recover", "serve", string(text)})
-}
-
-// bounded keeps the last MiB of what a node has written.
-type bounded struct{ text []byte }
-
-func (b *bounded) Write(p []byte) (int, error) {
-	b.text = append(b.text, p...)
-	b.text = b.text[max(0, len(b.text)-1<<20):]
-	return len(p), nil
-}
-
-// lastLine skips what a login script may have printed.
-func (b *bounded) lastLine() []byte {
-	text := bytes.TrimSpace(b.text)
-	return text[bytes.LastIndexByte(text, '\n')+1:]
 }

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -55,21 +57,15 @@ func Run(ctx context.Context, jobs []Job, notice func(string)) (*recover.Proof, 
 // startLead starts the job that makes the plan, and reports whether it has already ended. It asks again if the
 // connection is lost, which is safe because a node starts a job with a given ID only once.
 func (n *Node) startLead(ctx context.Context, notice func(string)) (ended bool, err error) {
-	for lost := (time.Time{}); ; sleep(ctx, time.Second) {
-		var answer leadAnswer
-		err := n.call(ctx, request{Op: opStart, Job: n.job}, nil, &answer)
-		switch {
-		case err == nil && answer.Error != "":
-			return false, answer.err()
-		case err == nil, ctx.Err() != nil:
-			return answer.Ended, err
-		case lost.IsZero():
-			lost = time.Now()
-			notice(fmt.Sprintf("%s: can't be reached; trying again until %s", n.Member, lost.Add(straggler).Format("15:04")))
-		case time.Since(lost) > straggler:
-			return false, err
-		}
+	var answer leadAnswer
+	node.Patience{Limit: straggler, Notice: notice}.Reconnect(ctx, n.Member, func() bool {
+		err = n.call(ctx, request{Op: opStart, Job: n.job}, nil, &answer)
+		return err == nil
+	})
+	if err == nil && answer.Error != "" {
+		return false, answer.err()
 	}
+	return answer.Ended, err
 }
 
 // Follow shows what the nodes' jobs do, until they end. It connects again if it loses a node, and restarts the job of a
@@ -90,7 +86,7 @@ func Follow(ctx context.Context, nodes []*Node, giveUpAfter time.Duration, notic
 	for i, n := range nodes {
 		following.Go(func() {
 			f := follower{Node: n, notice: notice, heard: time.Now()}
-			for ; ctx.Err() == nil; sleep(ctx, time.Second) {
+			for ; ctx.Err() == nil; _ = wait.Sleep(ctx, time.Second) {
 				if results[i], lost[i] = f.read(ctx); results[i] != nil {
 					switch results[i].weight() {
 					case unexpected: // the other nodes may wait for a long time
@@ -153,13 +149,6 @@ func (r *result) weight() int {
 		return refused
 	}
 	return unexpected
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // follower reads one node's log.

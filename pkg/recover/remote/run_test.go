@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 func TestStartLead(t *testing.T) {
@@ -17,7 +19,7 @@ func TestStartLead(t *testing.T) {
 		err    string
 	}{
 		"the node comes back": {lost: 30, answer: "{}", calls: 31},
-		"the node stays away": {lost: 1000, calls: 122, err: io.ErrClosedPipe.Error()},
+		"the node stays away": {lost: 1000, calls: 121, err: io.ErrClosedPipe.Error()},
 		"the node refuses":    {answer: `{"Error":"no"}`, calls: 1, err: "no"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -47,7 +49,7 @@ func TestLeftBehind(t *testing.T) {
 			return err
 		}}
 		waiting := &Node{shell: func(ctx context.Context, _ string, _ io.Reader, out io.Writer) error {
-			for ; ctx.Err() == nil; sleep(ctx, heartbeat) {
+			for ; ctx.Err() == nil; _ = wait.Sleep(ctx, heartbeat) {
 				_, _ = io.WriteString(out, "{}\n")
 			}
 			return ctx.Err()

@@ -2,41 +2,37 @@ package remote
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
-//go:embed launch.sh
-var launchScript []byte
-
 // The files of a job.
 const (
 	jobDir     = Home + "/job"
 	jobFile    = jobDir + "/job"
-	launchFile = jobDir + "/launch.sh"
 	logFile    = jobDir + "/log"
 	resultFile = jobDir + "/result"
 )
 
-// The command lines of a job's processes, as /proc shows them.
-const (
-	supervisor = "/bin/sh\x00" + launchFile + "\x00detached\x00"
-	worker     = "../kubectl-etcd\x00recover\x00serve\x00" + `{"Op":"work"}` + "\x00"
-)
+// starting keeps other processes from starting and stopping jobs.
+const starting node.Lock = jobDir
+
+// worker returns the process that does the node's job. The journal lets it resume after it was killed.
+func worker() node.Job {
+	return node.Job{Description: "recovery of etcd", Dir: jobDir, Args: []string{"recover", "serve", `{"Op":"work"}`}}
+}
 
 // request is what a caller wants from a node.
 type request struct {
@@ -112,7 +108,7 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		}
 		return os.RemoveAll(jobFile) // the log stays
 	}
-	node, journal, err := recover.Here()
+	here, journal, err := recover.Here()
 	if err != nil {
 		return err
 	}
@@ -125,18 +121,18 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		if job := load[Job](jobFile); job != nil && (unfinished != nil && (job.Abandon || planned(job.After)) || unfinished == nil && time.Since(ended.ModTime()).Abs() < remembered) {
 			n.Request = job.Request
 		}
-		n.Look, err = node.Look(ctx, journal)
+		n.Look, err = here.Look(ctx, journal)
 		answer = n
 	case r.Op == opReceive && r.Backup != nil:
-		answer, err = receive(ctx, node, *r.Backup, in)
+		answer, err = receive(ctx, here, *r.Backup, in)
 	case r.Op == opNeeds && r.Job != nil:
-		answer, err = node.NeedsOf(ctx, r.Job.data(node, journal))
+		answer, err = here.NeedsOf(ctx, r.Job.data(here, journal))
 	case r.Op == opExamine && r.Job != nil:
-		answer, err = examine(ctx, node, r.Job, in)
+		answer, err = examine(ctx, here, r.Job, in)
 	case r.Op == opLoss && r.Job != nil:
-		answer, err = node.Loss(ctx, r.Job.data(node, journal))
+		answer, err = here.Loss(ctx, r.Job.data(here, journal))
 	case r.Op == opDiscard:
-		err = os.RemoveAll(inbox(node))
+		err = os.RemoveAll(inbox(here))
 	default:
 		err = fmt.Errorf("%w: this one doesn't know the request %q", ErrProgram, r.Op)
 	}
@@ -148,7 +144,7 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 
 // start replaces the node's job, unless job is nil or the node already has it.
 func start(ctx context.Context, job *Job) error {
-	unlock, err := lock(ctx)
+	unlock, err := starting.Take(ctx, 30*time.Second)
 	if err != nil {
 		return err
 	}
@@ -159,20 +155,20 @@ func start(ctx context.Context, job *Job) error {
 	if job.leads() && planned(job.After) { // planned while the user was being prompted
 		return recover.ErrOther
 	}
-	node, _, err := recover.Here()
+	here, _, err := recover.Here()
 	if err != nil {
 		return err
 	}
-	if err := stop(ctx); err != nil {
+	if err := worker().Stop(ctx); err != nil {
 		return err
 	}
 	if job.Received != "" {
-		job.Snapshot = node.SnapshotPath()
-		if err := os.Rename(filepath.Join(inbox(node), filepath.Base(job.Received)), job.Snapshot); err != nil {
+		job.Snapshot = here.SnapshotPath()
+		if err := os.Rename(filepath.Join(inbox(here), filepath.Base(job.Received)), job.Snapshot); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), save(jobFile, job)); err != nil {
+	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), node.Save(jobFile, job)); err != nil {
 		return err
 	}
 	return launch(ctx)
@@ -194,7 +190,7 @@ func lead(ctx context.Context, job *Job) leadAnswer {
 		if ended := load[result](resultFile); ended != nil {
 			return leadAnswer{Ended: ended.Error != ""}
 		}
-		sleep(ctx, time.Second/10)
+		_ = wait.Sleep(ctx, time.Second/10)
 	}
 	if err != nil {
 		return leadAnswer{failure: failed(err)}
@@ -208,47 +204,9 @@ func planned(after string) bool {
 	return journal != nil && journal.State.Plan != nil && journal.State.Plan.ID != after
 }
 
+// launch starts the worker, unless it runs or has saved its result.
 func launch(ctx context.Context) error {
-	if err := os.WriteFile(launchFile, launchScript, 0o600); err != nil {
-		return err
-	}
-	err := nodeprogram.Detach(ctx, "recovery of etcd", "/bin/sh", launchFile, "detached")
-	for tries := 0; err == nil && !running() && load[result](resultFile) == nil; tries++ {
-		if sleep(ctx, time.Second/20); tries == 200 {
-			err = context.DeadlineExceeded
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("run %s: %w", launchFile, err)
-	}
-	return nil
-}
-
-func running() bool { return len(processes(supervisor))+len(processes(worker)) > 0 }
-
-// stop kills the job's processes. The journal lets the next processes resume.
-func stop(ctx context.Context) error {
-	for ; running() && ctx.Err() == nil; sleep(ctx, time.Second/2) {
-		for _, pid := range append(processes(supervisor), processes(worker)...) {
-			if p, err := os.FindProcess(pid); err == nil {
-				_ = p.Kill() // it may have ended
-			}
-		}
-	}
-	return ctx.Err()
-}
-
-// processes returns the IDs of the processes with the given command line.
-func processes(line string) (pids []int) {
-	entries, _ := os.ReadDir("/proc") // without it, launch fails
-	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil {
-			if has, _ := os.ReadFile(filepath.Join("/proc", entry.Name(), "cmdline")); string(has) == line {
-				pids = append(pids, pid)
-			}
-		}
-	}
-	return pids
+	return worker().Start(ctx, "../"+node.Program, func() bool { return load[result](resultFile) != nil })
 }
 
 // work does the job, and saves its result. It returns an error only if it should be started again.
@@ -273,13 +231,13 @@ func work(ctx context.Context, do Work) error {
 	if err != nil {
 		r.failure = failed(err)
 	}
-	return save(resultFile, r)
+	return node.Save(resultFile, &r)
 }
 
 // follow writes events until the job has ended. It starts the job again if the machine was restarted.
 func follow(ctx context.Context, skip int, out io.Writer) error {
 	job := load[Job](jobFile)
-	for wrote := (time.Time{}); ctx.Err() == nil; sleep(ctx, time.Second/10) {
+	for wrote := (time.Time{}); ctx.Err() == nil; _ = wait.Sleep(ctx, time.Second/10) {
 		due := time.Since(wrote) > heartbeat
 		if due {
 			if err := revive(ctx); err != nil {
@@ -306,47 +264,19 @@ func follow(ctx context.Context, skip int, out io.Writer) error {
 
 // revive starts a job again that has neither a process nor a result.
 func revive(ctx context.Context) error {
-	unlock, err := lock(ctx)
+	unlock, err := starting.Take(ctx, 30*time.Second)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if running() || load[result](resultFile) != nil || load[Job](jobFile) == nil { // a job saves its result before it ends
+	if load[Job](jobFile) == nil {
 		return nil
 	}
 	return launch(ctx)
 }
 
-// lock keeps other processes from starting and stopping jobs. It is an abstract socket, which is released when its
-// process exits.
-func lock(ctx context.Context) (unlock func(), err error) {
-	for range 300 {
-		var socket net.Listener
-		if socket, err = (&net.ListenConfig{}).Listen(ctx, "unix", "@"+jobDir); err == nil {
-			return func() { _ = socket.Close() }, nil
-		}
-		sleep(ctx, time.Second/10)
-	}
-	return nil, err
-}
-
-// load returns what save has written, or nil.
+// load returns a job's file, or nil if it is missing or damaged.
 func load[T any](path string) *T {
-	value := new(T)
-	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, value) != nil {
-		return nil
-	}
+	value, _ := node.Load(path, new(T))
 	return value
-}
-
-func save(path string, value any) error {
-	file, err := durable.Create(path, true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if err := json.NewEncoder(file).Encode(value); err != nil {
-		return err
-	}
-	return file.Commit()
 }

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+)
+
+const (
+	// Home is the folder on each node that has the copies of this program, and its jobs.
+	Home = "/var/lib/kubectl-etcd"
+	// Program is the name of each copy.
+	Program = "kubectl-etcd"
+)
+
+// Load reads what [Save] has written into value, and returns that. It returns nil if there is no such file.
+func Load[T any](path string, value *T) (*T, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, value); err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return value, nil
+}
+
+// Save is [WriteFile] for a value, in JSON.
+func Save[T any](path string, value *T) error {
+	text, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return err
+	}
+	return WriteFile(path, string(text))
+}
+
+// WriteFile replaces a file at once, and durably. The temporary file is hidden, so the kubelet ignores it.
+func WriteFile(path, text string) error {
+	file, err := durable.Create(path, true)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	if _, err := file.Write([]byte(text)); err != nil {
+		return err
+	}
+	return file.Commit()
+}

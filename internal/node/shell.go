@@ -1,0 +1,105 @@
+// Package node has what recover and tune --apply need to work on a control plane node. A caller reaches the node through
+// a [Shell], and leaves a [Job] there, which goes on without it.
+package node
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// Shell runs a script as root on one node. stdin may be nil.
+type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
+
+// Target is a way to access a node.
+type Target struct {
+	Name  string // for messages
+	Host  string // the address that its member must have, if that is known: names repeat in other clusters
+	Shell Shell
+	// Parallel means that the shell never asks the user anything, so it may be opened together with others.
+	Parallel bool
+}
+
+// asRoot runs the script $0, with sudo if the user is not root.
+const asRoot = `if [ "$(id -u)" = 0 ]; then exec sh -c "$0"; else exec sudo -n sh -c "$0"; fi`
+
+// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
+func SSH(destination string) Shell {
+	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		ssh := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=5",
+			"--", destination, command.Join([]string{"sh", "-c", asRoot, script}))
+		var stderr bounded
+		ssh.Stdin, ssh.Stdout, ssh.Stderr = stdin, stdout, &stderr
+		ssh.WaitDelay = 5 * time.Second // a ProxyCommand or a shared connection may keep the pipes open
+		err := ssh.Run()
+		switch said := bytes.TrimSpace(stderr.text); {
+		case ssh.ProcessState != nil && ssh.ProcessState.Success():
+			return nil
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case len(said) > 0:
+			return errors.New(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
+		}
+		return err
+	}
+}
+
+// Ask runs a script, and returns the last line of its output, also if it fails. A login script may have printed others.
+func (s Shell) Ask(ctx context.Context, script string, stdin io.Reader) (answer []byte, err error) {
+	var out bounded
+	err = s(ctx, script, stdin, &out)
+	text := bytes.TrimSpace(out.text)
+	return text[bytes.LastIndexByte(text, '\n')+1:], err
+}
+
+// bounded keeps the last MiB of what a node has written.
+type bounded struct{ text []byte }
+
+func (b *bounded) Write(p []byte) (int, error) {
+	b.text = append(b.text, p...)
+	b.text = b.text[max(0, len(b.text)-1<<20):]
+	return len(p), nil
+}
+
+// Each calls do for all nodes at once, and returns the errors of those that have failed, in the order of the nodes.
+func Each[N any](nodes []N, do func(i int, n N) error) (failed []error) {
+	results := make([]error, len(nodes))
+	var doing sync.WaitGroup
+	for i, n := range nodes {
+		doing.Go(func() { results[i] = do(i, n) })
+	}
+	doing.Wait()
+	return slices.DeleteFunc(results, func(err error) bool { return err == nil })
+}
+
+// Patience is how long a caller tries to reach a node again, from the first failure on.
+type Patience struct {
+	Limit  time.Duration // 0 allows a single try
+	Quiet  time.Duration // how long the user is not told
+	Notice func(string)
+}
+
+// Reconnect calls try once a second, until that has reached the named node, the limit has passed, or ctx ends.
+func (p Patience) Reconnect(ctx context.Context, name string, try func() (reached bool)) {
+	for lost, said := (time.Time{}), false; !try() && ctx.Err() == nil; _ = wait.Sleep(ctx, time.Second) {
+		lost = cmp.Or(lost, time.Now())
+		if time.Since(lost) >= p.Limit {
+			return
+		}
+		if !said && time.Since(lost) >= p.Quiet {
+			p.Notice(fmt.Sprintf("%s: no connection for now; trying until %s", name, lost.Add(p.Limit).Format("15:04 MST")))
+			said = true
+		}
+	}
+}
