@@ -41,6 +41,7 @@ these pods, it estimates the leader's round trips from reads, and names what it 
 
 --apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.
 A member that doesn't come back gets its old manifest. If it is interrupted, run it again.
+It reaches the nodes through temporary privileged pods, or by SSH with --ssh root@{node}.
 
 In -o json durations are seconds; etcd's flags use milliseconds.`
 

@@ -29,6 +29,7 @@ type applyFlags struct {
 	apply, dryRun, force bool
 	set                  []string
 	giveUpAfter          time.Duration
+	ssh                  cli.SSHHosts
 
 	waitGiven bool
 	given     rollout.Flags // set, parsed
@@ -40,6 +41,7 @@ func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --apply: show the changes, but restart nothing")
 	flags.BoolVar(&f.force, "force", false, "with --apply: restart the only member, although Kubernetes' API is down meanwhile")
 	flags.DurationVar(&f.giveUpAfter, "give-up-after", 3*time.Minute, "with --apply: `TIME` after which a member that is not back gets its old manifest")
+	f.ssh.AddFlag(flags)
 }
 
 // NewRolloutCommand builds the command that tune --apply runs on the nodes.
@@ -61,14 +63,14 @@ const shortestWait = 30 * time.Second
 
 func (o *tuneOptions) completeApply() error {
 	switch {
-	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.waitGiven):
-		return cli.RunThis(cli.Usagef("--set, --dry-run, --force and --give-up-after work only with --apply"), rerun.Add("--apply").Without("--yes"))
+	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.waitGiven || len(o.ssh) > 0):
+		return cli.RunThis(cli.Usagef("--set, --dry-run, --force, --give-up-after and --ssh work only with --apply"), rerun.Add("--apply").Without("--yes"))
 	case !o.apply:
 		return nil
 	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":
-		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--dry-run", "--force", "--give-up-after")
+		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--dry-run", "--force", "--give-up-after", "--ssh")
 	case len(o.Endpoints) > 0 || o.OnNode:
-		return cli.AgainWithout(cli.Usagef("--apply reaches the nodes through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--all-members", "--on-node", "--node-root", "--yes")
+		return cli.AgainWithout(cli.Usagef("--apply finds the nodes through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--all-members", "--on-node", "--node-root", "--yes")
 	case o.giveUpAfter < shortestWait:
 		return cli.RunThis(cli.Usagef("--give-up-after must be at least %s", shortestWait), rerun.Set("--give-up-after", rerun.Duration))
 	}
@@ -143,8 +145,14 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		defer telling.Unlock()
 		o.Noticef("%s", text)
 	})
-	if err != nil {
+	switch {
+	case nodes == nil && len(o.ssh) > 0 && !errors.Is(err, nodeprogram.ErrBuild):
+		return cli.LoginHint(err, targets[0])
+	case err != nil:
 		return err
+	}
+	if err := nodes.BelongTo(main.Pods); err != nil {
+		return cli.WithHint(err, "nothing was changed; name the control plane nodes of the kubeconfig's cluster: %s", rerun.Set("--ssh", rerun.Login))
 	}
 	clusters, err := o.Connect(ctx)
 	if err != nil {
@@ -181,8 +189,11 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	return screen.Flush()
 }
 
-// targets returns a pod for each node of a cluster.
+// targets returns the hosts of --ssh, or else a pod for each node of a cluster.
 func (o *tuneOptions) targets(ctx context.Context, k *connect.Kubernetes, c discover.Cluster, shells *cli.PodShells) ([]node.Target, error) {
+	if len(o.ssh) > 0 {
+		return o.ssh.Targets(c.Pods), nil
+	}
 	for _, pod := range c.Pods {
 		if !pod.NodeReady {
 			return nil, fmt.Errorf("%w: node %s is not ready", rollout.ErrUnhealthy, pod.Node)
@@ -237,7 +248,8 @@ func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *c
 // suggested measures the cluster, and returns what --suggest would set.
 func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	var r tuneReport
-	err := o.advise(ctx, true, func(reports []tuneReport) error { r = reports[0]; return nil })
+	podsAllowed := o.yes || len(o.ssh) == 0
+	err := o.advise(ctx, podsAllowed, func(reports []tuneReport) error { r = reports[0]; return nil })
 	if err != nil {
 		return nil, err
 	}

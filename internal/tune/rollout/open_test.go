@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -56,5 +57,24 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 				t.Errorf("%v for %s: got %v, want %v", c.failure, c.lasts, err, c.want)
 			}
 		})
+	}
+}
+
+// By SSH, a login script may print something, and a name may lead to the node of another cluster.
+func TestOpenBySSH(t *testing.T) {
+	shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
+		if request != nil {
+			_, err = io.WriteString(answer, "Welcome!\n"+`{"Member":"node0","Host":"10.0.0.1"}`+"\n")
+		}
+		return err
+	}
+	r, err := Open(t.Context(), []node.Target{{Name: "root@node0", Shell: shell}}, &nodeprogram.Program{}, func(string) {})
+	if err != nil || r.Nodes[0].Member != "node0" {
+		t.Fatalf("got %+v, %v", r, err)
+	}
+	for peerURL, own := range map[string]bool{"https://10.0.0.1:2380": true, "https://10.9.0.1:2380": false} {
+		if err := r.BelongTo([]discover.Pod{{Node: "node0", PeerURLs: []string{peerURL}}}); (err == nil) != own {
+			t.Errorf("if the kubeconfig's node0 has %s: %v", peerURL, err)
+		}
 	}
 }

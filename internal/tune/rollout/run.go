@@ -21,7 +21,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -57,7 +59,8 @@ type Rollout struct {
 	known  []string      // the IDs of the jobs from before this run, and of its own
 }
 
-// Open copies a program to the targets that don't have it, and waits until none is restarting its member.
+// Open copies a program to the targets that don't have it, and waits until none is restarting its member. The
+// result is nil only if the program could not be copied.
 func Open(ctx context.Context, targets []node.Target, program *nodeprogram.Program, notice func(string)) (r *Rollout, err error) {
 	r = &Rollout{notice: notice, every: time.Second}
 	for _, t := range targets {
@@ -103,6 +106,16 @@ func (r *Rollout) begin(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// BelongTo returns an error if a node doesn't run one of these pods. The names of members repeat in other clusters.
+func (r *Rollout) BelongTo(pods []discover.Pod) error {
+	return r.each(func(n *Node) error {
+		if n.Host == "" || slices.ContainsFunc(pods, func(p discover.Pod) bool { return restore.Target{PeerURLs: p.PeerURLs}.Host() == n.Host }) {
+			return nil
+		}
+		return fmt.Errorf("this is a node of another cluster: no member has its address %s", n.Host)
+	})
 }
 
 // through returns a func that runs [Serve] on a node.

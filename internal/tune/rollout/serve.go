@@ -48,6 +48,7 @@ type request struct {
 type State struct {
 	recover.Probe
 	Member         string
+	Host           string // where the other members reach it; empty if the node's program doesn't say
 	File, Manifest string // of etcd
 	Running        bool   // etcd's process has the arguments in Manifest
 	Obstacles      []recover.Obstacle
@@ -77,7 +78,7 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	if journal.UnderWay() {
 		return s, errors.New("a recovery is under way")
 	}
-	s = State{Member: here.Member, File: manifestOf(here), Probe: here.Probe(ctx)}
+	s = State{Member: here.Member, Host: here.Host, File: manifestOf(here), Probe: here.Probe(ctx)}
 	// What a recovery can't start with, a restart can't either. The API server is not restarted.
 	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool { return o.Kind == recover.UnknownKeys })
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
