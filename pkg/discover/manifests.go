@@ -12,6 +12,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 )
 
 const (
@@ -120,17 +122,11 @@ func sameFile(a, b string) bool {
 // readManifest reads a static pod, and adds what the kubelet adds: the namespace, the node's name, and the
 // annotation of static pods (kubelet/config/common.go, applyDefaults).
 func (d disk) readManifest(name, node string) (*manifest, error) {
-	data, err := d.read(name)
+	pod, err := staticpod.Read(d.at(name))
 	if err != nil {
-		return nil, fmt.Errorf("static pod manifest: %w", err)
+		return nil, err
 	}
-	m := &manifest{path: d.at(name)}
-	if err := yaml.Unmarshal(data, &m.pod); err != nil {
-		return nil, fmt.Errorf("%s is not a pod: %w", m.path, err)
-	}
-	if m.pod.Kind != "Pod" || len(m.pod.Spec.Containers) == 0 {
-		return nil, fmt.Errorf("%s is not a pod: its kind is %q, with %d containers", m.path, m.pod.Kind, len(m.pod.Spec.Containers))
-	}
+	m := &manifest{path: d.at(name), pod: *pod}
 	m.pod.Namespace = cmp.Or(m.pod.Namespace, corev1.NamespaceDefault)
 	m.pod.Name += "-" + node
 	m.pod.Spec.NodeName = node

@@ -96,7 +96,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		if err == nil {
 			return
 		}
-		failed := r.release(allPods...)
+		failed := r.host().Release(allParts...)
 		if failed == nil {
 			failed = r.journal.write()
 		}

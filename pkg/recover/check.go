@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -150,12 +151,9 @@ func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, er
 // encryption returns the path of the encryption config of this node's API server, and its keys. The path is empty if
 // there is no config.
 func (n *Node) encryption() (file string, keys registry.Keys, err error) {
-	pod, err := n.pod(apiServerPod)
-	if err != nil {
+	file, err = n.host().File(node.APIServer, "encryption-provider-config")
+	if file == "" {
 		return "", nil, err
-	}
-	if file = discover.EncryptionConfig(pod); file == "" {
-		return "", nil, nil
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {

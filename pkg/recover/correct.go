@@ -51,8 +51,8 @@ func (r *run) correct(ctx context.Context) (err error) {
 		corrected = corrected || s.Phase >= Serving
 	}
 	r.mu.Unlock()
-	for _, name := range controllerPods {
-		if err := c.change(ctx, clientv3.OpDelete(c.prefix.of(leaderKeys)+name)); err != nil {
+	for _, name := range controllerParts {
+		if err := c.change(ctx, clientv3.OpDelete(c.prefix.of(leaderKeys)+string(name))); err != nil {
 			return err
 		}
 	}

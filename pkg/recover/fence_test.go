@@ -104,7 +104,8 @@ func TestEncryptsPods(t *testing.T) {
 	for resource, want := range map[string]bool{"secrets": false, "*.apps": false, "pods": true, "*.": true, "*.*": true} {
 		n := &Node{Kubernetes: t.TempDir()}
 		put(t, n.Kubernetes, map[string]string{
-			"manifests/kube-apiserver.yaml": fmt.Sprintf(`spec:
+			"manifests/kube-apiserver.yaml": fmt.Sprintf(`kind: Pod
+spec:
   volumes: [{name: keys, hostPath: {path: %s}}]
   containers:
   - command: [kube-apiserver, --encryption-provider-config=/keys/config]

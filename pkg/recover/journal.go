@@ -1,15 +1,12 @@
 package recover
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 // Journal is what a node remembers of a recovery.
@@ -25,6 +22,12 @@ type Journal struct {
 	// data.
 	Before string `json:"before,omitempty"`
 	Kept   string `json:"kept,omitempty"`
+}
+
+// journalFile is a journal as it is stored.
+type journalFile struct {
+	*Journal
+	Kind node.Kind `json:"hostKind,omitempty"`
 }
 
 // Event is a phase that a node reached.
@@ -51,16 +54,14 @@ func (j *Journal) undoable() (id, dir string) {
 // Kubernetes is the folder that has kubeadm's manifests: /etc/kubernetes.
 func ReadJournal(kubernetes string) (*Journal, error) {
 	j := &Journal{Node: Node{Kubernetes: kubernetes, Kubelet: kubeletHealth}}
-	text, err := os.ReadFile(j.path())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	file, err := node.Load(j.path(), &journalFile{Journal: j})
+	if file == nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(text, j); err != nil {
+	if _, err := file.Kind.Host(kubernetes); err != nil {
 		return nil, fmt.Errorf("read %s: %w", j.path(), err)
 	}
+	j.Node.kind = file.Kind
 	return j, nil
 }
 
@@ -74,8 +75,8 @@ func Here() (*Node, *Journal, error) {
 	if journal != nil && !journal.State.finished() { // the manifests may have been moved away
 		return &journal.Node, journal, nil
 	}
-	node, err := findNode()
-	return node, journal, err
+	n, err := findNode()
+	return n, journal, err
 }
 
 // UnderWay reports whether the node's last recovery has not ended.
@@ -83,20 +84,8 @@ func (j *Journal) UnderWay() bool { return j != nil && j.State.UnderWay() }
 
 // write saves the journal to disk before its contents are reported to anyone.
 func (j *Journal) write() error {
-	text, err := json.MarshalIndent(j, "", "  ")
-	if err != nil {
-		return err
-	}
 	if err := os.MkdirAll(j.Node.home(), 0o700); err != nil {
 		return err
 	}
-	file, err := durable.Create(j.path(), true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if _, err := file.Write(text); err != nil {
-		return err
-	}
-	return file.Commit()
+	return node.Save(j.path(), &journalFile{j, j.Node.kind})
 }

@@ -38,7 +38,7 @@ type kubelets map[string][]string
 // controllers, and a pod that they create might share a volume with a stray.
 func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	if own.Broken != "" && r.anyReached(Done) { // another node has done it
-		return true, r.release(controllerPods...)
+		return true, r.host().Release(controllerParts...)
 	}
 	waited := passed(&r.since.answered)
 	switch done, err = r.unfenceAfterKubelets(ctx, waited); {
@@ -52,7 +52,7 @@ func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	default:
 		return false, err
 	}
-	return true, r.release(controllerPods...)
+	return true, r.host().Release(controllerParts...)
 }
 
 func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (done bool, err error) {

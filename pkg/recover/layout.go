@@ -11,6 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -41,13 +43,14 @@ func nodeOf(local *discover.Local) (*Node, error) {
 		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
 		LogDir: pod.LogDir, Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: kubeletHealth,
 	}
-	if err := n.checkManifests(); err != nil { // first, because c may have been read from a copy
+	pods, err := n.readManifests() // first, because c may have been read from a copy
+	if err != nil {
 		return nil, err
 	}
-	if c.Manifest != n.manifest(etcdPod) {
-		return nil, fmt.Errorf("%w: etcd's manifest is %s, not %s", ErrUnsupported, c.Manifest, n.manifest(etcdPod))
+	if want := n.host().Config(node.Etcd); c.Manifest != want {
+		return nil, fmt.Errorf("%w: etcd's manifest is %s, not %s", ErrUnsupported, c.Manifest, want)
 	}
-	n.Health, n.APIServer = discover.HealthURL(n.manifestOf(etcdPod)), apiServerAddress(n.manifestOf(apiServerPod))
+	n.Health, n.APIServer = discover.HealthURL(pods[node.Etcd]), n.apiServerAddress()
 	for _, needed := range []struct{ flag, value string }{
 		{"--name", n.Member}, {"--data-dir", n.DataDir}, {"--initial-advertise-peer-urls", n.Host}, {"--listen-metrics-urls", n.Health},
 	} {
@@ -64,35 +67,37 @@ func nodeOf(local *discover.Local) (*Node, error) {
 	return n, n.checkLog()
 }
 
-// checkManifests returns an error unless each pod has exactly one manifest. The kubelet would run a copy, such as
+// readManifests returns the pod of each part, if each has exactly one manifest. The kubelet would run a copy, such as
 // etcd.yaml.bak, as soon as the original is moved away.
-func (n *Node) checkManifests() error {
-	dir := filepath.Dir(n.manifest(etcdPod))
+func (n *Node) readManifests() (map[node.Part]*corev1.Pod, error) {
+	pods, dir := map[node.Part]*corev1.Pod{}, filepath.Dir(n.host().Config(node.Etcd))
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, name := range allPods {
-		own, err := readManifest(n.manifest(name))
+	for _, part := range allParts {
+		manifest := n.host().Config(part)
+		own, err := staticpod.Read(manifest)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrUnsupported, err)
+			return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
 		}
 		for _, file := range files {
 			path := filepath.Join(dir, file.Name())
-			if path == n.manifest(name) || strings.HasPrefix(file.Name(), ".") { // the kubelet ignores hidden files
+			if path == manifest || strings.HasPrefix(file.Name(), ".") { // the kubelet ignores hidden files
 				continue
 			}
-			if other, err := readManifest(path); err == nil && other.Name == own.Name && other.Namespace == own.Namespace {
-				return fmt.Errorf("%w: %s is a second manifest of %s; move it out of that folder", ErrRefused, path, name)
+			if other, err := staticpod.Read(path); err == nil && other.Name == own.Name && other.Namespace == own.Namespace {
+				return nil, fmt.Errorf("%w: %s is a second manifest of %s; move it out of that folder", ErrRefused, path, part)
 			}
 		}
+		pods[part] = own
 	}
-	return nil
+	return pods, nil
 }
 
-// apiServerAddress returns where an API server is reached on its own node.
-func apiServerAddress(pod *corev1.Pod) string {
-	flag := func(name string) string { return discover.StaticSetting(pod, name).Value }
+// apiServerAddress returns where the API server is reached on its own node.
+func (n *Node) apiServerAddress() string {
+	flag := func(name string) string { return n.host().Setting(node.APIServer, name) }
 	host := flag("bind-address")
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
 		host = cmp.Or(flag("advertise-address"), "127.0.0.1")
@@ -100,24 +105,18 @@ func apiServerAddress(pod *corev1.Pod) string {
 	return net.JoinHostPort(host, cmp.Or(flag("secure-port"), "6443"))
 }
 
-// manifestOf returns a pod without containers if its manifest can't be read. checkManifests has refused such a node.
-func (n *Node) manifestOf(name string) *corev1.Pod {
-	pod, err := n.pod(name)
-	if err != nil {
-		return &corev1.Pod{}
-	}
-	return pod
+// file returns the path on this node that a part's flag names, or "". findNode has refused settings that can't be read.
+func (n *Node) file(part node.Part, flag string) string {
+	file, _ := n.host().File(part, flag)
+	return file
 }
-
-// file returns the path on this node that a flag of a pod names, or "".
-func (n *Node) file(pod, flag string) string { return discover.StaticFile(n.manifestOf(pod), flag) }
 
 // etcdAuthority returns the file with the certificate of etcd's CA.
 func (n *Node) etcdAuthority() string {
-	return cmp.Or(n.file(etcdPod, "trusted-ca-file"), filepath.Join(n.Kubernetes, "pki", "etcd", "ca.crt"))
+	return cmp.Or(n.file(node.Etcd, "trusted-ca-file"), filepath.Join(n.Kubernetes, "pki", "etcd", "ca.crt"))
 }
 
 // authority returns the file with the certificate of Kubernetes' CA.
 func (n *Node) authority() string {
-	return cmp.Or(n.file(controllerPods[0], "root-ca-file"), n.file(apiServerPod, "client-ca-file"), filepath.Join(n.Kubernetes, "pki", "ca.crt"))
+	return cmp.Or(n.file(node.ControllerManager, "root-ca-file"), n.file(node.APIServer, "client-ca-file"), filepath.Join(n.Kubernetes, "pki", "ca.crt"))
 }

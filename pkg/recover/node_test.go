@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -88,45 +89,50 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestHold takes manifests away and gives them back. It never writes over one.
-func TestHold(t *testing.T) {
-	n := &Node{Kubernetes: t.TempDir()}
-	before := map[string]string{"manifests/etcd.yaml": "kind: Pod", "manifests/other.yaml": "other", "recover/journal.json": "{}"}
-	put(t, n.Kubernetes, before)
-	for range 2 {
-		if stopped, err := n.hold(etcdPod); !stopped || err != nil {
-			t.Errorf("hold = %t, %v", stopped, err)
-		}
+// The parts by the names of their programs.
+const (
+	etcdPod      = "etcd"
+	apiServerPod = "kube-apiserver"
+)
+
+var (
+	controllerPods = []string{"kube-controller-manager", "kube-scheduler"}
+	allPods        = append([]string{etcdPod, apiServerPod}, controllerPods...)
+)
+
+func (n *Node) manifest(pod string) string { return n.host().Config(node.Part(pod)) }
+
+// A journal without a kind of host is of static pods. One with an unknown kind must not be continued as if it were.
+func TestKindInTheJournal(t *testing.T) {
+	j := &Journal{Node: Node{Kubernetes: t.TempDir()}}
+	if err := j.write(); err != nil {
+		t.Fatal(err)
 	}
-	held := map[string]string{"recover/etcd.yaml": "kind: Pod", "manifests/other.yaml": "other", "recover/journal.json": "{}"}
-	if diff := cmp.Diff(held, files(t, n.Kubernetes)); diff != "" {
-		t.Errorf("held (-want +got):\n%s", diff)
+	if got, err := ReadJournal(j.Node.Kubernetes); err != nil || got.Node.host() != (node.StaticPods{Kubernetes: j.Node.Kubernetes}) {
+		t.Errorf("got %+v, %v", got, err)
 	}
-	for range 2 {
-		if err := n.release(etcdPod); err != nil {
-			t.Error(err)
-		}
+	j.Node.kind = "future"
+	if err := j.write(); err != nil {
+		t.Fatal(err)
 	}
-	if diff := cmp.Diff(before, files(t, n.Kubernetes)); diff != "" {
-		t.Errorf("released (-want +got):\n%s", diff)
-	}
-	put(t, n.Kubernetes, map[string]string{"recover/etcd.yaml": "another"})
-	if _, err := n.hold(etcdPod); err == nil {
-		t.Error("it has two manifests, and chose one")
+	if _, err := ReadJournal(j.Node.Kubernetes); err == nil || !strings.Contains(err.Error(), `"future"`) {
+		t.Errorf("with an unknown kind: %v", err)
 	}
 }
 
 func TestSecondManifest(t *testing.T) {
 	n := &Node{Kubernetes: t.TempDir()}
-	pod := func(name string) string { return "metadata: {name: " + name + "}" }
+	pod := func(name string) string {
+		return "{kind: Pod, spec: {containers: [{}]}, metadata: {name: " + name + "}}"
+	}
 	for _, name := range append([]string{"etcd-events", "kube-vip"}, allPods...) {
 		put(t, n.Kubernetes, map[string]string{"manifests/" + name + ".yaml": pod(name), "manifests/." + name + ".swp": pod(name)})
 	}
-	if err := n.checkManifests(); err != nil {
+	if _, err := n.readManifests(); err != nil {
 		t.Fatal(err)
 	}
 	put(t, n.Kubernetes, map[string]string{"manifests/etcd.yaml.bak": pod("etcd")})
-	if err := n.checkManifests(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "etcd.yaml.bak") {
+	if _, err := n.readManifests(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "etcd.yaml.bak") {
 		t.Errorf("with a copy: %v", err)
 	}
 }

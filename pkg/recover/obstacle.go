@@ -16,8 +16,8 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
 // ObstacleKind is a kind of [Obstacle].
@@ -91,9 +91,9 @@ func (n *Node) Obstacles() []Obstacle {
 	if _, err := n.trust(); err != nil {
 		found = append(found, n.obstacle(BadCertificate, err.Error(), "give etcd a --peer-cert-file, a --peer-key-file and a --peer-trusted-ca-file"))
 	}
-	if forced, _ := strconv.ParseBool(discover.StaticSetting(n.manifestOf(etcdPod), "force-new-cluster").Value); forced {
+	if forced, _ := strconv.ParseBool(n.host().Setting(node.Etcd, "force-new-cluster")); forced {
 		found = append(found, n.obstacle(ForcedCluster, "etcd still has --force-new-cluster, so it removes the other members at every start",
-			"delete that setting from "+n.manifest(etcdPod)))
+			"delete that setting from "+n.host().Config(node.Etcd)))
 	}
 	if _, _, err := n.encryption(); err != nil {
 		found = append(found, n.obstacle(UnknownKeys, "can't read the API server's encryption keys: "+err.Error(), "check the file that kube-apiserver has as --encryption-provider-config"))
@@ -118,27 +118,33 @@ func kubeletIsDown(root string) bool {
 }
 
 // neededCertificates are the flags for the certificates without which etcd or the API server doesn't work.
-var neededCertificates = []struct{ pod, certificate, key string }{
-	{etcdPod, "trusted-ca-file", ""}, {etcdPod, "peer-trusted-ca-file", ""},
-	{etcdPod, "cert-file", "key-file"}, {etcdPod, "peer-cert-file", "peer-key-file"},
-	{apiServerPod, "etcd-cafile", ""}, {apiServerPod, "client-ca-file", ""},
-	{apiServerPod, "etcd-certfile", "etcd-keyfile"}, {apiServerPod, "tls-cert-file", "tls-private-key-file"},
+var neededCertificates = []struct {
+	part             node.Part
+	certificate, key string
+}{
+	{node.Etcd, "trusted-ca-file", ""}, {node.Etcd, "peer-trusted-ca-file", ""},
+	{node.Etcd, "cert-file", "key-file"}, {node.Etcd, "peer-cert-file", "peer-key-file"},
+	{node.APIServer, "etcd-cafile", ""}, {node.APIServer, "client-ca-file", ""},
+	{node.APIServer, "etcd-certfile", "etcd-keyfile"}, {node.APIServer, "tls-cert-file", "tls-private-key-file"},
 }
 
 // neededFiles are the flags for further certificates and keys that a pod reads at its start. It keeps running when one is
 // deleted, but would then start with neither the new data nor the old.
-var neededFiles = []struct{ pod, flag string }{
-	{apiServerPod, "service-account-key-file"}, {apiServerPod, "service-account-signing-key-file"},
-	{apiServerPod, "kubelet-client-certificate"}, {apiServerPod, "kubelet-client-key"},
-	{apiServerPod, "proxy-client-cert-file"}, {apiServerPod, "proxy-client-key-file"},
-	{apiServerPod, "requestheader-client-ca-file"}, {controllerPods[0], "root-ca-file"},
+var neededFiles = []struct {
+	part node.Part
+	flag string
+}{
+	{node.APIServer, "service-account-key-file"}, {node.APIServer, "service-account-signing-key-file"},
+	{node.APIServer, "kubelet-client-certificate"}, {node.APIServer, "kubelet-client-key"},
+	{node.APIServer, "proxy-client-cert-file"}, {node.APIServer, "proxy-client-key-file"},
+	{node.APIServer, "requestheader-client-ca-file"}, {node.ControllerManager, "root-ca-file"},
 }
 
 func (n *Node) missingFiles() (found []Obstacle) {
 	for _, needed := range neededFiles {
-		file := n.file(needed.pod, needed.flag)
+		file := n.file(needed.part, needed.flag)
 		if _, err := os.Stat(file); file != "" && errors.Is(err, fs.ErrNotExist) {
-			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("%s can't start, because %s is missing", needed.pod, file), "put that file back"))
+			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("%s can't start, because %s is missing", needed.part, file), "put that file back"))
 		}
 	}
 	return found
@@ -147,11 +153,11 @@ func (n *Node) missingFiles() (found []Obstacle) {
 func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 	var expired []string
 	for _, flag := range neededCertificates {
-		file := n.file(flag.pod, flag.certificate)
+		file := n.file(flag.part, flag.certificate)
 		if file == "" {
 			continue
 		}
-		switch c, err := readCertificate(file, n.file(flag.pod, flag.key)); {
+		switch c, err := readCertificate(file, n.file(flag.part, flag.key)); {
 		case errors.Is(err, fs.ErrPermission): // only root can recover, and it may read everything
 		case err != nil:
 			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("can't use the certificate %s: %v", file, err), "put that certificate and its key back"))
@@ -164,8 +170,8 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 			expired = append(expired, fmt.Sprintf("%s (%s)", file, c.NotAfter.Format(time.DateOnly)))
 		}
 	}
-	for _, pod := range controllerPods {
-		file := n.file(pod, "kubeconfig")
+	for _, part := range controllerParts {
+		file := n.file(part, "kubeconfig")
 		if end := clientExpiry(file); !end.IsZero() && now.After(end) {
 			expired = append(expired, fmt.Sprintf("%s (%s)", file, end.Format(time.DateOnly)))
 		}

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 const usualPrefix = "/registry/"
@@ -20,11 +20,7 @@ func (p keyPrefix) of(usual string) string {
 	return string(p) + strings.TrimPrefix(usual, usualPrefix)
 }
 
-// prefix returns the prefix of this node's API server. findNode has refused a manifest that can't be read.
+// prefix returns the prefix of this node's API server. findNode has refused settings that can't be read.
 func (n *Node) prefix() keyPrefix {
-	pod, err := n.pod(apiServerPod)
-	if err != nil {
-		return ""
-	}
-	return keyPrefix(input.KeyPrefix(discover.EtcdPrefix(pod)))
+	return keyPrefix(input.KeyPrefix(n.host().Setting(node.APIServer, "etcd-prefix")))
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 // healthy reports whether etcd has a leader and answers a read that needs a quorum.
@@ -43,7 +45,7 @@ func (n *Node) health(ctx context.Context, query string) ([]byte, error) {
 func (n *Node) page(ctx context.Context, url string) ([]byte, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // without a proxy: the address may be the node's own
 	if strings.HasPrefix(n.Health, "https:") {
-		config, err := loadTLS(n.etcdAuthority(), n.file(apiServerPod, "etcd-certfile"), n.file(apiServerPod, "etcd-keyfile"))
+		config, err := loadTLS(n.etcdAuthority(), n.file(node.APIServer, "etcd-certfile"), n.file(node.APIServer, "etcd-keyfile"))
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +63,7 @@ func (n *Node) answers(ctx context.Context) error {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
-	if own, err := os.ReadFile(n.file(apiServerPod, "tls-cert-file")); err == nil { // it may be from another CA
+	if own, err := os.ReadFile(n.file(node.APIServer, "tls-cert-file")); err == nil { // it may be from another CA
 		roots.AppendCertsFromPEM(own)
 	}
 	client := &http.Client{Transport: &http.Transport{

@@ -230,7 +230,7 @@ func (r *run) loop(ctx context.Context) error {
 		switch alone := own.Plan == nil || own.Plan.ID == r.idle && (r.Unattended || r.undoing != "" || len(own.Plan.Members) == 1); {
 		case again && own.Phase == Returned && r.giveUpAgain(ctx):
 		case alone && r.Back:
-			return r.release(allPods...)
+			return r.host().Release(allParts...)
 		case alone && own.CantUndo && r.noneCanUndo(ctx, own):
 			return ErrNoOldData
 		case alone && r.Unattended && r.late(passed(&r.since.began)):

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
@@ -662,7 +663,7 @@ func TestLacksKey(t *testing.T) {
 	for i, n := range p.nodes {
 		// The files of node1 and node2 have the older kind, which API servers still accept.
 		put(t, n.Kubernetes, map[string]string{"keys.yaml": strings.Replace(registrytest.EncryptionConfig, "EncryptionConfiguration", "EncryptionConfig", i)})
-		pod, err := readManifest(n.manifest(apiServerPod))
+		pod, err := staticpod.Read(n.manifest(apiServerPod))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -26,7 +27,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 	case exceeds(waited, r.limits.etcd) && r.inUse():
 		own.Broken = fmt.Sprintf("etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
 		own.Phase = Answering
-		return true, r.release(apiServerPod)
+		return true, r.host().Release(node.APIServer)
 	case waited > r.limits.start:
 		return false, errors.New("etcd does not work yet: after crashes, the kubelet pauses for up to 5 minutes; check it, the container runtime, and etcd's log in /var/log/pods")
 	}
@@ -37,7 +38,7 @@ func (r *run) noEtcd(own *State) (done bool, err error) {
 // impossible, the recovery ends without one, so that another one can follow.
 func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err error) {
 	r.say(sayAPI)
-	if err := r.release(etcdPod, apiServerPod); err != nil { // etcd is held if this node was about to vote Back
+	if err := r.host().Release(node.Etcd, node.APIServer); err != nil { // etcd is held if this node was about to vote Back
 		return false, err
 	}
 	why := r.answers(ctx)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -85,9 +86,9 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 			return false, err
 		}
 		s.Phase = Started
-		return true, r.release(etcdPod)
+		return true, r.host().Release(node.Etcd)
 	case Serve:
-		if err := r.release(etcdPod); err != nil {
+		if err := r.host().Release(node.Etcd); err != nil {
 			return false, err
 		}
 		if !r.healthy(ctx) {
@@ -112,7 +113,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 	case VoteBack:
 		if s.Phase >= Stopped {
 			r.say("giving up: this node goes back to the old data when most others do")
-			if done, err = r.halt(ctx, &r.since.etcdHeld, etcdPod); !done {
+			if done, err = r.halt(ctx, &r.since.etcdHeld, node.Etcd); !done {
 				return false, err
 			}
 		}
@@ -138,7 +139,7 @@ func (r *run) goBack(ctx context.Context, s *State) (done bool, err error) {
 		}
 	}
 	s.Phase, s.Vote = Returned, Back
-	return true, r.release(allPods...)
+	return true, r.host().Release(allParts...)
 }
 
 // refusal is why a node can't take part, found before anything was stopped.
@@ -187,7 +188,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,
-		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(), Consume: discard != nil,
+		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.host().EtcdVersion(), Consume: discard != nil,
 	})
 	if err != nil {
 		return "", err

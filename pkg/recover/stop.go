@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 // drainTime is how long an API server may go on after it has closed its port, to finish the requests that it has.
@@ -24,16 +24,16 @@ var errNoKubelet = errors.New("the control plane does not stop: check the kubele
 
 // stop stops API server, controller manager and scheduler, and then etcd, which they write to until they end.
 func (r *run) stop(ctx context.Context) (done bool, err error) {
-	if done, err = r.halt(ctx, &r.since.clientsHeld, clientPods...); !done {
+	if done, err = r.halt(ctx, &r.since.clientsHeld, clientParts...); !done {
 		return false, cmp.Or(err, r.killDrained(ctx))
 	}
-	return r.halt(ctx, &r.since.etcdHeld, etcdPod)
+	return r.halt(ctx, &r.since.etcdHeld, node.Etcd)
 }
 
-// halt holds pods, and kills them if the kubelet doesn't: one that has not reached an API server since it started stops no
+// halt holds parts, and kills them if the kubelet doesn't: one that has not reached an API server since it started stops no
 // pod. If the kubelet is dead, they are left alone, because nothing would start them again.
-func (r *run) halt(ctx context.Context, held *time.Time, pods ...string) (done bool, err error) {
-	if done, err = r.hold(pods...); done || err != nil {
+func (r *run) halt(ctx context.Context, held *time.Time, parts ...node.Part) (done bool, err error) {
+	if done, err = r.host().Hold(parts...); done || err != nil {
 		*held = time.Time{}
 		return done, err
 	}
@@ -43,18 +43,17 @@ func (r *run) halt(ctx context.Context, held *time.Time, pods ...string) (done b
 	if _, err := get(ctx, http.DefaultClient, r.Kubelet); err != nil {
 		return false, fmt.Errorf("%w: %w", errNoKubelet, err)
 	}
-	r.say("the kubelet has not stopped %s; killing what still runs", strings.Join(pods, ", "))
-	return false, r.kill(pods...)
+	r.say("the kubelet has not stopped %s; killing what still runs", strings.Trim(fmt.Sprint(parts), "[]"))
+	return false, r.host().Kill(parts...)
 }
 
 // killLate kills pods that have started although they are held. A kubelet may still start a pod just after its manifest is
 // gone, most likely after a restart of the node.
 func (n *Node) killLate(phase Phase) error {
-	pods := allPods
 	if phase > Stopped { // etcd has the new data
-		pods = clientPods
+		return n.host().Kill(clientParts...)
 	}
-	return n.kill(slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return !exists(n.held(pod)) })...)
+	return n.host().Kill(allParts...)
 }
 
 // killDrained kills an API server that no longer accepts requests. It would wait for its watches, which never end, until
@@ -72,16 +71,5 @@ func (r *run) killDrained(ctx context.Context) error {
 	if passed(&r.since.closed) < drainTime {
 		return nil
 	}
-	return r.kill(apiServerPod)
-}
-
-// kill kills the processes of held pods.
-func (n *Node) kill(pods ...string) error {
-	pids, err := n.processes(pods...)
-	for _, pid := range pids {
-		if p, err := os.FindProcess(pid); err == nil {
-			_ = p.Kill() // it may have ended
-		}
-	}
-	return err
+	return r.host().Kill(node.APIServer)
 }

@@ -1,21 +1,16 @@
 package recover
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // withoutKubelet returns a node on which one pod runs, and never ends by itself.
@@ -123,7 +118,7 @@ func TestStartedLate(t *testing.T) {
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it is not held: %v", err)
 	}
-	if _, err := r.hold(allPods...); err != nil {
+	if _, err := r.host().Hold(allParts...); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
@@ -131,35 +126,5 @@ func TestStartedLate(t *testing.T) {
 	}
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || !etcd.endsWithin(time.Minute) {
 		t.Fatalf("it was not killed: %v", err)
-	}
-}
-
-// A pod whose manifest has a variable has not stopped while its process runs, and a sidecar's twin is not its own.
-func TestProcessesOfAPatchedPod(t *testing.T) {
-	t.Parallel()
-	needs.Linux(t, "/proc")
-	n, pod := &Node{Kubernetes: t.TempDir()}, controllerPods[0]
-	running, err := launch(pod, "--dir="+n.Kubernetes, "--node=node0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer running.kill()
-	twin, err := json.Marshal(os.Args)
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, n.home(), map[string]string{
-		pod + ".yaml": fmt.Sprintf(`spec: {containers: [{command: %s}, {command: [%s, "--dir=%s", "--node=$(NODE)"]}]}`, twin, pod, n.Kubernetes),
-		"etcd.yaml":   `spec: {containers: [{image: "alpine:3.7.3"}, {image: "etcd:3.5.21-0", command: [etcd]}]}`,
-	})
-	var pids []int
-	for began := time.Now(); err == nil && pids == nil && time.Since(began) < time.Minute; time.Sleep(10 * time.Millisecond) {
-		pids, err = n.processes(pod) // /proc shows its command line a moment after the start
-	}
-	if err != nil || !slices.Equal(pids, []int{running.cmd.Process.Pid}) {
-		t.Errorf("got %v, want %d: %v", pids, running.cmd.Process.Pid, err)
-	}
-	if got := n.etcdVersion(); got != "3.5" {
-		t.Errorf("the data is prepared for etcd %q", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
@@ -30,7 +31,7 @@ type trust struct {
 
 func (n *Node) trust() (trust, error) {
 	shared, noKey := sharedConfig(filepath.Join(filepath.Dir(n.etcdAuthority()), "ca.key"))
-	member, noCertificate := memberConfig(n.file(etcdPod, "peer-trusted-ca-file"), n.file(etcdPod, "peer-cert-file"), n.file(etcdPod, "peer-key-file"))
+	member, noCertificate := memberConfig(n.file(node.Etcd, "peer-trusted-ca-file"), n.file(node.Etcd, "peer-cert-file"), n.file(node.Etcd, "peer-key-file"))
 	if noKey != nil && noCertificate != nil {
 		return trust{}, fmt.Errorf("this node can't prove itself to the others: read the key of etcd's CA: %w; read etcd's peer certificate: %w", noKey, noCertificate)
 	}

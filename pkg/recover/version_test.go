@@ -29,7 +29,7 @@ func TestOlderEtcd(t *testing.T) {
 		r := &run{Node: &Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}, journal: &Journal{}}
 		data, _ := os.ReadFile(file.Path)
 		put(t, r.DataDir, map[string]string{"recover/snapshot.db": string(data)})
-		put(t, r.Kubernetes, map[string]string{"manifests/etcd.yaml": "spec: {containers: [{image: '" + image + "'}]}", "manifests/kube-apiserver.yaml": manifest(t, apiServerPod)})
+		put(t, r.Kubernetes, map[string]string{"manifests/etcd.yaml": "kind: Pod\nspec: {containers: [{image: '" + image + "'}]}", "manifests/kube-apiserver.yaml": manifest(t, apiServerPod)})
 		members := []restore.Target{{Name: "node0", PeerURLs: []string{"https://10.0.0.1:2380"}}}
 		if _, err := r.prepare(t.Context(), &Plan{ID: "id", SHA256: file.SHA256, Members: members}); err != nil {
 			t.Fatal(err)

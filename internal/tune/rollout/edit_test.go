@@ -1,12 +1,9 @@
 package rollout
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -112,22 +109,5 @@ func TestExtraArgs(t *testing.T) {
 		if got, _, err := withExtraArgs(config, Flags{"a": "2"}); err == nil {
 			t.Errorf("%q became %q", config, got)
 		}
-	}
-}
-
-func TestLastWords(t *testing.T) {
-	logs := t.TempDir()
-	dir := filepath.Join(logs, "kube-system_etcd-node0_uid", "etcd")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	const log = `2026-01-01T00:00:00Z stderr F {"level":"warn","msg":"failed to verify flags","error":"the reason"}
-2026-01-01T00:00:00Z stderr F {"level":"info","msg":"closing"}
-`
-	if err := os.WriteFile(filepath.Join(dir, "0.log"), []byte(log), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got, none := lastWords(logs, time.Now().Add(-time.Hour)), lastWords(logs, time.Now().Add(time.Hour)); got != "the reason" || none != "" {
-		t.Errorf("got %q, and from before the restart %q", got, none)
 	}
 }

@@ -3,14 +3,9 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
@@ -38,12 +33,10 @@ func (j *Job) running() bool { return j != nil && j.Ended.IsZero() }
 
 // machine is what a job needs of its node.
 type machine struct {
-	file      string // etcd's manifest
-	every     time.Duration
-	probe     func(context.Context) recover.Probe
-	process   func(manifest string) (pid int)
-	lastWords func(since time.Time) string
-	save      func(*Job) error
+	node.Host
+	every time.Duration
+	probe func(context.Context) recover.Probe
+	save  func(*Job) error
 }
 
 // steadyLooks is how often in a row the same process must be found working.
@@ -61,7 +54,7 @@ func (j *Job) do(ctx context.Context, m machine) error {
 		}
 		if err != nil {
 			j.Failure = err.Error()
-			if words := m.lastWords(began); words != "" {
+			if words := m.LastWords(began); words != "" {
 				j.Failure += "\nits log says: " + words
 			}
 			_ = m.save(j) // the old manifest matters more; Begun keeps a later process from writing the new one
@@ -84,7 +77,7 @@ func (j *Job) do(ctx context.Context, m machine) error {
 // write puts the new manifest in place, but only once, and only while the caller's look at the other members is recent.
 func (j *Job) write(m machine) error {
 	if j.Begun {
-		if text, err := os.ReadFile(m.file); err != nil || string(text) != j.After {
+		if text, err := os.ReadFile(m.Config(node.Etcd)); err != nil || string(text) != j.After {
 			return cmp.Or(err, errors.New("its restart was interrupted"))
 		}
 		return nil
@@ -101,15 +94,16 @@ func (j *Job) write(m machine) error {
 
 // replace writes a manifest, unless something else has changed the file.
 func (m machine) replace(from, to string) error {
-	switch text, err := os.ReadFile(m.file); {
+	file := m.Config(node.Etcd)
+	switch text, err := os.ReadFile(file); {
 	case err != nil:
 		return err
 	case string(text) == to:
 		return nil
 	case string(text) != from:
-		return errors.New("something else has changed " + m.file)
+		return errors.New("something else has changed " + file)
 	}
-	return node.WriteFile(m.file, to)
+	return node.WriteFile(file, to)
 }
 
 // await waits until the member runs with a manifest and has caught up, and its API server is ready if it was before.
@@ -119,7 +113,7 @@ func (j *Job) await(ctx context.Context, m machine, manifest string) error {
 		why          string
 	)
 	for began := time.Now(); steady > 0 || time.Since(began) < j.GiveUpAfter; {
-		pid := m.process(manifest)
+		pid := m.EtcdProcess(manifest)
 		switch works := m.probe(ctx); {
 		case pid == 0:
 			steady, why = 0, "etcd did not start with the new settings"
@@ -140,45 +134,4 @@ func (j *Job) await(ctx context.Context, m machine, manifest string) error {
 		}
 	}
 	return fmt.Errorf("%s within %s", why, j.GiveUpAfter)
-}
-
-// process returns the ID of the process that has the arguments in a manifest, or 0.
-func process(manifest string) int {
-	pod, err := parsePod(manifest)
-	if err != nil {
-		return 0
-	}
-	want := argv(pod)[1:]
-	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
-	for _, file := range files {
-		line, _ := os.ReadFile(file) // the process may have ended
-		has := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
-		// The kubelet expands $(NAME).
-		if isEtcd(has[0]) && slices.EqualFunc(want, has[1:], func(w, h string) bool { return w == h || strings.Contains(w, "$(") }) {
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-			return pid
-		}
-	}
-	return 0
-}
-
-// lastWords returns the last warning or error in the newest log of etcd's container, if that was written since a time.
-func lastWords(podLogs string, since time.Time) string {
-	files, _ := filepath.Glob(filepath.Join(podLogs, "kube-system_etcd-*", "etcd", "*.log")) // the pattern is valid
-	var newest string
-	for _, file := range files {
-		if info, err := os.Stat(file); err == nil && info.ModTime().After(since) && info.Size() < 1<<20 { // a larger one is of a long run
-			newest, since = file, info.ModTime()
-		}
-	}
-	text, _ := os.ReadFile(newest) // the failure is reported without it
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	for _, line := range slices.Backward(lines) {
-		fields := strings.SplitN(line, " ", 4) // time, stream, tag
-		var entry struct{ Level, Msg, Error string }
-		if json.Unmarshal([]byte(fields[len(fields)-1]), &entry) == nil && entry.Level != "info" {
-			return fmt.Sprintf("%.200s", cmp.Or(entry.Error, entry.Msg))
-		}
-	}
-	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -26,8 +29,8 @@ type Edit struct {
 }
 
 func parsePod(manifest string) (*corev1.Pod, error) {
-	pod := &corev1.Pod{}
-	if err := yaml.Unmarshal([]byte(manifest), pod); err != nil {
+	pod, err := staticpod.Parse(manifest)
+	if err != nil {
 		return nil, err
 	}
 	if container(pod) == nil {
@@ -38,13 +41,11 @@ func parsePod(manifest string) (*corev1.Pod, error) {
 
 // container returns the container whose command is etcd, or nil. A sidecar may come before it.
 func container(pod *corev1.Pod) *corev1.Container {
-	if c := discover.StaticContainer(pod); c != nil && len(c.Command) > 0 && isEtcd(c.Command[0]) {
+	if c := discover.StaticContainer(pod); c != nil && len(c.Command) > 0 && path.Base(c.Command[0]) == string(node.Etcd) {
 		return c
 	}
 	return nil
 }
-
-func isEtcd(program string) bool { return program == "etcd" || strings.HasSuffix(program, "/etcd") }
 
 func argv(pod *corev1.Pod) []string {
 	c := container(pod)

@@ -32,7 +32,7 @@ type plane struct {
 func newPlane(flags ...string) *plane {
 	p := &plane{}
 	for i := range 3 {
-		manifest := "spec:\n  containers:\n  - command:\n    - etcd\n"
+		manifest := "kind: Pod\nspec:\n  containers:\n  - command:\n    - etcd\n"
 		for _, flag := range flags {
 			manifest += "    - " + flag + "\n"
 		}
@@ -221,7 +221,7 @@ func TestRefusals(t *testing.T) {
 		"the default quota":    {CheckLimits(Flags{quotaFlag: "0"}, members), ErrValue},
 		"small requests":       {CheckLimits(Flags{"max-request-bytes": "10"}, members), ErrValue},
 		"a forced cluster":     {Admit([]*Node{{State: State{Obstacles: []recover.Obstacle{{Kind: recover.ForcedCluster}}}}}, members, true), recover.ErrRefused},
-		"a script":             {Admit([]*Node{{State: State{Member: "node0", Manifest: "spec: {containers: [{command: [sh, -c, etcd]}]}"}}}, members[:1], true), ErrManifest},
+		"a script":             {Admit([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}, members[:1], true), ErrManifest},
 		"a long heartbeat":     {plan(Flags{heartbeatFlag: "300"}), ErrValue},
 		"a negative timeout":   {plan(Flags{electionFlag: "-1"}), ErrValue},
 	} {
@@ -229,6 +229,19 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, test.got, test.want)
 		}
 	}
+}
+
+// host runs etcd as the process 3 with the manifest "old", and as pid says with "new".
+type host struct {
+	node.Host
+	file string
+	pid  func() int
+}
+
+func (h host) Config(node.Part) string    { return h.file }
+func (h host) LastWords(time.Time) string { return "" }
+func (h host) EtcdProcess(manifest string) int {
+	return map[string]int{"old": 3, "new": h.pid()}[manifest]
 }
 
 func TestJob(t *testing.T) {
@@ -262,8 +275,7 @@ func TestJob(t *testing.T) {
 			job.Received = job.Received.AddDate(0, 0, -2)
 		}
 		err := errors.Join(node.WriteFile(file, test.file), job.do(t.Context(), machine{
-			file: file, every: time.Millisecond, lastWords: func(time.Time) string { return "" }, save: func(j *Job) error { saved = *j; return nil },
-			process: func(manifest string) int { return map[string]int{"old": 3, "new": test.pid()}[manifest] },
+			Host: host{file: file, pid: test.pid}, every: time.Millisecond, save: func(j *Job) error { saved = *j; return nil },
 			probe: func(context.Context) recover.Probe {
 				return map[string]recover.Probe{"old": works, "new": test.probe}[read()]
 			},

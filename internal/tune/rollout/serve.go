@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -78,7 +77,8 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	if journal.UnderWay() {
 		return s, errors.New("a recovery is under way")
 	}
-	s = State{Member: here.Member, Host: here.Host, File: manifestOf(here), Probe: here.Probe(ctx)}
+	host := hostOf(here)
+	s = State{Member: here.Member, Host: here.Host, File: host.Config(node.Etcd), Probe: here.Probe(ctx)}
 	// What a recovery can't start with, a restart can't either. The API server is not restarted.
 	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool { return o.Kind == recover.UnknownKeys })
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
@@ -96,9 +96,9 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	if err != nil {
 		return s, err
 	}
-	switch s.Manifest, s.Running = string(text), process(string(text)) != 0; {
+	switch s.Manifest, s.Running = string(text), host.EtcdProcess(string(text)) != 0; {
 	case r.Check != nil:
-		s.Rejected = rejected(ctx, s.Manifest, r.Check)
+		s.Rejected = rejected(ctx, host.EtcdProcess(s.Manifest), r.Check)
 	case r.Forget && s.Job != nil && !s.Job.running():
 		s.Job, err = nil, os.Remove(jobFile)
 	case r.Start == nil, s.Job != nil && s.Job.ID == r.Start.ID:
@@ -116,7 +116,12 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	return s, err
 }
 
-func manifestOf(n *recover.Node) string { return filepath.Join(n.Kubernetes, "manifests", "etcd.yaml") }
+// hostOf returns how a node runs etcd. The caller plans changes to a manifest, so only static pods will do.
+func hostOf(n *recover.Node) node.Host { return node.StaticPods{Kubernetes: n.Kubernetes} }
+
+func machineOf(n *recover.Node) machine {
+	return machine{Host: hostOf(n), every: time.Second / 2, probe: n.Probe, save: saveJob}
+}
 
 // worker returns the process that runs [Work].
 func worker() node.Job {
@@ -150,10 +155,7 @@ func Work(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return job.do(ctx, machine{
-		file: manifestOf(here), every: time.Second / 2, probe: here.Probe, process: process, save: saveJob,
-		lastWords: func(since time.Time) string { return lastWords("/var/log/pods", since) },
-	})
+	return job.do(ctx, machineOf(here))
 }
 
 // loadJob returns the last job, or nil if there is none, or it has ended long ago.
@@ -169,8 +171,7 @@ func saveJob(job *Job) error { return node.Save(jobFile, job) }
 
 // rejected returns what the running etcd's program says about flags that it can't parse. With --version, it does
 // nothing else. If the program can't be run, the flags pass: a member that doesn't start gets its old manifest.
-func rejected(ctx context.Context, manifest string, flags Flags) string {
-	pid := process(manifest)
+func rejected(ctx context.Context, pid int, flags Flags) string {
 	if pid == 0 {
 		return ""
 	}

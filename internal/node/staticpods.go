@@ -1,0 +1,177 @@
+package node
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+)
+
+// StaticPods is the [Host] of kubeadm: the kubelet runs each part from a manifest in the folder "manifests" of Kubernetes.
+// Those of held parts are in the folder "recover".
+type StaticPods struct{ Kubernetes string }
+
+// Config returns the path of a part's manifest.
+func (s StaticPods) Config(p Part) string {
+	return filepath.Join(s.Kubernetes, "manifests", string(p)+".yaml")
+}
+
+func (s StaticPods) held(p Part) string {
+	return filepath.Join(s.Kubernetes, "recover", string(p)+".yaml")
+}
+
+// pod reads a manifest, whether or not it is held. After an error, the pod has no containers.
+func (s StaticPods) pod(p Part) (*corev1.Pod, error) {
+	pod, err := staticpod.Read(s.Config(p))
+	if errors.Is(err, fs.ErrNotExist) {
+		pod, err = staticpod.Read(s.held(p))
+	}
+	return cmp.Or(pod, &corev1.Pod{}), err
+}
+
+// mainContainer returns the container of a static pod that is not a sidecar.
+func mainContainer(pod *corev1.Pod) *corev1.Container {
+	return cmp.Or(discover.StaticContainer(pod), &pod.Spec.Containers[0])
+}
+
+// Setting implements [Host].
+func (s StaticPods) Setting(p Part, flag string) string {
+	pod, _ := s.pod(p)
+	return discover.StaticSetting(pod, flag).Value
+}
+
+// File follows the pod's volumes to the node.
+func (s StaticPods) File(p Part, flag string) (string, error) {
+	pod, err := s.pod(p)
+	return discover.StaticFile(pod, flag), err
+}
+
+var etcdTag = regexp.MustCompile(`:v?(3\.[4-7])\.[^/]*$`)
+
+// EtcdVersion reads the tag of etcd's image.
+func (s StaticPods) EtcdVersion() string {
+	pod, err := s.pod(Etcd)
+	if err != nil {
+		return ""
+	}
+	if tag := etcdTag.FindStringSubmatch(mainContainer(pod).Image); tag != nil {
+		return tag[1]
+	}
+	return ""
+}
+
+// Hold takes the manifests away from the kubelet, which then stops the pods.
+func (s StaticPods) Hold(parts ...Part) (stopped bool, err error) {
+	for _, p := range parts {
+		if err := move(s.Config(p), s.held(p)); err != nil {
+			return false, err
+		}
+	}
+	running, err := s.processes(parts)
+	return err == nil && len(running) == 0, err
+}
+
+// Kill implements [Host].
+func (s StaticPods) Kill(parts ...Part) error {
+	running, err := s.processes(slices.DeleteFunc(slices.Clone(parts), func(p Part) bool {
+		_, err := os.Lstat(s.held(p))
+		return err != nil
+	}))
+	kill(running)
+	return err
+}
+
+// Release gives the manifests back to the kubelet.
+func (s StaticPods) Release(parts ...Part) error {
+	for _, p := range parts {
+		if err := move(s.held(p), s.Config(p)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// move renames a file, unless it has already been moved.
+func move(from, to string) error {
+	_, err := os.Lstat(from)
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Lstat(to)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(to); err == nil {
+		return fmt.Errorf("both %s and %s exist: delete the wrong one", from, to)
+	}
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return errors.Join(durable.SyncDir(filepath.Dir(from)), durable.SyncDir(filepath.Dir(to)))
+}
+
+// processes returns the IDs of the processes that these held parts have started. Sidecars don't count: any other
+// process may have a command line such as "sleep infinity" too.
+func (s StaticPods) processes(held []Part) (pids []int, err error) {
+	var containers []*corev1.Container
+	for _, p := range held {
+		pod, err := staticpod.Read(s.held(p))
+		if err != nil {
+			return nil, err
+		}
+		containers = append(containers, mainContainer(pod))
+	}
+	return processes(func(argv []string) bool {
+		return slices.ContainsFunc(containers, func(c *corev1.Container) bool { return discover.Starts(c, argv) })
+	}), nil
+}
+
+// EtcdProcess compares each argument, because two manifests may differ in only one.
+func (StaticPods) EtcdProcess(manifest string) int {
+	pod, err := staticpod.Parse(manifest)
+	if err != nil {
+		return 0
+	}
+	c := mainContainer(pod)
+	want := slices.Concat(c.Command, c.Args)
+	same := func(want, has string) bool { return want == has || strings.Contains(want, "$(") } // the kubelet expands $(NAME)
+	return cmp.Or(processes(func(argv []string) bool {
+		return filepath.Base(argv[0]) == string(Etcd) && len(want) > 0 && slices.EqualFunc(want[1:], argv[1:], same)
+	})...)
+}
+
+// LastWords reads the newest log of etcd's container.
+func (StaticPods) LastWords(since time.Time) string { return lastWords("/var/log/pods", since) }
+
+func lastWords(podLogs string, since time.Time) string {
+	files, _ := filepath.Glob(filepath.Join(podLogs, "kube-system_etcd-*", "etcd", "*.log")) // the pattern is valid
+	var newest string
+	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.ModTime().After(since) && info.Size() < 1<<20 { // a larger one is of a long run
+			newest, since = file, info.ModTime()
+		}
+	}
+	text, _ := os.ReadFile(newest) // the failure is reported without it
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	for _, line := range slices.Backward(lines) {
+		fields := strings.SplitN(line, " ", 4) // time, stream, tag
+		var entry struct{ Level, Msg, Error string }
+		if json.Unmarshal([]byte(fields[len(fields)-1]), &entry) == nil && entry.Level != "info" {
+			return fmt.Sprintf("%.200s", cmp.Or(entry.Error, entry.Msg))
+		}
+	}
+	return ""
+}
