@@ -135,8 +135,16 @@ func (s StaticPods) processes(held []Part) (pids []int, err error) {
 		containers = append(containers, mainContainer(pod))
 	}
 	return processes(func(argv []string) bool {
-		return slices.ContainsFunc(containers, func(c *corev1.Container) bool { return discover.Starts(c, argv) })
+		return slices.ContainsFunc(containers, func(c *corev1.Container) bool { return discover.Starts(c, argv) || sameMember(c, argv) })
 	}), nil
+}
+
+// sameMember reports whether a process is a container's etcd, whatever its other flags. It may still have those of an
+// earlier manifest.
+func sameMember(c *corev1.Container, argv []string) bool {
+	return filepath.Base(argv[0]) == string(Etcd) && slices.ContainsFunc(slices.Concat(c.Command, c.Args), func(arg string) bool {
+		return strings.HasPrefix(arg, "--initial-advertise-peer-urls=") && slices.Contains(argv, arg)
+	})
 }
 
 // EtcdProcess compares each argument, because two manifests may differ in only one.

@@ -22,7 +22,9 @@ func newHost(t *testing.T, p Part, containers string) StaticPods {
 	return s
 }
 
-func manifest(containers string) string { return "{kind: Pod, spec: {containers: [" + containers + "]}}" }
+func manifest(containers string) string {
+	return "{kind: Pod, spec: {containers: [" + containers + "]}}"
+}
 
 // TestMain is also an idle process under the name of a part.
 func TestMain(m *testing.M) {
@@ -91,6 +93,22 @@ func TestProcessesOfAPatchedPod(t *testing.T) {
 	}
 	if got := newHost(t, Etcd, `{image: "alpine:3.7.3"}, {image: "etcd:3.5.21-0", command: [etcd]}`).EtcdVersion(); got != "3.5" {
 		t.Errorf("the data is prepared for etcd %q", got)
+	}
+}
+
+// The kubelet may not have noticed yet that a manifest was changed just before it was held.
+func TestHoldAfterAChange(t *testing.T) {
+	peer := func(port int) string {
+		return fmt.Sprintf("--initial-advertise-peer-urls=unix://%d:%d", os.Getpid(), port)
+	}
+	s := newHost(t, Etcd, fmt.Sprintf(`{command: [etcd, --name=node0, %q]}`, peer(2380)))
+	start(t, "etcd", "--name=node0", peer(2382))
+	if stopped, err := s.Hold(Etcd); !stopped || err != nil {
+		t.Errorf("beside the etcd for Events: hold = %t, %v", stopped, err)
+	}
+	start(t, "etcd", "--name=node0", peer(2380), "--snapshot-count=5000")
+	if stopped, err := s.Hold(Etcd); stopped || err != nil {
+		t.Errorf("with the flags of an earlier manifest: hold = %t, %v", stopped, err)
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 
 // Uncertain are the kinds that may be wrong about an unusual node, so a user can overrule them.
 func Uncertain() []ObstacleKind {
-	return []ObstacleKind{BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort}
+	return []ObstacleKind{BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle}
 }
 
 // Obstacle is something on a node that would make a recovery fail.
@@ -100,6 +100,10 @@ func (n *Node) Obstacles() []Obstacle {
 	}
 	if kubeletIsDown("/") {
 		found = append(found, n.obstacle(NoKubelet, "the kubelet doesn't run, so nothing would stop or start the control plane", "start it: systemctl start kubelet"))
+	}
+	if node.Restarting.Held() {
+		found = append(found, n.obstacle(node.RestartObstacle, "tune --apply is restarting etcd",
+			"wait until that restart has ended; if you can't wait, add --overrule restart, and the recovery ends it"))
 	}
 	return found
 }

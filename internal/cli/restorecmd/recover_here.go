@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -77,6 +78,8 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 		return nil, err
 	}
 	defer release()
+	allowRestarts := rollout.GiveWay(ctx, options.Node, options.Notice)
+	defer allowRestarts()
 	if err := recover.Run(ctx, options); err != nil {
 		return nil, err
 	}

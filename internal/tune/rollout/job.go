@@ -61,9 +61,7 @@ func (j *Job) do(ctx context.Context, m machine) error {
 		}
 	}
 	if j.Failure != "" {
-		if err := m.replace(j.After, j.Before); err != nil {
-			j.Failure += "\nthe old manifest was not put back: " + err.Error()
-		} else if j.RolledBack = true; j.await(ctx, m, j.Before) != nil {
+		if j.rollBack(m); j.RolledBack && j.await(ctx, m, j.Before) != nil {
 			j.Failure += "\nit doesn't work with the old settings either"
 		}
 		if ctx.Err() != nil {
@@ -72,6 +70,14 @@ func (j *Job) do(ctx context.Context, m machine) error {
 	}
 	j.Ended = time.Now()
 	return m.save(j)
+}
+
+// rollBack puts the old manifest back, or adds to the job's failure why it can't.
+func (j *Job) rollBack(m machine) {
+	err := m.replace(j.After, j.Before)
+	if j.RolledBack = err == nil; err != nil {
+		j.Failure += "\nthe old manifest was not put back: " + err.Error()
+	}
 }
 
 // write puts the new manifest in place, but only once, and only while the caller's look at the other members is recent.
@@ -106,27 +112,37 @@ func (m machine) replace(from, to string) error {
 	return node.WriteFile(file, to)
 }
 
-// await waits until the member runs with a manifest and has caught up, and its API server is ready if it was before.
+// look returns the process of the etcd with a manifest. trouble is empty if that has caught up, and the API server is
+// ready if it was before.
+func (j *Job) look(ctx context.Context, m machine, manifest string) (pid int, trouble string) {
+	pid = m.EtcdProcess(manifest)
+	switch works := m.probe(ctx); {
+	case pid == 0:
+		trouble = "etcd did not start with the new settings"
+	case !works.Quorum:
+		trouble = "etcd did not become healthy with the new settings"
+	case j.Answered && !works.Answers:
+		trouble = "the API server did not become ready with the new settings"
+	}
+	return pid, trouble
+}
+
+// await waits until the member works steadily with a manifest.
 func (j *Job) await(ctx context.Context, m machine, manifest string) error {
 	var (
 		steady, last int
 		why          string
 	)
 	for began := time.Now(); steady > 0 || time.Since(began) < j.GiveUpAfter; {
-		pid := m.EtcdProcess(manifest)
-		switch works := m.probe(ctx); {
-		case pid == 0:
-			steady, why = 0, "etcd did not start with the new settings"
-		case !works.Quorum:
-			steady, why = 0, "etcd did not become healthy with the new settings"
-		case j.Answered && !works.Answers:
-			steady, why = 0, "the API server did not become ready with the new settings"
+		switch pid, trouble := j.look(ctx, m, manifest); {
+		case trouble != "":
+			steady, last, why = 0, pid, trouble
 		case pid != last:
-			steady, why = 0, "etcd kept restarting with the new settings"
+			steady, last, why = 0, pid, "etcd kept restarting with the new settings"
 		default:
 			steady++
 		}
-		if last = pid; steady == steadyLooks {
+		if steady == steadyLooks {
 			return nil
 		}
 		if wait.Sleep(ctx, m.every) != nil {

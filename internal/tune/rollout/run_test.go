@@ -286,3 +286,28 @@ func TestJob(t *testing.T) {
 		}
 	}
 }
+
+// A recovery leaves the new manifest only to a member that works with it.
+func TestAbort(t *testing.T) {
+	for name, test := range map[string]struct {
+		file, failure  string
+		quorum         bool
+		wantFile, says string
+	}{
+		"it works":          {"new", "", true, "new", "keeps them"},
+		"it has no quorum":  {"new", "", false, "old", "old manifest again"},
+		"it was going back": {"new", "earlier", true, "old", "old manifest again"},
+		"edited by hand":    {"other", "", false, "other", "something else has changed"},
+	} {
+		file := filepath.Join(t.TempDir(), "etcd.yaml")
+		var saved Job
+		job := &Job{Before: "old", After: "new", Begun: true, Failure: test.failure}
+		err := errors.Join(node.WriteFile(file, test.file), job.abort(t.Context(), machine{
+			Host: host{file: file, pid: func() int { return 7 }}, save: func(j *Job) error { saved = *j; return nil },
+			probe: func(context.Context) recover.Probe { return recover.Probe{Quorum: test.quorum} },
+		}))
+		if text, _ := os.ReadFile(file); err != nil || saved.running() || string(text) != test.wantFile || !strings.Contains(saved.outcome(), test.says) {
+			t.Errorf("%s: the manifest is %q; %s, %v", name, text, saved.outcome(), err)
+		}
+	}
+}

@@ -30,8 +30,6 @@ const (
 	jobFile = node.Home + "/rollout.json"
 	// serving is held while a request is answered.
 	serving node.Lock = jobFile + "/serve"
-	// working is held by the process that restarts the member.
-	working node.Lock = jobFile + "/work"
 	// remembered is how long a run that was interrupted is continued.
 	remembered = 24 * time.Hour
 )
@@ -74,13 +72,15 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	if err != nil {
 		return s, errors.New(strings.TrimPrefix(err.Error(), recover.ErrUnsupported.Error()+": "))
 	}
-	if journal.UnderWay() {
-		return s, errors.New("a recovery is under way")
+	if journal.UnderWay() || recovering.Held() {
+		return s, errors.New("a recovery is under way; run this again when it has ended")
 	}
 	host := hostOf(here)
 	s = State{Member: here.Member, Host: here.Host, File: host.Config(node.Etcd), Probe: here.Probe(ctx)}
-	// What a recovery can't start with, a restart can't either. The API server is not restarted.
-	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool { return o.Kind == recover.UnknownKeys })
+	// What a recovery can't start with, a restart can't either. The API server is not restarted, and Job shows a restart.
+	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool {
+		return o.Kind == recover.UnknownKeys || o.Kind == node.RestartObstacle
+	})
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
 		return s, errors.New(s.File + " is a link; put the file itself there")
 	}
@@ -140,9 +140,9 @@ func startWorker(ctx context.Context) error {
 	})
 }
 
-// Work does this node's job, if it has one that has not ended.
+// Work does this node's job, if it has one that has not ended, and no recovery is under way.
 func Work(ctx context.Context) error {
-	unlock, err := working.Take(ctx, time.Second)
+	unlock, err := node.Restarting.Take(ctx, time.Second)
 	if err != nil {
 		return nil // another process does it
 	}
@@ -151,8 +151,8 @@ func Work(ctx context.Context) error {
 	if err != nil || !job.running() {
 		return err
 	}
-	here, _, err := recover.Here()
-	if err != nil {
+	here, journal, err := recover.Here()
+	if err != nil || journal.UnderWay() || recovering.Held() {
 		return err
 	}
 	return job.do(ctx, machineOf(here))
