@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
@@ -41,15 +43,31 @@ func Save[T any](path string, value *T) error {
 	return WriteFile(path, string(text))
 }
 
-// WriteFile replaces a file at once, and durably. The temporary file is hidden, so the kubelet ignores it.
+// WriteFile is [Create] for a text.
 func WriteFile(path, text string) error {
+	return Create(path, func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
+}
+
+// Create replaces a file at once, and durably. The temporary file is hidden, so the kubelet ignores it.
+func Create(path string, write func(io.Writer) error) error {
 	file, err := durable.Create(path, true)
 	if err != nil {
 		return err
 	}
 	defer file.Discard()
-	if _, err := file.Write([]byte(text)); err != nil {
+	if err := write(file); err != nil {
 		return err
 	}
 	return file.Commit()
+}
+
+// Rename renames a file or a folder durably.
+func Rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return errors.Join(durable.SyncDir(filepath.Dir(from)), durable.SyncDir(filepath.Dir(to)))
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
 // StaticPods is the [Host] of kubeadm: the kubelet runs each part from a manifest in the folder "manifests" of Kubernetes.
@@ -117,10 +116,7 @@ func move(from, to string) error {
 	if _, err := os.Lstat(to); err == nil {
 		return fmt.Errorf("both %s and %s exist: delete the wrong one", from, to)
 	}
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return errors.Join(durable.SyncDir(filepath.Dir(from)), durable.SyncDir(filepath.Dir(to)))
+	return Rename(from, to)
 }
 
 // processes returns the IDs of the processes that these held parts have started. Sidecars don't count: any other

@@ -14,6 +14,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -27,20 +28,15 @@ func (in *Installer) onNodes(ctx context.Context, only, what string, do func(con
 	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
 	defer cancel()
 	defer in.sayWaiting(func() string { return "still working to " + what + " the nodes" })()
-	errs := make([]error, len(in.Nodes))
-	var working sync.WaitGroup
-	for i, n := range in.Nodes {
+	return errors.Join(node.Each(in.Nodes, func(_ int, n Node) error {
 		if !n.Ready || only != "" && n.Name != only {
-			continue
+			return nil
 		}
-		working.Go(func() {
-			if err := do(ctx, n); err != nil {
-				errs[i] = fmt.Errorf("%s %s: %w", what, n.Name, err)
-			}
-		})
-	}
-	working.Wait()
-	return errors.Join(errs...)
+		if err := do(ctx, n); err != nil {
+			return fmt.Errorf("%s %s: %w", what, n.Name, err)
+		}
+		return nil
+	})...)
 }
 
 // placeFolder ties the agent to one node, unless all nodes that are ready see a file that this node puts into the archive's folder.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -111,7 +112,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		case stopped:
 			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true})
 		}
-		if err := pause(ctx, time.Second/4); err != nil {
+		if err := wait.Sleep(ctx, time.Second/4); err != nil {
 			return err
 		}
 	}

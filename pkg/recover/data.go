@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -44,7 +45,7 @@ func (n *Node) install(ctx context.Context) error {
 func (n *Node) reinstall(ctx context.Context) error {
 	fresh, member, old := filepath.Join(n.fresh(), "member"), filepath.Join(n.DataDir, "member"), filepath.Join(n.old(), "member")
 	if !exists(fresh) {
-		if err := n.rename(member, fresh); err != nil {
+		if err := node.Rename(member, fresh); err != nil {
 			return err
 		}
 	}
@@ -92,7 +93,7 @@ func (n *Node) keepLog(ctx context.Context, member string) error {
 // putInPlace renames a member directory, after it has copied its log to LogDir.
 func (n *Node) putInPlace(ctx context.Context, from, member string) error {
 	if n.LogDir == "" {
-		return n.rename(from, member)
+		return node.Rename(from, member)
 	}
 	to := n.LogDir
 	if inside, ok := strings.CutPrefix(to, member+string(filepath.Separator)); ok {
@@ -105,7 +106,7 @@ func (n *Node) putInPlace(ctx context.Context, from, member string) error {
 	if err := n.copyLog(ctx, filepath.Join(from, "wal"), to); err != nil {
 		return err
 	}
-	if err := n.rename(from, member); err != nil {
+	if err := node.Rename(from, member); err != nil {
 		return err
 	}
 	return n.dropCopy(member)
@@ -193,10 +194,3 @@ func (n *Node) damage(ctx context.Context) (term, index uint64, err error) {
 
 // checkLimit is how long a database is searched for damage. The rest of a large one is checked when it is salvaged.
 const checkLimit = 10 * time.Second
-
-func (n *Node) rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return errors.Join(durable.SyncDir(filepath.Dir(from)), durable.SyncDir(filepath.Dir(to)))
-}

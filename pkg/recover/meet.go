@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -42,13 +43,13 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 		testing.Go(func() { found[len(others)+i] = reachEtcd(context.WithoutCancel(ctx), m) })
 		testing.Go(func() {
 			found[i] = peers.reach(ctx, m, own)
-			for _, called := heard.Load(m.Name); !called && pause(ctx, meetEvery) == nil; {
+			for _, called := heard.Load(m.Name); !called && wait.Sleep(ctx, meetEvery) == nil; {
 				_, called = heard.Load(m.Name)
 			}
 		})
 	}
 	testing.Wait()
-	_ = pause(ctx, 3*meetEvery) // for the last answer to arrive
+	_ = wait.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
 	return slices.Concat(found...)
 }
 
@@ -57,7 +58,7 @@ const meetEvery = time.Second / 10
 // reach asks a node until it answers. The obstacle is on that node.
 func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstacle {
 	var rejected error
-	for ; ctx.Err() == nil; _ = pause(ctx, meetEvery) {
+	for ; ctx.Err() == nil; _ = wait.Sleep(ctx, meetEvery) {
 		_, err := p.tell(ctx, m, own)
 		if err == nil {
 			return nil

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -111,15 +112,7 @@ func (p *peers) fetch(ctx context.Context, m restore.Target, path string) (err e
 
 // save writes a file that appears only once it is complete.
 func save(ctx context.Context, from io.Reader, path string) error {
-	file, err := durable.Create(path, true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if err := durable.Copy(ctx, file, from); err != nil {
-		return err
-	}
-	return file.Commit()
+	return node.Create(path, func(w io.Writer) error { return durable.Copy(ctx, w, from) })
 }
 
 // serve answers the other nodes. hear receives each node's state, and returns our own.

@@ -17,6 +17,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -66,7 +67,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 // before its pods run again.
 func within(ctx context.Context, limit time.Duration, try func() error) error {
 	for deadline := time.Now().Add(limit); ; {
-		if err := try(); err == nil || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
+		if err := try(); err == nil || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -144,7 +145,7 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 			}
 			return "", fmt.Errorf("a test pod was not scheduled: %s", why)
 		}
-		if err := pause(ctx, time.Second/4); err != nil {
+		if err := wait.Sleep(ctx, time.Second/4); err != nil {
 			return "", err
 		}
 	}
@@ -161,7 +162,7 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 		if p.Silent, _, err = silentNodes(ctx, client, prefix, j.NewRevision); err != nil {
 			return err
 		}
-		if len(p.Silent) == 0 || time.Now().After(deadline) || pause(ctx, time.Second) != nil {
+		if len(p.Silent) == 0 || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -245,7 +246,7 @@ func (r *run) loop(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := pause(ctx, time.Second/4); err != nil {
+		if err := wait.Sleep(ctx, time.Second/4); err != nil {
 			return err
 		}
 	}
@@ -321,15 +322,6 @@ func (r *run) gaveUp(plan *Plan) error {
 func (r *run) late(passed time.Duration) bool { return exceeds(passed, r.GiveUpAfter) }
 
 func exceeds(passed, limit time.Duration) bool { return limit > 0 && passed > limit }
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
 
 // rest reports whether no other node needs this one's state any more.
 func (r *run) rest(plan *Plan) bool {

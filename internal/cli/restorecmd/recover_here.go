@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -11,11 +12,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
@@ -23,7 +24,7 @@ import (
 
 // recoverHere is recover --on-node.
 func (o *recoverOptions) recoverHere(ctx context.Context) error {
-	node, journal, err := recover.Here()
+	here, journal, err := recover.Here()
 	if err != nil {
 		return ownersWay(err)
 	}
@@ -32,11 +33,11 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 		return nil
 	}
 	if !journal.UnderWay() { // otherwise the other nodes wait for this one
-		if err := planning.ExamineNode(ctx, node, o.request(), o.overruled); err != nil {
+		if err := planning.ExamineNode(ctx, here, o.request(), o.overruled); err != nil {
 			return ownersWay(err, cli.OverrideHint)
 		}
 	}
-	o.Node = node
+	o.Node = here
 	o.source.outDir = filepath.Join(o.Node.DataDir, "restored") // only temporary files, on this disk
 	switch {
 	case o.dryRun:
@@ -163,15 +164,7 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	if err := o.Node.CheckFree(from.File.Size); err != nil {
 		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}
-	file, err := durable.Create(path, true)
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	if err := from.File.Copy(ctx, file); err != nil {
-		return err
-	}
-	if err := file.Commit(); err != nil {
+	if err := node.Create(path, func(w io.Writer) error { return from.File.Copy(ctx, w) }); err != nil {
 		return err
 	}
 	o.Snapshot, o.Highest = path, from.Highest()
