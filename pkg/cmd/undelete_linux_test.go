@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
@@ -19,9 +20,6 @@ import (
 // A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
 // again.
 func TestUndeleteAsksAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits for ten seconds")
-	}
 	t.Parallel()
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
@@ -45,7 +43,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	}()
 	s, out, _ := clitest.NewSession(nil)
 	s.In, s.ErrOut = inner, inner
-	code := s.Execute(t.Context(), newRootCommand(s), slices.Concat([]string{"undelete", "ns/shop"}, reach))
+	code := s.Execute(limits.With(t.Context(), limits.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete", "ns/shop"}, reach))
 	if code != cli.ExitError || !strings.Contains(out.String(), "comes back") {
 		t.Errorf("code %d, %s", code, out)
 	}

@@ -54,9 +54,6 @@ func TestPlanAheadOfADeletion(t *testing.T) {
 
 // Nothing is removed while that would destroy a disk. Afterwards, what the object owned comes back too.
 func TestFinalizerWithoutItsOperator(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
-	}
 	c := newCluster(t)
 	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "disk"), Spec: corev1.PersistentVolumeSpec{
 		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"},
@@ -65,7 +62,7 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 	c.deletingWidgets()
 	live := past.Live{Client: c.client}
 	var steps []string
-	waited, err := undelete.Await(t.Context(), live, widgets, undelete.Wait{
+	waited, err := undelete.Await(c.Context(), live, widgets, undelete.Wait{
 		Agree: func() error { return nil }, Remove: live.Remove,
 		Unprotected: func(volumes []string) { steps = append(steps, volumes...) },
 		Blocked: func(blockers []undelete.Blocker) bool {
@@ -93,9 +90,6 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 }
 
 func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
-	}
 	c := newCluster(t)
 	const service = `{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService","metadata":{"name":%q,"uid":%[1]q},"status":{"conditions":[{"type":"Available","status":%q}]}}`
 	c.putValue("apiregistration.k8s.io/apiservices/dead", fmt.Sprintf(service, "dead", "False"))
@@ -106,7 +100,7 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	namespace.Status.Conditions = []corev1.NamespaceCondition{{Type: corev1.NamespaceDeletionDiscoveryFailure, Status: corev1.ConditionTrue, Message: "Discovery failed"}}
 	c.put("namespaces/shop", namespace)
 	live, said := past.Live{Client: c.client}, ""
-	waited, err := undelete.Await(t.Context(), live, shop, undelete.Wait{
+	waited, err := undelete.Await(c.Context(), live, shop, undelete.Wait{
 		Agree: func() error { return nil }, Remove: live.Remove, Say: func(text string) { said += text },
 		Blocked: func([]undelete.Blocker) bool {
 			c.delete("namespaces/shop")

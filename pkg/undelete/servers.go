@@ -10,22 +10,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 )
 
 // Servers has the resource types that each API server serves, by the server's name. It is empty if API servers
 // run but can't be asked one by one, and nil if none is known to run.
 type Servers map[string]meta.ResettableRESTMapper
 
-// noticed is the longest that an API server takes to start serving a new definition. Kubernetes assumes the same where
-// it has several API servers (apiextensions-apiserver's pkg/apiserver/customresource_handler.go).
-const noticed = 5 * time.Second
-
 // Serve waits until every API server serves the custom resources of definitions that were just written back. Until
 // then, an API server answers that such objects don't exist. Kubernetes' garbage collector would believe that, and
 // delete what they own.
 func (s Servers) Serve(ctx context.Context, definitions []Object) error {
 	if len(s) == 0 {
-		return wait.Sleep(ctx, noticed)
+		return wait.Sleep(ctx, limits.Of(ctx).Noticed)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, types := range s {
@@ -48,7 +45,7 @@ func untilServed(ctx context.Context, types meta.ResettableRESTMapper, definitio
 			definitions = definitions[1:]
 			continue
 		case !meta.IsNoMatchError(err): // this server can't be asked
-			return wait.Sleep(ctx, noticed)
+			return wait.Sleep(ctx, limits.Of(ctx).Noticed)
 		case time.Now().After(deadline):
 			return fmt.Errorf("it does not serve %s yet", resource)
 		}

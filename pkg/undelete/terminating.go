@@ -19,20 +19,11 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
-
-// settle is how long controllers may keep deleting objects after the namespace itself is gone.
-const settle = 10 * time.Second
-
-// stuck is how long a deletion may wait for the same blockers before it is taken for one that never ends.
-const stuck = 20 * time.Second
-
-// graceLimit is how long other objects than namespaces and definitions are waited for. A claim waits for its Pods, which
-// get 30 seconds by default, and for ever if they are not deleted too.
-const graceLimit = time.Minute
 
 // Waited is a namespace or a definition whose deletion has ended, with what was in it.
 type Waited struct {
@@ -127,7 +118,7 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 	if !target.has(namespaces) && !target.has(crds) {
 		return w, nil
 	}
-	return w, wait.Sleep(ctx, settle)
+	return w, wait.Sleep(ctx, limits.Of(ctx).Settle)
 }
 
 // going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
@@ -143,7 +134,8 @@ func (w *Waited) going(ctx context.Context, s past.Source) (going []past.KeyValu
 
 func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 	var blockers []Blocker
-	since, report, look := time.Now(), time.Now().Add(5*time.Second), time.Now()
+	limit := limits.Of(ctx)
+	since, report, look := time.Now(), time.Now().Add(limit.Stuck/4), time.Now()
 	for {
 		var going []past.KeyValue
 		err := Retry(ctx, o.Say, func() (err error) {
@@ -154,21 +146,21 @@ func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 			if !slices.EqualFunc(found, blockers, func(a, b Blocker) bool { return a.Object == b.Object }) {
 				since = time.Now()
 			}
-			blockers, look = found, time.Now().Add(stuck/4)
+			blockers, look = found, time.Now().Add(limit.Stuck/4)
 			return err
 		})
 		holder := slices.IndexFunc(going, func(kv past.KeyValue) bool {
 			object, _ := w.target.parse(kv.Key)
 			return Object{Object: object}.HoldsOthers()
 		})
-		if err != nil || len(going) == 0 || holder < 0 && time.Since(since) > graceLimit {
+		if err != nil || len(going) == 0 || holder < 0 && time.Since(since) > limit.Grace {
 			return err
 		}
 		if time.Now().After(report) {
-			report = time.Now().Add(30 * time.Second)
+			report = time.Now().Add(limit.Stuck * 3 / 2)
 			o.Say("still waiting: " + w.describe(going[max(holder, 0)]) + w.howToEnd(blockers))
 		}
-		if len(blockers) > 0 && time.Since(since) > stuck && o.Blocked != nil {
+		if len(blockers) > 0 && time.Since(since) > limit.Stuck && o.Blocked != nil {
 			removed, err := w.unblock(ctx, s, &o, blockers)
 			if err != nil {
 				return err

@@ -26,6 +26,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -54,6 +55,11 @@ func newCluster(t *testing.T) *cluster {
 	}
 	t.Cleanup(func() { client.Close() })
 	return &cluster{t, client, client.Raw(), map[string]string{}}
+}
+
+// Context has short limits, because no controller and no API server runs here.
+func (c *cluster) Context() context.Context {
+	return limits.With(c.T.Context(), limits.Limits{Settle: time.Millisecond, Stuck: 100 * time.Millisecond, Noticed: time.Millisecond})
 }
 
 // put writes an object, under "deployments/shop/web" for example, which gives it its UID too.
@@ -692,14 +698,11 @@ func (i *interrupted) Range(ctx context.Context, span past.Span, revision int64)
 // A namespace may be recreated as soon as it is gone, before anybody looks. Its old contents are only in memory, so an
 // outage doesn't end the wait.
 func TestAfterDeletionMadeAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits for ten seconds")
-	}
 	c := newCluster(t)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
 	c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")})
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
 	defer cancel()
 	waited, err := undelete.AfterDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, 0, nil, func() error {
 		c.delete("secrets/shop/s", "namespaces/shop")
@@ -718,9 +721,6 @@ func TestAfterDeletionMadeAgain(t *testing.T) {
 // A namespace that is still being deleted comes back once the deletion ends, even if etcd has been compacted by then,
 // and its volumes' disks are not destroyed in between.
 func TestAfterDeletion(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits for ten seconds")
-	}
 	c := newCluster(t)
 	objects := c.shopObjects()
 	c.put("persistentvolumeclaims/shop/ours", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "ours")})

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
@@ -37,6 +38,7 @@ type stage struct {
 	home        string
 	clock       time.Time
 	environment map[string]string
+	limits      limits.Limits
 	input       string            // for the next command
 	whole       map[string]string // the last value of each object before its deletion
 }
@@ -47,6 +49,7 @@ func newStage(t *testing.T) *stage {
 	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	s := &stage{t: t, raw: c.Open(0).Raw(), home: t.TempDir(), clock: time.Now().Add(-4 * time.Minute), whole: map[string]string{}}
 	s.live = past.Live{Client: c.Open(0)}
+	s.limits = limits.Limits{Settle: time.Millisecond, Noticed: time.Millisecond} // no controller and no API server runs here
 	s.environment = map[string]string{"XDG_CACHE_HOME": s.home, "HOME": s.home}
 	s.reach = []string{"--endpoints", c.Members[0].ClientURL, "--kubeconfig", os.DevNull}
 	s.put("namespaces/kube-system")
@@ -147,7 +150,7 @@ func (s *stage) run(code int, args ...string) (out, all string) {
 	session, stdout, stderr := clitest.NewSession(s.environment)
 	session.In, s.input = strings.NewReader(s.input), ""
 	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), NewHistoryCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
-	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(limits.With(s.t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	if got := session.Execute(ctx, root, slices.Concat(args, s.reach)); got != code {
 		s.t.Fatalf("%q: exit code %d, want %d:\n%s%s", args, got, code, stdout, stderr)
@@ -591,10 +594,8 @@ func TestLoginIsNotRepeated(t *testing.T) {
 
 // The command is faster than the controllers.
 func TestAccidentThatGoesOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
-	}
 	s := newStage(t)
+	s.limits.Stuck, s.limits.Grace = 100*time.Millisecond, 6*time.Second // the blocker is found after one second
 	s.put("clusterroles/reader")
 	s.put("configmaps/default/held", `"finalizers": ["example.com/cleanup"]`)
 	s.put("persistentvolumeclaims/default/used", `"finalizers": ["kubernetes.io/pvc-protection"]`)

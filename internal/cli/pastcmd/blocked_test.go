@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 )
 
 // untilDecision collects notices, and ends the command when it has decided about a blocked deletion.
@@ -32,7 +33,8 @@ func (u *untilDecision) Write(p []byte) (int, error) {
 // decides runs an undelete with --yes, and checks what it says about a blocked deletion.
 func (s *stage) decides(args, want string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute)
+	s.limits.Stuck = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(limits.With(s.t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	session, _, _ := clitest.NewSession(s.environment)
 	notices := &untilDecision{end: cancel}
@@ -44,9 +46,6 @@ func (s *stage) decides(args, want string) {
 }
 
 func TestBlockerIsRemovedOnlyIfNothingIsLost(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow, so only in make test-all: waits until a deletion counts as blocked")
-	}
 	t.Parallel()
 	const shop, blocker, held = "namespaces/shop", "configmaps/shop/held", `"finalizers": ["example.com/cleanup"], "labels": {"app": "web"}`
 	const removes, loses = "removing them", "would lose configmaps shop/held"
