@@ -65,6 +65,7 @@ func Start(t testing.TB, n int, options Options) *Cluster {
 		m.start()
 	}
 	for _, m := range c.Members {
+		electAlone(t.Context(), m.Server.Server)
 		m.awaitReady()
 	}
 	c.Leader()

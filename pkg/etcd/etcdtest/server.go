@@ -1,6 +1,7 @@
 package etcdtest
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 )
 
@@ -56,6 +59,7 @@ func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 		servers = append(servers, &Server{Etcd: e, Stop: stop})
 	}
 	for _, s := range servers {
+		electAlone(t.Context(), s.Etcd.Server)
 		select {
 		case <-s.Etcd.Server.ReadyNotify():
 		case err := <-s.Etcd.Err():
@@ -71,6 +75,16 @@ func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 		s.Client = c
 	}
 	return servers
+}
+
+// electAlone makes the only member of a cluster its leader now, and not after a random part of the election timeout. Raft
+// ignores the request until the member has applied its own membership.
+func electAlone(ctx context.Context, s *etcdserver.EtcdServer) {
+	id := uint64(s.MemberID())
+	for try := 0; try < 50 && s.Lead() == 0 && len(s.Cluster().Members()) == 1; try++ {
+		time.Sleep(10 * time.Millisecond)
+		_ = s.Process(ctx, &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: &id, To: &id}) // the timeout remains
+	}
 }
 
 // StorageVersion is the storage version of the etcd in this process.
