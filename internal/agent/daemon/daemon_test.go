@@ -201,10 +201,6 @@ func (s *site) wantWhole(revision int64) *store.Contents {
 func (s *site) prove(r *running, want agent.Outcome) agent.Proof {
 	s.t.Helper()
 	got, err := r.Prove(s.t.Context())
-	if want != agent.Skipped && got.Outcome == agent.Skipped { // on a busy machine, a member may miss its time limit
-		s.t.Logf("again, because %s", got.Reason)
-		got, err = r.Prove(s.t.Context())
-	}
 	if err != nil || got.Outcome != want {
 		s.t.Fatalf("the proof is %+v, want it %s: %v", got, want, err)
 	}
