@@ -181,7 +181,7 @@ func TestCertificates(t *testing.T) {
 
 func TestTryNamesStepAndCause(t *testing.T) {
 	t.Parallel()
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	for _, test := range []struct {
 		step, request string // the request is a method, with a part of the URL
 		answer        http.HandlerFunc
@@ -212,7 +212,7 @@ func TestTryNamesStepAndCause(t *testing.T) {
 
 func TestListedObjectIsNotAbsent(t *testing.T) {
 	t.Parallel()
-	bucket := openBehind(t, s3.Start(t), "", longLimit, func(w http.ResponseWriter, r *http.Request) bool {
+	bucket := openBehind(t, s3.StartFake(t), "", longLimit, func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPut || r.URL.Query().Has("list-type") {
 			return true
 		}

@@ -98,7 +98,7 @@ func TestDownloadResumesOnlyTheSameBytes(t *testing.T) {
 
 func TestBrokenDownloadIsNoDamage(t *testing.T) {
 	t.Parallel()
-	server, identity := s3.Start(t), newIdentity(t)
+	server, identity := s3.StartFake(t), newIdentity(t)
 	var after atomic.Int64 // each download breaks after so many bytes, and can't be resumed
 	after.Store(-1)
 	bucket := openBehind(t, server, "", longLimit, func(w http.ResponseWriter, r *http.Request) bool {
@@ -132,7 +132,7 @@ func TestBrokenDownloadIsNoDamage(t *testing.T) {
 
 func TestRequestsAreRepeated(t *testing.T) {
 	t.Parallel()
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	for name, fault := range map[string]http.HandlerFunc{
 		"silent": hang,
 		"429":    page(429, ""),

@@ -14,7 +14,7 @@ import (
 // The listing of a long timeline has every name once and in order, whatever a server does with start-after.
 func TestListInRanges(t *testing.T) {
 	t.Parallel()
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	plain := openBehind(t, server, "", time.Minute, func(http.ResponseWriter, *http.Request) bool { return true })
 	a := &Archive{bucket: plain}
 	want := []string{"idle-1", "timeline.json"}

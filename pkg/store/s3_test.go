@@ -27,7 +27,7 @@ func keysOf(server *s3.Server) map[string]string {
 	return map[string]string{"AWS_ACCESS_KEY_ID": server.AccessKey, "AWS_SECRET_ACCESS_KEY": server.SecretKey}
 }
 
-// openBehind opens a real server's bucket over HTTPS. passes sees each request first, and may answer it instead.
+// openBehind opens a server's bucket over HTTPS. passes sees each request first, and may answer it instead.
 func openBehind(t *testing.T, server *s3.Server, query string, limit time.Duration, passes func(http.ResponseWriter, *http.Request) bool) *Bucket {
 	t.Helper()
 	endpoint, ca := s3.ListenTLS(t, func(w http.ResponseWriter, r *http.Request) {
@@ -60,7 +60,7 @@ func refusing(answer http.HandlerFunc, unsupported func(*http.Request) bool) fun
 
 func TestServersThatLackSomething(t *testing.T) {
 	t.Parallel()
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	conditional := func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }
 	for name, passes := range map[string]func(http.ResponseWriter, *http.Request) bool{
 		"conditional writes with 501": refusing(refusal(501, "NotImplemented"), conditional),
@@ -80,7 +80,7 @@ func TestServersThatLackSomething(t *testing.T) {
 
 func TestRegionIsFollowed(t *testing.T) {
 	t.Parallel()
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	for name, answer := range map[string]http.HandlerFunc{
 		"redirect": func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-Amz-Bucket-Region", "us-east-1")
@@ -230,7 +230,7 @@ aws_session_token = token
 
 func TestAWSCABundle(t *testing.T) {
 	cleanAWS(t)
-	server := s3.StartTLS(t)
+	server := s3.StartFake(t).WithTLS(t)
 	server.Login(t)
 	t.Setenv("AWS_CA_BUNDLE", server.CAFile)
 	for _, ca := range [][]byte{nil, s3.NewCA(t).PEM} {
@@ -249,7 +249,7 @@ func TestCancelledUploadIsAborted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var aborted atomic.Bool
-	bucket := openBehind(t, s3.Start(t), "", stallLimit, func(_ http.ResponseWriter, r *http.Request) bool {
+	bucket := openBehind(t, s3.StartFake(t), "", stallLimit, func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Query().Has("partNumber") {
 			cancel()
 		}
@@ -264,7 +264,7 @@ func TestCancelledUploadIsAborted(t *testing.T) {
 
 func TestCopyBaseNeedsNoCopyInTheStore(t *testing.T) {
 	t.Parallel()
-	bucket := openBehind(t, s3.Start(t), "", stallLimit, refusing(refusal(400, "InvalidRequest"), func(r *http.Request) bool {
+	bucket := openBehind(t, s3.StartFake(t), "", stallLimit, refusing(refusal(400, "InvalidRequest"), func(r *http.Request) bool {
 		return r.Header.Get("X-Amz-Copy-Source") != ""
 	}))
 	a, from, to := &Archive{bucket: bucket, id: ArchiveID{"cluster", "main"}}, NewTimelineID(noon, 1), NewTimelineID(noon, 2)

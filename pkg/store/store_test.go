@@ -21,15 +21,13 @@ import (
 	"gocloud.dev/blob/memblob"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/api/googleapi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/test/gcs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
-// TestContract runs the same tests on every kind of bucket.
+// TestContract runs the same tests on every kind of bucket that needs no program.
 func TestContract(t *testing.T) {
 	t.Run("memory", func(t *testing.T) {
 		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"}, upload(0))
@@ -59,12 +57,16 @@ func TestContract(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+	contractOfS3(t, s3.StartFake)
+}
+
+func contractOfS3(t *testing.T, start func(testing.TB) *s3.Server) {
 	t.Run("S3", func(t *testing.T) {
-		server := s3.Start(t)
+		server := start(t)
 		contractOfServer(t, server, asFile(server))
 	})
 	t.Run("S3 with a private CA", func(t *testing.T) {
-		server := s3.StartTLS(t)
+		server := start(t).WithTLS(t)
 		ca, err := os.ReadFile(server.CAFile)
 		if err != nil {
 			t.Fatal(err)
@@ -75,7 +77,6 @@ func TestContract(t *testing.T) {
 		}
 		contract(t, bucket, asFile(server))
 	})
-	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t), upload(googleapi.MinUploadChunkSize)) })
 }
 
 // server is a store that a test has started.

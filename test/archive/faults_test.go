@@ -34,7 +34,7 @@ import (
 func TestStoreFaults(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	server.Login(t)
 	proxy := server.Faulty(t)
 	a := newArchived(t, proxy.URL("archive"))
@@ -60,7 +60,7 @@ func TestStoreFaults(t *testing.T) {
 
 // TestPruneSlowStore: pruning deletes objects in parallel, so a slow store delays it only a little.
 func TestPruneSlowStore(t *testing.T) {
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	server.Login(t)
 	const together = 4
 	var deleting atomic.Int32
@@ -99,7 +99,7 @@ func TestPruneSlowStore(t *testing.T) {
 func TestSpoolFull(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	server.Login(t)
 	proxy := server.Faulty(t)
 	a := newArchived(t, proxy.URL("archive"))
@@ -126,34 +126,6 @@ func noise(n int) string {
 		b[i] = byte(rand.Uint32())
 	}
 	return string(b)
-}
-
-// TestDiskFull: if the scratch disk is full, no base is taken, the error says why, and changes are
-// still archived.
-func TestDiskFull(t *testing.T) {
-	small := needs.SmallDisk(t, "1m")
-	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
-	client := cluster.Clients()[0]
-	for i := range 40 {
-		etcdtest.Put(t, client.Raw(), fmt.Sprintf("big%d", i), noise(64<<10))
-	}
-	a := newArchived(t, t.TempDir())
-	f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) { o.ScratchDir = small })
-	f.until("the error", func() bool {
-		return strings.Contains(fmt.Sprint(errors.Join(f.errs...)), "no space left on device")
-	})
-	f.reached(truth{}.puts(t, client, 3))
-	f.cancel()
-	if err := <-f.ended; err == nil {
-		t.Error("a writer that was stopped ended without an error")
-	}
-	if left, _ := os.ReadDir(small); len(left) > 0 {
-		t.Errorf("left in the scratch folder: %v", left)
-	}
-	_, list := a.timelines()
-	if len(list) != 1 || len(list[0].Bases) != 0 {
-		t.Errorf("there is a base that could not be read back: %+v", list)
-	}
 }
 
 // TestKilledWriter kills a writer at fifty random moments. The archive is valid each time, and at

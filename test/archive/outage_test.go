@@ -23,7 +23,7 @@ func TestOutage(t *testing.T) {
 	write, outage := duration(t, "WRITE", 6*time.Second), duration(t, "OUTAGE", 3*time.Second)
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Quota: 8 << 30})
 	client := cluster.Clients()[0]
-	server := s3.Start(t)
+	server := s3.StartFake(t)
 	server.Login(t)
 	proxy := server.Faulty(t)
 	a := newArchived(t, proxy.URL("archive"))

@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
-func TestProxy(t *testing.T) {
-	server := s3.Start(t)
+func testProxy(t *testing.T, start starter) {
+	server := start(t)
 	server.Login(t)
 	proxy := server.Faulty(t)
 	way := proxied{server, proxy, open(t, server.URL("")), open(t, proxy.URL(""))}

@@ -1,6 +1,6 @@
-// Package s3 runs a real S3 server (versitygw, on a folder) for tests, and a Proxy that disturbs
-// the connections to it. The server itself always works, so tests can bypass the proxy to check
-// what it has stored.
+// Package s3 runs an S3 server on a folder for tests, a real one (versitygw) or a fake in the process, and a Proxy that
+// disturbs the connections to it. The server itself always works, so tests can bypass the proxy to check what it has
+// stored.
 package s3
 
 import (
@@ -31,14 +31,11 @@ type Server struct {
 	passage http.Handler
 }
 
-// Start builds the server if it is not in the cache, and starts it on an empty folder.
+// Start builds versitygw if it is not in the cache, and starts it on an empty folder. It is for tests with a build tag.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	bin := program(t)
-	s := &Server{Bucket: "archive", AccessKey: "test", SecretKey: rand.Text(), Dir: t.TempDir()}
-	if err := os.Mkdir(filepath.Join(s.Dir, s.Bucket), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	s := newServer(t)
 	socket := filepath.Join(socketDir(t), "s3")
 	s.passage = newPassage(socket)
 	server := process.Start(t, s.command(filepath.Join(bin, "versitygw"), socket))
@@ -49,10 +46,18 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// StartTLS is Start with HTTPS. Its certificate is for 127.0.0.1, from a new private CA.
-func StartTLS(t testing.TB) *Server {
+func newServer(t testing.TB) *Server {
 	t.Helper()
-	s := Start(t)
+	s := &Server{Bucket: "archive", AccessKey: "test", SecretKey: rand.Text(), Dir: t.TempDir()}
+	if err := os.Mkdir(filepath.Join(s.Dir, s.Bucket), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// WithTLS moves the server's Endpoint to HTTPS. Its certificate is for 127.0.0.1, from a new private CA.
+func (s *Server) WithTLS(t testing.TB) *Server {
+	t.Helper()
 	endpoint, ca := ListenTLS(t, s.Handler().ServeHTTP)
 	s.Endpoint, s.CAFile = endpoint, ca.File
 	return s

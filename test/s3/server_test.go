@@ -26,8 +26,20 @@ const (
 
 var sizes = map[string]int{"small": small, "large": large}
 
-func TestServer(t *testing.T) {
-	server := s3.Start(t)
+type starter func(testing.TB) *s3.Server
+
+var serverTests = map[string]func(*testing.T, starter){
+	"server": testServer, "refusals": testRefusalsArrive, "apart": testServersAreApart, "ends": testServerEndsWithItsTest, "proxy": testProxy,
+}
+
+func TestFake(t *testing.T) {
+	for name, test := range serverTests {
+		t.Run(name, func(t *testing.T) { test(t, s3.StartFake) })
+	}
+}
+
+func testServer(t *testing.T, start starter) {
+	server := start(t)
 	server.Login(t)
 	b := open(t, server.URL(""))
 
@@ -86,10 +98,10 @@ func TestServer(t *testing.T) {
 	}
 }
 
-// TestRefusalsArrive uploads more than a socket can buffer, and the server refuses without reading
+// testRefusalsArrive uploads more than a socket can buffer, and the server refuses without reading
 // it.
-func TestRefusalsArrive(t *testing.T) {
-	server := s3.Start(t)
+func testRefusalsArrive(t *testing.T, start starter) {
+	server := start(t)
 	server.Login(t)
 	for name, location := range map[string]string{"server": server.URL(""), "proxy": server.Faulty(t).URL("")} {
 		t.Run(name, func(t *testing.T) {
@@ -107,8 +119,8 @@ func TestRefusalsArrive(t *testing.T) {
 	}
 }
 
-func TestServersAreApart(t *testing.T) {
-	one, other := s3.Start(t), s3.Start(t)
+func testServersAreApart(t *testing.T, start starter) {
+	one, other := start(t), start(t)
 	one.Login(t)
 	data := content(small, 'a')
 	if err := put(t.Context(), open(t, one.URL("")), "key", data); err != nil {
@@ -123,9 +135,9 @@ func TestServersAreApart(t *testing.T) {
 	}
 }
 
-func TestServerEndsWithItsTest(t *testing.T) {
+func testServerEndsWithItsTest(t *testing.T, start starter) {
 	var server *s3.Server
-	t.Run("uses it", func(t *testing.T) { server = s3.Start(t) })
+	t.Run("uses it", func(t *testing.T) { server = start(t) })
 	address := strings.TrimPrefix(server.Endpoint, "http://")
 	if c, err := net.Dial("tcp", address); err == nil {
 		c.Close()

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build tools && unix
 
 package gcs
 
@@ -35,7 +35,7 @@ func (emulated) SkipDownloadAt() bool     { return false }
 // SupportsNonSlashDelimiters is false because the emulator takes the first letter of a delimiter for all of it.
 func (emulated) SupportsNonSlashDelimiters() bool { return false }
 
-func TestConformance(t *testing.T) {
+func TestToolConformance(t *testing.T) {
 	server := gcs.Start(t)
 	server.Login(t)
 	drivertest.RunConformanceTests(t, func(_ context.Context, t *testing.T) (drivertest.Harness, error) {
