@@ -57,7 +57,7 @@ func TestScripts(t *testing.T) {
 		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "daysold": daysOld, "forge": forge},
 		Setup: func(e *testscript.Env) error {
 			turn := alone.RLocker()
-			if name := filepath.Base(e.WorkDir); name == "script-ask" || name == "script-upkeep" {
+			if filepath.Base(e.WorkDir) == "script-upkeep" {
 				turn = &alone
 			}
 			turn.Lock()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
@@ -41,10 +44,44 @@ func TestAtUsage(t *testing.T) {
 	}
 }
 
+// listPods is the argument that makes the test's program a small kubectl. The real one is tested in pkg/past/serve.
+const listPods = "list-pods"
+
+func TestMain(m *testing.M) {
+	if len(os.Args) != 3 || os.Args[1] != listPods {
+		m.Run()
+	} else if err := printPods(os.Args[2] == "all"); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// printPods prints the pods of all namespaces, or of the one that $KUBECONFIG names.
+func printPods(all bool) error {
+	kubeconfig := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{ExplicitPath: os.Getenv("KUBECONFIG")}, &clientcmd.ConfigOverrides{})
+	config, err := kubeconfig.ClientConfig()
+	if err != nil {
+		return err
+	}
+	namespace, _, err := kubeconfig.Namespace()
+	if err != nil {
+		return err
+	}
+	if all {
+		namespace = metav1.NamespaceAll
+	}
+	pods, err := coreclient.NewForConfigOrDie(config).Pods(namespace).List(context.Background(), metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	for _, pod := range pods.Items {
+		_, _ = fmt.Fprintln(os.Stdout, "pod/"+pod.Name)
+	}
+	return nil
+}
+
 // History that etcd no longer has comes from the archive.
 func TestAt(t *testing.T) {
 	needs.Unix(t, "sh")
-	needs.Programs(t, "kubectl")
 	t.Parallel()
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	client := cluster.Open(cluster.Leader()).Raw()
@@ -65,12 +102,12 @@ func TestAt(t *testing.T) {
 		code := s.Execute(t.Context(), newRootCommand(s), line)
 		return code, out.String(), errOut.String()
 	}
-	get := []string{"kubectl", "get", "pods", "-A", "-o", "name"}
+	get := []string{os.Args[0], listPods, "all"}
 	if code, out, stderr := at(nil, first, reach, get...); code != cli.ExitOK || out != "pod/a\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
 	}
 	inShop, shown, _ := clitest.NewSession(nil) // where kubectl looks, not where etcd is
-	line := slices.Concat([]string{"at", fmt.Sprint(first), "-n", "shop"}, reach, []string{"--", "kubectl", "get", "pods", "-o", "name"})
+	line := slices.Concat([]string{"at", fmt.Sprint(first), "-n", "shop"}, reach, []string{"--", os.Args[0], listPods, "current"})
 	if code := inShop.Execute(t.Context(), newRootCommand(inShop), line); code != cli.ExitOK || shown.String() != "pod/a\n" || *inShop.Kube.Namespace != "" {
 		t.Errorf("with -n: code %d, %q, etcd is looked for in %q", code, shown, *inShop.Kube.Namespace)
 	}
