@@ -7,44 +7,61 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 
-	// The tests run the built program. With this import, go test doesn't reuse their results after it has changed.
-	_ "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	plugin "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 )
 
-// built is the program, built by TestMain.
+// built is the program: a copy of the test binary, so that nothing is linked twice and the test cache sees each change.
 var built string
 
-// TestMain lets the test binary also be the demo, a member, and a program that does nothing.
+// TestMain lets the test binary also be the demo, a member, the program, and a program that does nothing.
 func TestMain(m *testing.M) {
 	switch {
 	case os.Args[0] == "demo", os.Args[0] == memberProgram:
 		main()
+	case strings.HasPrefix(filepath.Base(os.Args[0]), "kubectl-etcd"):
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		code := plugin.Main(ctx, os.Args[1:], genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr})
+		stop()
+		os.Exit(code)
 	case len(os.Args) > 1 && os.Args[1] == "status":
 		os.Exit(0)
 	}
-	os.Exit(buildAndRun(m))
+	os.Exit(copyAndRun(m))
 }
 
-func buildAndRun(m *testing.M) int {
+func copyAndRun(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "demo-test-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	defer removeAll(dir) //nolint:errcheck // it is only a temporary folder
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
-	defer cancel()
+	defer removeAll(dir)                       //nolint:errcheck // it is only a temporary folder
 	built = filepath.Join(dir, "kubectl-etcd") // without .exe, as in the Makefile
-	if out, err := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", built, "../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build the program: %v\n%s", err, out)
+	if err := copySelf(built); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return m.Run()
+}
+
+func copySelf(to string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program, err := os.ReadFile(self)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, program, 0o700)
 }
 
 // demoCommand returns the demo as a process. The test fails if that leaves a temporary file.
