@@ -12,10 +12,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// TestRandomWork calls Run with SEEDS seeds (10), starting with SEED, alternately with one and
-// three members.
+// TestRandomWork calls Run with SEEDS seeds, starting with SEED or a random one, alternately with one and three members.
+// Without either it takes the seeds 1 to 6, with which test/mutants proves that it finds faults.
 func TestRandomWork(t *testing.T) {
-	seeds, first := number(t, "SEEDS", 10), uint64(number(t, "SEED", int(time.Now().UnixNano()%1_000_000)))
+	from := 1
+	if os.Getenv("SEEDS") != "" {
+		from = int(time.Now().UnixNano() % 1_000_000)
+	}
+	seeds, first := number(t, "SEEDS", 6), uint64(number(t, "SEED", from))
 	for i := range uint64(seeds) {
 		seed := first + i
 		members := 1 + 2*int(i%2)
