@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,14 +60,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestReadOnlyFolder uses /sys, because permissions don't stop root.
 func TestReadOnlyFolder(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.Chmod(dir, 0o500); err != nil {
-		t.Fatal(err)
-	}
-	if os.Geteuid() == 0 {
-		dir = "/sys"
-	}
-	path := filepath.Join(dir, "s.db")
+	const path = "/sys/s.db"
 	_, err := SaveFile(t.Context(), []etcd.Source{{Name: "a", Client: unusedClient(t)}}, Options{Path: path})
 	if !errors.Is(err, ErrWrite) || (!errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS)) || !strings.Contains(err.Error(), path) {
 		t.Errorf("SaveFile = %v", err)

@@ -1,3 +1,5 @@
+//go:build tools
+
 package recover
 
 import (
@@ -11,9 +13,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
-// TestDiskFull fills the disk that contains a node's data and journal at each step. Before anything is stopped, that
+// TestToolDiskFull fills the disk that contains a node's data and journal at each step. Before anything is stopped, that
 // ends the recovery. Later the node waits, and continues when there is space again.
-func TestDiskFull(t *testing.T) {
+func TestToolDiskFull(t *testing.T) {
 	t.Parallel()
 	disk := needs.SmallDisk(t, "512m")
 	p, snapshot := rollBack(t, disk)

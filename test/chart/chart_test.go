@@ -1,4 +1,4 @@
-//go:build unix
+//go:build tools && unix
 
 package chart
 
@@ -65,7 +65,7 @@ func certificate() string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 }
 
-func TestSameDaemonSetAsAgentManifest(t *testing.T) {
+func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 	t.Parallel()
 	ca := write(t, certificate())
 	for _, c := range []struct {
@@ -147,7 +147,7 @@ func TestSameDaemonSetAsAgentManifest(t *testing.T) {
 	}
 }
 
-func TestSameCronJobAsAgentManifest(t *testing.T) {
+func TestToolSameCronJobAsAgentManifest(t *testing.T) {
 	t.Parallel()
 	for values, flags := range map[string][]string{
 		"":                          nil,
@@ -167,7 +167,7 @@ func TestSameCronJobAsAgentManifest(t *testing.T) {
 	}
 }
 
-func TestClusterUIDIsReadFromTheCluster(t *testing.T) {
+func TestToolClusterUIDIsReadFromTheCluster(t *testing.T) {
 	t.Parallel()
 	chart := render(t, "clusterUID: ''", "--dry-run=server", "--disable-openapi-validation", "--kubeconfig", kubeconfig(t, "kubeadm", "kubernetes"))
 	pod := find[appsv1.DaemonSet](t, chart, "DaemonSet").Spec.Template.Spec
@@ -177,7 +177,7 @@ func TestClusterUIDIsReadFromTheCluster(t *testing.T) {
 }
 
 // Nothing of one release may replace an object of another, or select its pods.
-func TestTwoReleases(t *testing.T) {
+func TestToolTwoReleases(t *testing.T) {
 	t.Parallel()
 	const all = "--set=defrag.enabled=true,podMonitor.enabled=true,prometheusRule.enabled=true,dashboard.enabled=true,serviceAccount.create=true"
 	first := render(t, "", all)
@@ -193,7 +193,7 @@ func TestTwoReleases(t *testing.T) {
 	}
 }
 
-func TestObjectsBesidesTheAgent(t *testing.T) {
+func TestToolObjectsBesidesTheAgent(t *testing.T) {
 	t.Parallel()
 	chart := render(t, `{podMonitor: {enabled: true, labels: {release: '1'}}, prometheusRule: {enabled: true, labels: {release: '2'}},
   dashboard: {enabled: true, namespace: grafana}, serviceAccount: {create: true, annotations: {example.com/role: 'a: #b'}}}`)
@@ -227,7 +227,7 @@ func TestObjectsBesidesTheAgent(t *testing.T) {
 	}
 }
 
-func TestWrongValues(t *testing.T) {
+func TestToolWrongValues(t *testing.T) {
 	t.Parallel()
 	const secret = "S3CR3T" // no message may contain it
 	for values, want := range map[string]string{
@@ -276,7 +276,7 @@ func TestWrongValues(t *testing.T) {
 	}
 }
 
-func TestLint(t *testing.T) {
+func TestToolLint(t *testing.T) {
 	t.Parallel()
 	out, err := helm(t, "lint", "--strict", Dir(t), "--values", write(t, required))
 	if err != nil || !bytes.Contains(out, []byte("0 chart(s) failed")) {

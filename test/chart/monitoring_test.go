@@ -1,4 +1,4 @@
-//go:build unix
+//go:build tools && unix
 
 package chart
 
@@ -17,7 +17,7 @@ import (
 )
 
 // A real Prometheus loads the rules and scrapes three healthy agents.
-func TestDashboardHasData(t *testing.T) {
+func TestToolDashboardHasData(t *testing.T) {
 	t.Parallel()
 	var targets []string
 	for node := range 3 {
@@ -49,7 +49,7 @@ func TestDashboardHasData(t *testing.T) {
 	}
 }
 
-func TestEachArchiveHasItsOwnDashboard(t *testing.T) {
+func TestToolEachArchiveHasItsOwnDashboard(t *testing.T) {
 	t.Parallel()
 	one, other := dashboardOf(t), dashboardOf(t, "--set=etcd.name=events")
 	if one.UID == other.UID || one.Title == other.Title || len(one.UID) > 40 {
@@ -82,7 +82,7 @@ func exported(t *testing.T) []string {
 	return matches(`[({]"([a-z_]+)", "[A-Z0-9]`, read(t, "../../internal/agent/daemon/metrics.go")+read(t, "../../internal/cli/backupcmd/metrics.go"))
 }
 
-func TestOnlyRealMetricsAreUsed(t *testing.T) {
+func TestToolOnlyRealMetricsAreUsed(t *testing.T) {
 	t.Parallel()
 	known := exported(t)
 	for _, name := range matches(`kubectl_etcd_(\w+)`, string(Rules(t))+read(t, Dir(t)+"/dashboard.json")) {
@@ -92,7 +92,7 @@ func TestOnlyRealMetricsAreUsed(t *testing.T) {
 	}
 }
 
-func TestPageHasEveryMetricAndAlert(t *testing.T) {
+func TestToolPageHasEveryMetricAndAlert(t *testing.T) {
 	t.Parallel()
 	text := read(t, "../../docs/monitoring.md")
 	if got, want := matches("(?m)^\\| `kubectl_etcd_(\\w+)` \\|", text), exported(t); !slices.Equal(got, want) {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build tools && unix
 
 package chart
 
@@ -336,7 +336,7 @@ func parseRules(t *testing.T, file []byte) []rule {
 
 // Each story also has another archive in the same Prometheus. It is broken if this one is healthy, and healthy if this
 // one is broken.
-func TestAlerts(t *testing.T) {
+func TestToolAlerts(t *testing.T) {
 	t.Parallel()
 	broken := func(_ int, at time.Duration) page {
 		return writer(at).with("agent_ready", 0).with("proof_failing", 1).with("members_disagree", 1).with("pruning_failing", 1).aged("gap_age_seconds", 0).
@@ -376,7 +376,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-func TestAlertLabels(t *testing.T) {
+func TestToolAlertLabels(t *testing.T) {
 	t.Parallel()
 	for _, r := range parseRules(t, Rules(t, "--set-string=prometheusRule.alertLabels.team=007")) {
 		if r.Labels["team"] != "007" || !slices.Contains([]string{"critical", "warning"}, r.Labels["severity"]) {

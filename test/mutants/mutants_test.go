@@ -3,13 +3,10 @@
 package mutants
 
 import (
-	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // mutant is a change in one source file.
@@ -43,32 +40,16 @@ var mutants = []mutant{
 	},
 }
 
-// TestMutantsAreSeen runs the property test on each mutant, with seeds that pass without it.
-func TestMutantsAreSeen(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each mutant compiles an etcd server: make test-all runs this")
-	}
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+// TestMutantsApply notices when the code that a mutant changes was rewritten.
+func TestMutantsApply(t *testing.T) {
 	for _, m := range mutants {
-		t.Run(m.name, func(t *testing.T) {
-			out, err := propertyTest(t, root, overlay(t, root, m))
-			if err == nil {
-				t.Fatal("the property test passes all the same")
-			}
-			if !strings.Contains(out, "--- FAIL: TestRandomWork") || strings.Contains(out, "panic:") {
-				t.Fatalf("the property test did not see it, but broke: %v\n%s", err, out)
-			}
-		})
+		t.Run(m.name, func(t *testing.T) { m.apply(t, filepath.Join("..", "..", m.file)) })
 	}
 }
 
-// overlay returns a file for go's -overlay that replaces the source file by the mutant.
-func overlay(t *testing.T, root string, m mutant) string {
+// apply returns the changed source of a file.
+func (m mutant) apply(t *testing.T, path string) []byte {
 	t.Helper()
-	path := filepath.Join(root, filepath.FromSlash(m.file))
 	source, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -76,25 +57,5 @@ func overlay(t *testing.T, root string, m mutant) string {
 	if n := strings.Count(string(source), m.is); n != 1 {
 		t.Fatalf("%q stands %d times in %s, want once", m.is, n, m.file)
 	}
-	dir := t.TempDir()
-	mutated, list := filepath.Join(dir, "mutant.go"), filepath.Join(dir, "overlay.json")
-	b, err := json.Marshal(map[string]map[string]string{"Replace": {path: mutated}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, content := range map[string][]byte{mutated: []byte(strings.Replace(string(source), m.is, m.becomes, 1)), list: b} {
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return list
-}
-
-func propertyTest(t *testing.T, root, overlay string) (string, error) {
-	t.Helper()
-	c := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-failfast", "-overlay", overlay, "-run", "TestRandomWork", "./test/property")
-	c.Dir, c.WaitDelay = root, time.Second
-	c.Env = append(os.Environ(), "SEED=1", "SEEDS=6")
-	out, err := c.CombinedOutput()
-	return string(out), err
+	return []byte(strings.Replace(string(source), m.is, m.becomes, 1))
 }

@@ -1,4 +1,5 @@
-// Package needs skips a test if this machine lacks what it needs. The last lines of make test show the reason.
+// Package needs says what a test needs. A test is skipped only on another operating system. One that needs root or a
+// program has the build tag tools and a name that begins with TestTool, and fails without them.
 package needs
 
 import (
@@ -23,12 +24,12 @@ func Unix(t testing.TB, what string) {
 	}
 }
 
-// Programs skips the test if one of the programs is not in $PATH.
+// Programs fails the test if one of the programs is not in $PATH.
 func Programs(t testing.TB, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		if _, err := exec.LookPath(name); err != nil {
-			t.Skip(name + " is not installed")
+			t.Fatal(name + " is not installed")
 		}
 	}
 }

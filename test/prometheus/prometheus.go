@@ -46,22 +46,19 @@ func Promtool(t testing.TB) string {
 	return program(t, "promtool")
 }
 
-// program returns the path of a program from Debian's package, or else of one that is installed. It skips the test if
-// this user can't get either: apt-get downloads without root, but only root can renew its lists.
+// program returns the path of a program from Debian's package, or else of one that is installed: apt-get downloads without
+// root, but only root can renew its lists.
 func program(t testing.TB, name string) string {
 	t.Helper()
 	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Prometheus)
 	if err == nil {
 		return filepath.Join(dir, "usr", "bin", name)
 	}
-	if _, noApt := exec.LookPath("apt-get"); noApt == nil && os.Geteuid() == 0 {
-		t.Fatal(err)
+	installed, missing := exec.LookPath(name)
+	if missing != nil {
+		t.Fatalf("install Prometheus, or run this as root on Debian or Ubuntu: %v", err)
 	}
 	t.Log(err)
-	installed, err := exec.LookPath(name)
-	if err != nil {
-		t.Skip("Prometheus is not installed, and apt-get can't download it")
-	}
 	return installed
 }
 

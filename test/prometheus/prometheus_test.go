@@ -1,4 +1,4 @@
-//go:build unix
+//go:build tools && unix
 
 package prometheus_test
 
@@ -25,7 +25,7 @@ const rules = `groups:
       - {alert: Cold, expr: heat < 0}
 `
 
-func TestServer(t *testing.T) {
+func TestToolServer(t *testing.T) {
 	t.Parallel()
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")

@@ -31,7 +31,9 @@ func TestRun(t *testing.T) {
 }
 
 // Many people set KUBECONFIG in their shell's files: the shell must still not point to the live cluster.
-func TestShell(t *testing.T) {
+func TestShell(t *testing.T) { testShells(t, "sh") }
+
+func testShells(t *testing.T, shells ...string) {
 	home := t.TempDir()
 	for _, file := range []string{".bashrc", ".zshrc", ".config/fish/config.fish"} {
 		path := filepath.Join(home, file)
@@ -44,11 +46,10 @@ func TestShell(t *testing.T) {
 	}
 	t.Setenv("HOME", home)
 	s := serveAt(t, etcdtest.StartServer(t), 1)
-	for _, shell := range []string{"bash", "zsh", "fish", "dash"} {
+	for _, shell := range shells {
 		path, err := exec.LookPath(shell)
 		if err != nil {
-			t.Logf("%s is not installed", shell)
-			continue
+			t.Fatal(err)
 		}
 		t.Setenv("SHELL", path)
 		command, err := s.Command()

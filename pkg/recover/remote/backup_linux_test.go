@@ -1,3 +1,5 @@
+//go:build tools
+
 package remote
 
 import (
@@ -19,8 +21,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
-// TestChangesLeaveRoomForEtcd sends changes that are larger than the disk.
-func TestChangesLeaveRoomForEtcd(t *testing.T) {
+// TestToolChangesLeaveRoomForEtcd sends changes that are larger than the disk.
+func TestToolChangesLeaveRoomForEtcd(t *testing.T) {
 	node := &recover.Node{DataDir: needs.SmallDisk(t, "48m"), Kubernetes: t.TempDir()}
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	etcdtest.Put(t, client, "k", "")
