@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/etcdserver/version"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 )
@@ -100,10 +101,14 @@ func StartServer(t *testing.T) *Server {
 
 // awaitStorageVersion waits until the server has written its storage version, which is some time after
 // it has become ready. Before that, Status has 3.5.0 or nothing, because the database has a term but no
-// version (server/storage/schema/schema.go, UnsafeDetectSchemaVersion).
+// version (server/storage/schema/schema.go, UnsafeDetectSchemaVersion). etcd tries before the term is committed, and
+// again only four seconds later, so this does what its monitor does.
 func (s *Server) awaitStorageVersion(t *testing.T) {
 	t.Helper()
+	monitor := version.NewMonitor(zap.NewNop(), etcdserver.NewServerVersionAdapter(s.Etcd.Server))
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		s.Etcd.Server.Backend().ForceCommit()
+		monitor.UpdateStorageVersionIfNeeded()
 		status, err := s.Status(t.Context(), s.Etcd.Clients[0].Addr().String())
 		if err != nil {
 			t.Fatal(err)
