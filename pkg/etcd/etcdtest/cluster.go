@@ -64,8 +64,8 @@ func Start(t testing.TB, n int, options Options) *Cluster {
 		m.config.InitialCluster = c.initialCluster()
 		m.start()
 	}
+	elect(t.Context(), c.Members[rand.IntN(n)].Server.Server) // any, so that no test relies on one
 	for _, m := range c.Members {
-		electAlone(t.Context(), m.Server.Server)
 		m.awaitReady()
 	}
 	c.Leader()

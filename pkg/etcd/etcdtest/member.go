@@ -53,6 +53,22 @@ func (m *Member) Stop() {
 	}
 }
 
+// discard is Stop at the end of a test. It doesn't wait out the request timeout, as etcd does for a connection that hangs,
+// or to hand the leadership to a member that is gone.
+func (m *Member) discard() {
+	if m.Server == nil {
+		return
+	}
+	server := m.Server
+	m.Server = nil
+	go server.Close()
+	defer time.AfterFunc(time.Second, server.Server.HardStop).Stop()
+	select {
+	case <-server.Server.StopNotify(): // its files are closed; its peer listener takes another second
+	case <-time.After(startWait):
+	}
+}
+
 // Start starts a stopped member again. It doesn't wait until the member is ready, because that never happens
 // without quorum.
 func (m *Member) Start() {
@@ -109,7 +125,7 @@ func (c *Cluster) newMember(name, state string) *Member {
 		t:         c.t,
 	}
 	m.config = c.configure(m, state)
-	c.t.Cleanup(m.Stop)
+	c.t.Cleanup(m.discard)
 	return m
 }
 

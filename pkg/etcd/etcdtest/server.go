@@ -60,7 +60,9 @@ func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 		servers = append(servers, &Server{Etcd: e, Stop: stop})
 	}
 	for _, s := range servers {
-		electAlone(t.Context(), s.Etcd.Server)
+		if len(servers) == 1 {
+			elect(t.Context(), s.Etcd.Server)
+		}
 		select {
 		case <-s.Etcd.Server.ReadyNotify():
 		case err := <-s.Etcd.Err():
@@ -78,12 +80,14 @@ func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 	return servers
 }
 
-// electAlone makes the only member of a cluster its leader now, and not after a random part of the election timeout. Raft
-// ignores the request until the member has applied its own membership.
-func electAlone(ctx context.Context, s *etcdserver.EtcdServer) {
+// elect makes a member that has just started ask for votes now, and not after a random part of the election timeout. Raft
+// ignores the request until the member has applied the membership, and while it is a candidate.
+func elect(ctx context.Context, s *etcdserver.EtcdServer) {
 	id := uint64(s.MemberID())
-	for try := 0; try < 50 && s.Lead() == 0 && len(s.Cluster().Members()) == 1; try++ {
-		time.Sleep(10 * time.Millisecond)
+	for range 50 {
+		if time.Sleep(10 * time.Millisecond); s.Lead() != 0 {
+			return
+		}
 		_ = s.Process(ctx, &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: &id, To: &id}) // the timeout remains
 	}
 }
