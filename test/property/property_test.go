@@ -12,14 +12,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
-// TestRandomWork calls Run with SEEDS seeds, starting with SEED or a random one, alternately with one and three members.
-// Without either it takes the seeds 1 to 6, with which test/mutants proves that it finds faults.
+// TestRandomWork calls Run alternately with one and three members. test/mutants proves that its usual seeds find faults.
 func TestRandomWork(t *testing.T) {
-	from := 1
-	if os.Getenv("SEEDS") != "" {
-		from = int(time.Now().UnixNano() % 1_000_000)
-	}
-	seeds, first := number(t, "SEEDS", 6), uint64(number(t, "SEED", from))
+	seeds, first := seedsOf(t, 6)
 	for i := range uint64(seeds) {
 		seed := first + i
 		members := 1 + 2*int(i%2)
@@ -31,6 +26,16 @@ func TestRandomWork(t *testing.T) {
 			Run(t, cluster.Clients(), seed)
 		})
 	}
+}
+
+// seedsOf returns SEEDS and SEED. Without SEED, the first is random only if SEEDS is set: Go's test cache may otherwise
+// reuse the result.
+func seedsOf(t *testing.T, usual int) (seeds int, first uint64) {
+	from := 1
+	if os.Getenv("SEEDS") != "" {
+		from = int(time.Now().UnixNano() % 1_000_000)
+	}
+	return number(t, "SEEDS", usual), uint64(number(t, "SEED", from))
 }
 
 func number(t *testing.T, name string, without int) int {
