@@ -19,6 +19,7 @@ import (
 
 // A backup that is stopped while it waits for its member leaves no files behind.
 func TestSignals(t *testing.T) {
+	t.Parallel()
 	// The tests may run under nohup. Children inherit an ignored signal, but not one that is caught.
 	hangUps := make(chan os.Signal, 1)
 	signal.Notify(hangUps, syscall.SIGHUP)

@@ -103,6 +103,7 @@ func checkFile(t *testing.T, report *backup.Report) {
 }
 
 func TestSaveFile(t *testing.T) {
+	t.Parallel()
 	needs.Unix(t, "file modes")
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	cluster.Fill(100, 10<<10)
@@ -159,6 +160,7 @@ func TestSaveFile(t *testing.T) {
 }
 
 func TestFollowerFirstLearnerNever(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{Plain: true})
 	leader := cluster.Leader()
 	sources := sourcesOf(cluster)
@@ -189,6 +191,7 @@ func TestFollowerFirstLearnerNever(t *testing.T) {
 }
 
 func TestRetryOnAnotherMember(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	cluster.Fill(200, 10<<10)
 	sources, lines := overLines(t, cluster)
@@ -274,6 +277,7 @@ func TestMembersOfAnotherAuthority(t *testing.T) {
 }
 
 func TestAllMembersFail(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	cluster.Fill(200, 10<<10)
 	stopped := cluster.Follower()
@@ -297,6 +301,7 @@ func TestAllMembersFail(t *testing.T) {
 }
 
 func TestCancelLeavesNothing(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	cluster.Fill(200, 10<<10)
 	sources, lines := overLines(t, cluster)
@@ -435,6 +440,7 @@ func TestDifferentClusters(t *testing.T) {
 }
 
 func TestWriteTo(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	cluster.Fill(200, 10<<10)
 	sources, lines := overLines(t, cluster)

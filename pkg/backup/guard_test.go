@@ -80,6 +80,7 @@ func churn(ctx context.Context, t *testing.T, client *etcd.Client) {
 // TestSlowReaderUnderChurn is the case that the guard exists for: while a snapshot is read slowly
 // and keys change, the database grows.
 func TestSlowReaderUnderChurn(t *testing.T) {
+	t.Parallel()
 	const quota = 64 << 20
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Quota: quota})
 	cluster.Fill(100, 100<<10)

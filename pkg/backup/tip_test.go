@@ -14,6 +14,7 @@ import (
 
 // Three timelines continue each other, with a base on each of three days. The first was opened by a clock that was ahead.
 func TestTipAfterPruningAndLoss(t *testing.T) {
+	t.Parallel()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -67,6 +67,7 @@ func TestSnapshotUnderTheClustersAlarmIsDoubtful(t *testing.T) {
 
 // With two of three members gone, the last one's data is saved: the state that it had applied.
 func TestSnapshotWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	cluster.Fill(50, 100)
 	want, err := cluster.Open(0).Status(t.Context())

@@ -180,6 +180,7 @@ func startBehind(t *testing.T) (g *gated, c *clientv3.Client, first, last, here 
 
 // A watch that was held back continues from the database, even at etcd's latest revision.
 func TestHeldBackToACompactedHead(t *testing.T) {
+	t.Parallel()
 	g, c, first, _, here := startBehind(t)
 	compactAt(t, c, here)
 	g.letGo(first)
@@ -189,6 +190,7 @@ func TestHeldBackToACompactedHead(t *testing.T) {
 
 // etcd may be compacted again between sending events and being asked about compaction.
 func TestCompactionMovesOn(t *testing.T) {
+	t.Parallel()
 	g, c, first, last, here := startBehind(t)
 	g.hold(last)
 	etcdtest.Put(t, c, "k", "v")
@@ -206,6 +208,7 @@ func TestCompactionMovesOn(t *testing.T) {
 // Like TestCompactionMovesOn, while the last captured revision is compared: this is not another
 // history.
 func TestCompactionMovesOnAtTheComparison(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	g := startGated(t, sourcesOf(cluster), headOf(t, client), Options{})
@@ -235,6 +238,7 @@ func TestCompactionMovesOnAtTheComparison(t *testing.T) {
 // A member that was cut off receives its leader's snapshot, compacted at the revision that it shows
 // next.
 func TestFollowedMemberGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: func(c *embed.Config) { c.SnapshotCount, c.SnapshotCatchUpEntries = 10, 2 }})
 	leader, follower := cluster.Clients()[cluster.Leader()], cluster.Follower()
 	at := headOf(t, leader)
@@ -258,6 +262,7 @@ func TestFollowedMemberGetsASnapshot(t *testing.T) {
 
 // The lower time bound of a revision is never later than its commit, however late it arrives.
 func TestLowerIsABound(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	etcdtest.Put(t, client.Raw(), "k", "v")
@@ -288,6 +293,7 @@ func TestLowerIsABound(t *testing.T) {
 
 // A slow take function is not mistaken for a silent etcd.
 func TestSlowTakeIsNoSilence(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	at := headOf(t, client)
@@ -336,6 +342,7 @@ func (m *movingOn) Get(ctx context.Context, key string, options ...clientv3.OpOp
 
 // A revision that was the latest and can't be read any more is not necessarily the compaction revision.
 func TestCompactionIsFoundWhileItMovesOn(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	source := sourcesOf(cluster)[0]
 	c := source.Client.Raw()

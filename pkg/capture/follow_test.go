@@ -106,6 +106,7 @@ func headOf(t *testing.T, c *etcd.Client) Point {
 // TestFollowSurvives stops and restarts the members one after the other; no revision may be
 // missing.
 func TestFollowSurvives(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	clients := cluster.Clients()
 	start := headOf(t, clients[0])
@@ -149,6 +150,7 @@ func TestFollowSurvives(t *testing.T) {
 // TestNotes checks that leases come before the changes that name them, and that compactions and
 // hashes are recorded.
 func TestNotes(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	c := cluster.Clients()[0].Raw()
 	f := startFollow(t, sourcesOf(cluster), headOf(t, cluster.Clients()[0]))
@@ -223,6 +225,7 @@ func compactAt(t *testing.T, c *clientv3.Client, revision segment.Revision) {
 // TestCompactedInPart checks that a revision which etcd shows only in part, after a compaction at
 // it, is taken neither for a complete one nor for another history.
 func TestCompactedInPart(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	before := headOf(t, client)
@@ -308,6 +311,7 @@ func TestDoubt(t *testing.T) {
 
 // TestRefusals checks the errors when the changes can't continue.
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	for range 30 {

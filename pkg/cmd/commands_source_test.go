@@ -26,6 +26,7 @@ var helpText = regexp.MustCompile(`(?:Example|Examples|Long|Short|Help|documentH
 // A command within a string has no flags, and leads to another cluster, so it must be a
 // command.Command.
 func TestNoStringHoldsACommand(t *testing.T) {
+	t.Parallel()
 	s, _, _ := clitest.NewSession(nil)
 	ours := regexp.MustCompile(cli.CommandName + " (?:" + strings.Join(namesOf(newRootCommand(s)), "|") + `)\b`)
 	for _, file := range goFiles(t) {
@@ -49,6 +50,7 @@ func TestNoStringHoldsACommand(t *testing.T) {
 
 // Any text after a command would be copied along with it.
 func TestNothingStandsBehindACommand(t *testing.T) {
+	t.Parallel()
 	packages := map[string][]*ast.File{}
 	for _, file := range goFiles(t) {
 		packages[filepath.Dir(file)] = append(packages[filepath.Dir(file)], parseFile(t, file))

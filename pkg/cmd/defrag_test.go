@@ -79,6 +79,7 @@ func holes(t *testing.T, c *etcdtest.Cluster) {
 }
 
 func TestDefragCommand(t *testing.T) {
+	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	holes(t, c)
 	leader := c.Members[c.Leader()].Name
@@ -143,6 +144,7 @@ type defragmentationJSON struct {
 
 // The progress so far is reported before "interrupted".
 func TestDefragCommandInterrupted(t *testing.T) {
+	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	holes(t, c)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -165,6 +167,7 @@ type writerFunc func(p []byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestDefragCommandRefuses(t *testing.T) {
+	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	c.Members[c.Follower()].Stop()
 	code, out, errOut := upkeep(t.Context(), "defrag --yes --timeout 2s", reach)
@@ -176,6 +179,7 @@ func TestDefragCommandRefuses(t *testing.T) {
 // An etcd that another tool manages is refused, even for a plan, unless --override-owner is
 // given.
 func TestUpkeepLeavesItToTheOwner(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct{ cluster, line, owner, advice string }{
 		{"druid", "defrag -n shoot--garden--prod", "etcd-druid", "defragmentationSchedule"},
 		{"kops", "compact --keep 5m --etcd main", "etcd-manager", "etcd-manager-ctl"},
@@ -202,6 +206,7 @@ func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 }
 
 func TestAlarmCommands(t *testing.T) {
+	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	if code, out, _ := upkeep(t.Context(), "alarm list", reach); code != cli.ExitOK || !strings.HasPrefix(out, "ok: no alarm is active") {
 		t.Errorf("none: %d\n%s", code, out)
@@ -242,6 +247,7 @@ func TestAlarmCommands(t *testing.T) {
 }
 
 func TestCompactCommand(t *testing.T) {
+	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	client := c.Open(c.Leader()).Raw()
 	etcdtest.Put(t, client, "/app/x", "1")

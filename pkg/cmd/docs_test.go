@@ -33,6 +33,7 @@ var noCommands = map[string]string{
 // meant to be typed verbatim is run on a real cluster by e2e TestExamples, whose table
 // says how.
 func TestDocumentedCommands(t *testing.T) {
+	t.Parallel()
 	s, _, _ := clitest.NewSession(nil)
 	lines, err := docs.Lines(repository, namesOf(newRootCommand(s))...)
 	if err != nil {

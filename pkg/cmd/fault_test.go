@@ -120,6 +120,7 @@ var within = map[string]bool{
 
 // Whatever goes wrong, a hint gives the next step.
 func TestEverySentinelHasAHint(t *testing.T) {
+	t.Parallel()
 	declared := map[string]bool{}
 	for _, file := range goFiles(t) {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)

@@ -14,6 +14,7 @@ import (
 // Every command's --help fits on a screen, and "help COMMAND" has everything: details, flags and exit
 // codes.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	show := func(args ...string) string {
 		s, out, _ := clitest.NewSession(nil)
 		if code := s.Execute(t.Context(), newRootCommand(s), args); code != 0 {

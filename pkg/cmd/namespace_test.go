@@ -48,6 +48,7 @@ func TestRecoverRefusesNamespace(t *testing.T) {
 // Tail shows the objects of the namespace that is asked for, live and out of an archive, and
 // doesn't search that namespace for etcd.
 func TestTailOfANamespace(t *testing.T) {
+	t.Parallel()
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	client, archive := cluster.Open(0).Raw(), t.TempDir()
 	run := func(line, begun, end string) string {

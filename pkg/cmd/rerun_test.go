@@ -24,6 +24,7 @@ func everyFlag(c *cobra.Command, visit func(*cobra.Command, *pflag.Flag)) {
 // The compiler keeps literals out of a rerun.Line. This closes the ways around it: the deprecated command.Again, the
 // address of a literal, and a flag that would take the next word as its value.
 func TestNoHintInventsAValue(t *testing.T) {
+	t.Parallel()
 	s, _, _ := clitest.NewSession(nil)
 	switches, withValue := map[string]bool{}, map[string]bool{}
 	everyFlag(newRootCommand(s), func(_ *cobra.Command, f *pflag.Flag) {

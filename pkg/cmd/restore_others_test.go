@@ -21,6 +21,7 @@ import (
 // Members made by the printed commands, while the live cluster keeps changing, form one
 // cluster.
 func TestOthersMakeOneCluster(t *testing.T) {
+	t.Parallel()
 	d := newNodeDisk(t, 3)
 	etcdtest.Put(t, d.cluster.Open(0).Raw(), "/registry/namespaces/default", "1")
 	dir := filepath.Join(t.TempDir(), "a folder")
@@ -86,6 +87,7 @@ func wantOneCluster(t *testing.T, dirs []string) {
 // The step before the deletion expects what status really prints, even with one member,
 // which has no redundancy, and with two, which always causes a warning.
 func TestHealthyStepReadsStatus(t *testing.T) {
+	t.Parallel()
 	plan := clitest.KubeadmPlan()
 	steps := restore.NextSteps(&plan, restore.StepOptions{})
 	var format string

@@ -27,6 +27,7 @@ func TestPrintedFixWorks(t *testing.T) {
 		{"is down; no further member may fail", func(c *etcdtest.Cluster) { c.Members[c.Follower()].Stop() }, []string{"--dry-run"}, cli.ExitOK, "nothing was changed"},
 	} {
 		t.Run(test.headline, func(t *testing.T) {
+			t.Parallel()
 			c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 			test.cause(c)
 			var fixes []string

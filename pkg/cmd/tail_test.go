@@ -13,6 +13,7 @@ import (
 
 // For a command that runs until interrupted, an interrupt is not a failure.
 func TestEndlessEndsWithoutWords(t *testing.T) {
+	t.Parallel()
 	_, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	for until, line := range map[string]string{
 		"until Ctrl-C": "tail",

@@ -11,6 +11,7 @@ import (
 
 // The disk of dead member a is mounted on b's node: b answers where a would.
 func TestNodeRootOfAnotherMember(t *testing.T) {
+	t.Parallel()
 	d := newNodeDisk(t, 3)
 	a, b := d.cluster.Members[0], d.cluster.Members[1]
 	manifest := "etc/kubernetes/manifests/etcd.yaml"

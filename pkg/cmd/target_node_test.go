@@ -133,6 +133,7 @@ func (d nodeDisk) wantRows(name string, want map[string]bool, notes ...string) {
 // From a healthy cluster down to nothing: the member list comes from the disk and from
 // the surviving members.
 func TestOnNodeAsMembersFail(t *testing.T) {
+	t.Parallel()
 	d := newNodeDisk(t, 3)
 	members := d.cluster.Members
 	d.wantRows("all run", map[string]bool{"a": true, "b": true, "c": true})
@@ -153,6 +154,7 @@ func TestOnNodeAsMembersFail(t *testing.T) {
 
 // Members that joined later are not in any manifest: the node's own member reports them.
 func TestOnNodeAsksForTheMembers(t *testing.T) {
+	t.Parallel()
 	d := newNodeDisk(t, 2)
 	manifest := filepath.Join(d.root, "etc/kubernetes/manifests/etcd.yaml")
 	content, err := os.ReadFile(manifest)
@@ -168,6 +170,7 @@ func TestOnNodeAsksForTheMembers(t *testing.T) {
 }
 
 func TestOnNodeBackupAndLiveRestore(t *testing.T) {
+	t.Parallel()
 	d := newNodeDisk(t, 3)
 	d.cluster.Fill(30, 100)
 	dir := t.TempDir()
@@ -219,6 +222,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 
 // The first certificate that is good is used; what is wrong with the others is reported.
 func TestOnNodeCertificates(t *testing.T) {
+	t.Parallel()
 	needs.Unix(t, "file modes")
 	d := newNodeDisk(t, 1)
 	year := time.Now().Add(365 * 24 * time.Hour)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAnyMembers(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	silent := etcd.Source{Name: "silent", Reader: cluster.OpenWith(
 		etcd.Endpoint{Name: "silent", URL: "https://" + etcdtest.Blackhole(t)}, cluster.ClientOptions())}

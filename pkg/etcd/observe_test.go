@@ -99,6 +99,7 @@ func TestObserveCluster(t *testing.T) {
 }
 
 func TestObserveWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	sources := cluster.Sources()
 	cluster.Members[1].Stop()

@@ -19,6 +19,7 @@ import (
 )
 
 func TestSnapshotOfAMember(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	cluster.Fill(50, 10<<10)
 	client := cluster.Open(0)

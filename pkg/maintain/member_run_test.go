@@ -41,6 +41,7 @@ func found(t *testing.T, o etcd.Overview, text string) etcd.MemberView {
 
 // A learner is added, started with the printed settings and promoted; then the leader is removed.
 func TestMembersComeAndGo(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	c.Fill(50, 100)
 	m := membersOf(c)

@@ -64,6 +64,7 @@ func joiningIn(dir string) Joining {
 // TestNodeStepsMoveTheFiles runs the printed commands twice on a node's files: with etcd's manifest
 // in place or moved away, and with the old data, other data or none.
 func TestNodeStepsMoveTheFiles(t *testing.T) {
+	t.Parallel()
 	needs.Linux(t, "the commands for a node use its programs")
 	for _, test := range []struct {
 		name     string
@@ -152,6 +153,7 @@ func TestNodeStepsWaitForTheKubelet(t *testing.T) {
 
 // A manifest of another form or another member is not changed, and the command says so.
 func TestNodeStepsRefuseAnotherShape(t *testing.T) {
+	t.Parallel()
 	needs.Linux(t, "the commands for a node use its programs")
 	for name, manifest := range map[string]string{
 		"flags in one line":             "spec: {containers: [{command: [etcd, --data-dir=/var/lib/etcd, --name=a]}]}\n",

@@ -11,6 +11,7 @@ import (
 // TestPlanOfManySegments: two writers have written a segment every ten seconds, for a week after the last base.
 // test/bench measures how the time grows.
 func TestPlanOfManySegments(t *testing.T) {
+	t.Parallel()
 	bucket, err := store.OpenBucket(t.Context(), t.TempDir(), true)
 	if err != nil {
 		t.Fatal(err)

@@ -114,6 +114,7 @@ func none() (segment.Record, error) { return nil, io.EOF }
 // Every restored revision has the hash that the source had then, before and after the base, and
 // etcdutl finds no error.
 func TestMomentIsTheSource(t *testing.T) {
+	t.Parallel()
 	s := etcdtest.StartServer(t)
 	s.Work(t, "/registry/a", 40)
 	middle := base(t, s)

@@ -49,6 +49,7 @@ func TestRestoreOneMember(t *testing.T) {
 }
 
 func TestRestoreThreeMembers(t *testing.T) {
+	t.Parallel()
 	source := etcdtest.StartServer(t)
 	source.Work(t, "a", 60)
 	path := source.Save(t)
@@ -79,6 +80,7 @@ func TestRestoreThreeMembers(t *testing.T) {
 }
 
 func TestRestoreBumped(t *testing.T) {
+	t.Parallel()
 	source := etcdtest.StartServer(t)
 	source.Work(t, "/registry/a", 60)
 	source.Compact(t, source.Revision(t)-20)
@@ -248,6 +250,7 @@ func TestRestoreIsPrivateAndLeavesNothingElse(t *testing.T) {
 
 // A run that is interrupted at any step leaves everything as it was.
 func TestRestoreStoppedLeavesNothing(t *testing.T) {
+	t.Parallel()
 	source := etcdtest.StartServer(t)
 	source.Work(t, "a", 20)
 	path := source.Save(t)

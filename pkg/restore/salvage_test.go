@@ -18,6 +18,7 @@ import (
 // TestSalvage: two of three members are gone, and the database of the third is older than its log.
 // Everything that was acknowledged is recovered, and so is any revision of the log.
 func TestSalvage(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	client := cluster.Clients()[0]
 	survivor := cluster.Members[0]

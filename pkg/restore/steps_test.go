@@ -126,6 +126,7 @@ func TestNextStepsAreShell(t *testing.T) {
 // TestNextStepsMoveTheFiles runs the printed commands on a node's files, from the running layout to
 // the restored one. The commands that wait for processes are tested on a real cluster.
 func TestNextStepsMoveTheFiles(t *testing.T) {
+	t.Parallel()
 	needs.Linux(t, "the commands for a node use its programs")
 	source := etcdtest.StartServer(t)
 	source.Work(t, "/registry/a", 20)

@@ -33,6 +33,7 @@ func stepOf(t *testing.T, id string, options StepOptions) runbook.Step {
 // TestSwapFromEveryState pastes the swap into a shell, which continues after a failed command:
 // whatever the state before, no data is lost, and none is moved away without new data.
 func TestSwapFromEveryState(t *testing.T) {
+	t.Parallel()
 	needs.Linux(t, "the commands for a node use its programs")
 	const old, fresh, member = "member.old-t/snap/db", "member.new-t/snap/db", "member/snap/db"
 	whole := map[string]string{old: "old", member: "new"}

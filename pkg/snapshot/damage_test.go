@@ -217,6 +217,7 @@ func readBytes(t *testing.T, data []byte) error {
 // With a recomputed sha256, damaged pages may go unnoticed if only values changed, but they never
 // crash this package or bbolt, or make them run endlessly.
 func TestOpenSurvivesDamagedPages(t *testing.T) {
+	t.Parallel()
 	good := sample(t)
 	dir, r := t.TempDir(), rand.New(rand.NewSource(3))
 	found := 0

@@ -19,6 +19,7 @@ import (
 // TestReadDataDirOfARunningMember reads a data directory while its etcd is writing, and after it
 // has stopped.
 func TestReadDataDirOfARunningMember(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
 	want, err := cluster.Open(0).Members(t.Context())
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 )
 
 func TestOpenAgreesWithServerAndEtcdutl(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name       string
 		fill       func(t *testing.T, s *etcdtest.Server)

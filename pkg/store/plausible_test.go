@@ -201,6 +201,7 @@ func TestRealSegments(t *testing.T) {
 // A planted base that only a signature could reveal replaces at most one real base, with the
 // changes up to the next.
 func TestPlantedBaseTakesOnePlace(t *testing.T) {
+	t.Parallel()
 	const day = 24 * 60
 	written := func() *Contents { // ten days, a base every 6 hours
 		var bases []Base

@@ -116,6 +116,7 @@ func TestDamagedReplacementDeletesNothing(t *testing.T) {
 }
 
 func TestPruningDownloadsLittle(t *testing.T) {
+	t.Parallel()
 	s, keep := newShelf(t), Keep{Last: 10}
 	line, writer := s.timeline(0, "", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9), &Pruner{}
 	for day := 10; day < 30; day++ {

@@ -123,6 +123,7 @@ func TestRetentionOverTimelines(t *testing.T) {
 
 // One writer's clock is wrong for a whole timeline, and the pruning's clock may be the same.
 func TestOneWrongClockOverTimelines(t *testing.T) {
+	t.Parallel()
 	const day = 24 * time.Hour
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 0))

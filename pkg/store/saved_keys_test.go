@@ -51,6 +51,7 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestSSHKeyWithAPassphrase(t *testing.T) {
+	t.Parallel()
 	block, err := ssh.MarshalPrivateKeyWithPassphrase(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), "", []byte("right"))
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 // The archive has ten days of changes, with a segment every ten seconds and a base per hour.
 func TestShrinkingKeepsADay(t *testing.T) {
+	t.Parallel()
 	var bases []Base
 	var segments []Segment
 	for i := range 86_400 {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -261,6 +262,7 @@ func TestFork(t *testing.T) {
 // repeated with another value of the same length. Only the cluster ID shows the difference. A new
 // timeline starts, even if bases are taken one by one.
 func TestRestoredWithAnotherID(t *testing.T) {
+	t.Parallel()
 	const uid = "5f1c"
 	for _, way := range []string{"followed", "one by one"} {
 		t.Run(way, func(t *testing.T) {
@@ -303,6 +305,7 @@ func TestRestoredWithAnotherID(t *testing.T) {
 
 // TestPlantedTimelines: an unreadable timeline and one of another cluster don't stop the backup.
 func TestPlantedTimelines(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	a := newArchived(t, t.TempDir())
@@ -420,10 +423,16 @@ func TestFarBehind(t *testing.T) {
 	f.base()
 	f.reached(w.puts(t, client, 5))
 	f.stop()
+	var busy errgroup.Group
+	busy.SetLimit(32) // concurrent writes share a round of consensus
 	for i := range 10_100 {
-		if _, err := client.Raw().Put(t.Context(), "busy", fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
+		busy.Go(func() error {
+			_, err := client.Raw().Put(t.Context(), "busy", fmt.Sprint(i))
+			return err
+		})
+	}
+	if err := busy.Wait(); err != nil {
+		t.Fatal(err)
 	}
 	w.puts(t, client, 1)
 	f = a.follow(cluster.Clients(), nil)
@@ -532,6 +541,7 @@ func (a *archived) tryRestore(revision int64, hash segment.Hash) error {
 
 // TestObjectRemoved: whichever object is missing, every revision is restored correctly or refused.
 func TestObjectRemoved(t *testing.T) {
+	t.Parallel()
 	a, w := small(t)
 	for _, path := range files(t, a.location) {
 		whole, err := os.ReadFile(path)
@@ -561,6 +571,7 @@ func TestObjectRemoved(t *testing.T) {
 
 // TestSealed: without the right identity nothing can be read, and the error says so.
 func TestSealed(t *testing.T) {
+	t.Parallel()
 	a, w := small(t)
 	for revision, hash := range w {
 		stranger := newArchived(t, a.location)

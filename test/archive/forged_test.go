@@ -28,6 +28,7 @@ import (
 // memory would do. The next segment or a hash from the members shows it. Data without such a proof
 // is reported as unproven.
 func TestFlippedBeforeSealing(t *testing.T) {
+	t.Parallel()
 	a, last, hash := attestedArchive(t)
 	archive, list := a.timelines()
 	segments := list[0].Segments
@@ -182,6 +183,7 @@ func put(t *testing.T, path string, e segment.Envelope, body []byte) {
 // first writer's. If they differ, verify reports it, and a restore refuses if the envelope shows
 // it.
 func TestForkWithinASegment(t *testing.T) {
+	t.Parallel()
 	a, s, w := longSegment(t, nil)
 	last := s.Last - 1
 	const flip, grow = true, false

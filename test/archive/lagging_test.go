@@ -17,6 +17,7 @@ import (
 // etcd's latest revision, so it either doesn't answer, and nothing is streamed, or it has caught up
 // first.
 func TestLaggingFollower(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: func(c *embed.Config) {
 		c.ElectionMs = 30_000 // so that the follower always knows a leader
 	}})

@@ -21,6 +21,7 @@ import (
 // TestNoSpace: etcd reaches its quota while it is followed, and accepts no more puts. Changes and
 // bases are still archived. The restored data has the alarm unless it is cleared.
 func TestNoSpace(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Quota: 4 << 20})
 	client := cluster.Clients()[0]
 	a := newArchived(t, t.TempDir())

@@ -20,6 +20,7 @@ import (
 // TestSigned: the first writer signs and the second doesn't. A user who trusts the first can
 // restore its data, by revision and by time, and nothing that depends on the second.
 func TestSigned(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	a := newArchived(t, t.TempDir())
@@ -73,6 +74,7 @@ func TestSigned(t *testing.T) {
 // TestStrangerBesideTheChain: an untrusted segment with other events next to those of a restore
 // can't prevent the restore.
 func TestStrangerBesideTheChain(t *testing.T) {
+	t.Parallel()
 	public, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +112,7 @@ func TestStrangerBesideTheChain(t *testing.T) {
 // TestStrangerBeforeTheChain: neither a planted segment whose name covers all others nor a planted
 // nearer base can prevent a restore.
 func TestStrangerBeforeTheChain(t *testing.T) {
+	t.Parallel()
 	public, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -26,6 +26,7 @@ func (s *simulated) minutes(n int, offset time.Duration) {
 
 // TestStateOfATime: there is one change per minute from noon on, so revision 30 is from 12:30.
 func TestStateOfATime(t *testing.T) {
+	t.Parallel()
 	year := 365 * 24 * time.Hour
 	for _, test := range []struct {
 		name string
@@ -165,6 +166,7 @@ func TestDamageBesideTheMoment(t *testing.T) {
 // TestKeepWithinAfterAWrongClock: there are a base and ten changes per day, and one clock was wrong
 // once.
 func TestKeepWithinAfterAWrongClock(t *testing.T) {
+	t.Parallel()
 	for _, offset := range []time.Duration{0, 365 * 24 * time.Hour, -365 * 24 * time.Hour, 8 * 24 * time.Hour, -8 * 24 * time.Hour} {
 		t.Run(offset.String(), func(t *testing.T) {
 			s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
@@ -203,6 +205,7 @@ func TestKeepWithinAfterAWrongClock(t *testing.T) {
 
 // TestPruneByAClockAhead: the writer prunes its own folder, so one wrong clock dates everything.
 func TestPruneByAClockAhead(t *testing.T) {
+	t.Parallel()
 	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
 	s.now = s.now.AddDate(10, 0, 0) // later than the files' own times
 	for day := range 40 {
@@ -223,6 +226,7 @@ func TestPruneByAClockAhead(t *testing.T) {
 
 // TestSegmentThatUnpacksToTooMuch: a small segment contains more versions of one key than history keeps in memory.
 func TestSegmentThatUnpacksToTooMuch(t *testing.T) {
+	t.Parallel()
 	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
 	s.value = make([]byte, 12<<20)
 	s.minutes(12, 0)
@@ -233,6 +237,7 @@ func TestSegmentThatUnpacksToTooMuch(t *testing.T) {
 
 // TestIgnoredBaseKeepsItsChanges: the oldest base is dated in the future, and lies in the middle of a segment.
 func TestIgnoredBaseKeepsItsChanges(t *testing.T) {
+	t.Parallel()
 	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
 	s.floor = func(last segment.Revision) segment.Revision { return last }
 	for day := range 5 {

@@ -305,6 +305,7 @@ func (s *simulated) live(days int, wrong bool) {
 // TestClocksOnlyLabel: whatever the writers' clocks say, the revision found for a time is never too
 // late, retention keeps what it should, and with correct clocks every answer is exact.
 func TestClocksOnlyLabel(t *testing.T) {
+	t.Parallel()
 	seeds, first := seedsOf(t, 10)
 	var asked, exact, open atomic.Int64
 	t.Run("seeds", func(t *testing.T) {
@@ -352,6 +353,7 @@ func TestClocksOnlyLabel(t *testing.T) {
 // meanwhile. Bases are still taken, nothing is lost, and the rule of TestClocksOnlyLabel is true
 // for its archive.
 func TestWriterWithWrongClocks(t *testing.T) {
+	t.Parallel()
 	seeds, first := seedsOf(t, 4)
 	for seed := first; seed < first+uint64(seeds); seed++ {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {

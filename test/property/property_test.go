@@ -14,6 +14,7 @@ import (
 
 // TestRandomWork calls Run alternately with one and three members. test/mutants proves that its usual seeds find faults.
 func TestRandomWork(t *testing.T) {
+	t.Parallel()
 	seeds, first := seedsOf(t, 6)
 	for i := range uint64(seeds) {
 		seed := first + i

@@ -16,6 +16,7 @@ import (
 func testProxy(t *testing.T, start starter) {
 	server := start(t)
 	server.Login(t)
+	t.Setenv("AWS_MAX_ATTEMPTS", "1") // a fault lasts, and the SDK pauses for seconds between attempts
 	proxy := server.Faulty(t)
 	way := proxied{server, proxy, open(t, server.URL("")), open(t, proxy.URL(""))}
 

@@ -61,6 +61,7 @@ func TestStuck(t *testing.T) {
 
 // A change that arrives late doesn't make the backup look fresh.
 func TestWatchThatLags(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	var p progress
 	p.see(backup.Notice{Start: &backup.StartNotice{Revision: 1, Until: start}}, start)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -27,7 +28,7 @@ func (s *stage) undoWith(planner bringback.Planner, meanwhile func()) {
 	s.t.Helper()
 	asked := false
 	run := bringback.Run{Planner: planner, Report: func(bringback.Event) {}}
-	plan, err := run.First(s.t.Context(), &bringback.Waiting{Wait: undelete.Wait{Say: func(string) {}, Agree: func() error {
+	plan, err := run.First(limits.With(s.t.Context(), s.limits), &bringback.Waiting{Wait: undelete.Wait{Say: func(string) {}, Agree: func() error {
 		asked = true
 		meanwhile()
 		return nil
