@@ -26,6 +26,10 @@ func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
 			return facts.Agents(facts.AskAgents(ctx, c.Kubernetes, c.Cluster, o.Timeout), describeBackup)
 		}
 		s.Kubernetes = k.Collect
+	} else if o.Location == "" {
+		s.Archive = func(ctx context.Context) health.Fact[health.Archive] {
+			return facts.NewestBackup(o.Archived(ctx, o.Session, c), facts.Backups(ctx, c, o.NodeRoot, o.Timeout), o.now())
+		}
 	}
 	return s
 }

@@ -69,7 +69,7 @@ type clusterStatus struct {
 	etcd.Overview
 	Spread time.Duration `json:"spread"` // between the first and the last member's answer
 	Notes  []string      `json:"notes,omitempty"`
-	// Backups are the continuous backups. There is none if that can't be looked up, as with --endpoints.
+	// Backups are the continuous backups. There is none if that can't be looked up, as with most --endpoints.
 	Backups []agent.Backup `json:"backups,omitempty"`
 }
 
@@ -180,7 +180,7 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 	for i, c := range reached {
 		group.Go(func() error {
 			backups := make(chan []agent.Backup, 1)
-			group.Go(func() error { backups <- backupsOf(ctx, &o.Target, c); return nil })
+			group.Go(func() error { backups <- facts.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
 			overview, err := c.Observe(ctx, o.Timeout)
 			overview.Verdict.Fix = o.FixFor(c, overview.Verdict.State, overview.Verdict.Fix)
 			clusters[i] = newClusterStatus(c, overview)
@@ -211,23 +211,6 @@ func withPodless(clusters []clusterStatus, podless []discover.Podless) []cluster
 		}})
 	}
 	return clusters
-}
-
-// backupsOf returns the state of the continuous backups of the control plane's own etcd.
-func backupsOf(ctx context.Context, t *cli.Target, c *connect.Cluster) []agent.Backup {
-	switch {
-	case c.Kubernetes != nil && c.ControlPlane:
-		if backups := facts.AskAgents(ctx, c.Kubernetes, c.Cluster, t.Timeout); c.Name == "main" || backups[0].Name != "" {
-			return backups
-		}
-	case c.Node != nil && c.Name == "main" && t.NodeRoot == "/":
-		ctx, cancel := context.WithTimeout(ctx, t.Timeout)
-		defer cancel()
-		if here, ok := agent.AskHere(ctx, agent.DefaultPort); ok {
-			return agent.Judge([]agent.Agent{here})
-		}
-	}
-	return nil
 }
 
 func newClusterStatus(c *connect.Cluster, overview etcd.Overview) clusterStatus {

@@ -12,6 +12,8 @@ import (
 func (o *defragOptions) collector(c *connect.Cluster) facts.Defrag {
 	return facts.Defrag{
 		Cluster: c, Timeout: o.Timeout, Now: o.now,
-		Archive: func(ctx context.Context) health.Fact[health.Archive] { return o.Archived(ctx, o.Session, c) },
+		Archive: func(ctx context.Context) health.Fact[health.Archive] {
+			return facts.NewestBackup(o.Archived(ctx, o.Session, c), facts.Backups(ctx, c, o.NodeRoot, o.Timeout), o.now())
+		},
 	}
 }

@@ -1,0 +1,124 @@
+package cmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+// status, health and defrag agree on whether the agent's backup works.
+func TestCommandsKnowTheAgent(t *testing.T) {
+	t.Setenv("KUBECONFIG", "/nonexistent")
+	var report atomic.Pointer[agent.Report]
+	reporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(report.Load()) }))
+	defer reporter.Close()
+	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Members[0]
+	etcd := runningPod("etcd-node0", map[string]string{"component": "etcd", "tier": "control-plane"}, corev1.PodSpec{Containers: []corev1.Container{{
+		Name: "etcd", Image: "registry.k8s.io/etcd:3.6.4-0",
+		Command: []string{"etcd", "--name=" + member.Name, "--listen-client-urls=" + member.ClientURL, "--advertise-client-urls=" + member.ClientURL,
+			"--initial-advertise-peer-urls=" + member.PeerURL, "--initial-cluster=" + member.Name + "=" + member.PeerURL},
+	}}})
+	etcd.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
+	reach := servePods(t, etcd, agentPod(reporter.Listener.Addr().(*net.TCPAddr).Port))
+
+	for _, test := range []struct {
+		age                    time.Duration
+		status, health, defrag string
+	}{
+		{5 * time.Second, "backup: up to 5s ago in s3://bucket/etcd", "ok", ""},
+		{3 * time.Hour, "backup: late", "warning", "no recent backup is known: the agent's backup is late"},
+	} {
+		report.Store(&agent.Report{Pod: "agent-0", Node: "node0", Archive: "s3://bucket/etcd", Name: "prod/main", Writes: true, Ready: true, Stored: &agent.Stored{Revision: 1, Age: test.age}})
+		if _, out, errOut := upkeep(t.Context(), "status", reach); !strings.Contains(out, test.status) {
+			t.Errorf("status, %s: %s%s", test.age, out, errOut)
+		}
+		if _, out, errOut := upkeep(t.Context(), "health --check H57 --sample 0 -o wide", reach); !strings.Contains(out, test.health+"  H57") {
+			t.Errorf("health, %s: %s%s", test.age, out, errOut)
+		}
+		_, out, errOut := upkeep(t.Context(), "defrag --dry-run --force", reach)
+		if !strings.Contains(out, "plan: defragment") || !strings.Contains(out, test.defrag) || test.defrag == "" && strings.Contains(out, "backup") {
+			t.Errorf("defrag, %s: %s%s", test.age, out, errOut)
+		}
+	}
+}
+
+func agentPod(port int) corev1.Pod {
+	template := agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", Image: "image", Port: port, Args: []string{"--archive-etcd", "main"}}).Spec.Template
+	return runningPod("agent-0", template.Labels, template.Spec)
+}
+
+func runningPod(name string, labels map[string]string, spec corev1.PodSpec) corev1.Pod {
+	spec.NodeName, spec.HostNetwork = "node0", true
+	return corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: name, Labels: labels}, Spec: spec,
+		Status: corev1.PodStatus{
+			Phase: corev1.PodRunning, PodIP: "127.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
+			ContainerStatuses: []corev1.ContainerStatus{{Name: spec.Containers[0].Name, Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}},
+		},
+	}
+}
+
+// servePods starts an API server that lists pods and forwards their ports to loopback. It returns the flag that points to it.
+func servePods(t *testing.T, pods ...corev1.Pod) []string {
+	list := func(w http.ResponseWriter, r *http.Request) {
+		selector, _ := labels.Parse(r.URL.Query().Get("labelSelector"))
+		found := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
+		for _, pod := range pods {
+			if cmp.Or(r.PathValue("namespace"), pod.Namespace) == pod.Namespace && selector.Matches(labels.Set(pod.Labels)) {
+				found.Items = append(found.Items, pod)
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(found)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/api/v1/pods", list)
+	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods", list)
+	mux.HandleFunc("/api/v1/namespaces/kube-system/pods/{pod}/portforward", forwardPorts)
+	mux.HandleFunc("/api/v1/nodes/node0", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node0", "labels": {"node-role.kubernetes.io/control-plane": ""}}}`)
+	})
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	return []string{"--server", server.URL, "--cache-dir", t.TempDir()}
+}
+
+func forwardPorts(w http.ResponseWriter, r *http.Request) {
+	if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
+		return // Handshake has answered
+	}
+	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(stream httpstream.Stream, replied <-chan struct{}) error {
+		port, err := strconv.Atoi(stream.Headers().Get(corev1.PortHeader))
+		if err != nil || stream.Headers().Get(corev1.StreamType) != corev1.StreamTypeData {
+			return err
+		}
+		target, err := net.DialTCP("tcp", nil, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+		if err != nil {
+			return err
+		}
+		go func() { <-replied; _, _ = io.Copy(stream, target); _ = stream.Close() }()
+		go func() { _, _ = io.Copy(target, stream); _ = target.Close() }()
+		return nil
+	})
+	if conn != nil {
+		<-conn.CloseChan()
+	}
+}
