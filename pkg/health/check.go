@@ -117,6 +117,14 @@ const restartEtcd = "cd /etc/kubernetes && mv manifests/etcd.yaml . && sleep 30 
 // stopEtcd stops etcd in the same way.
 const stopEtcd = "mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"
 
+// applySetting returns the command that gives all members of kubeadm's etcd a setting, such as snapshot-count=10000.
+func applySetting(setting string) command.Command {
+	return command.New(command.Kubernetes, "tune", "--apply", "--set", setting)
+}
+
+// canApply reports whether applySetting leads to this etcd: it changes only the main one of the kubeconfig's cluster.
+func (f *Facts) canApply() bool { return f.Kubernetes != nil && f.Kubernetes.Serves == mainEtcd }
+
 // checks returns a command that runs other checks. Remedies use it if those checks show the
 // cause.
 func checks(ids string) command.Command {

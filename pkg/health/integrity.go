@@ -43,7 +43,7 @@ func integrityChecks() []Check {
 			ID: "H44", Title: "same settings", Category: Integrity, judge: judgeDrift,
 			Measures: "settings of the members that have to be the same, and those of the pod's spec against its process",
 			Source:   "etcd tuning guide (heartbeat and election timeout the same for all members)",
-			Remedy:   command.Textf("set the same value on all members: change /etc/kubernetes/manifests/etcd.yaml (kubeadm) on the nodes that differ, one after the other"),
+			Remedy:   command.Textf("set the same value on all members; with kubeadm: %s", applySetting("FLAG=VALUE")),
 		},
 		{
 			ID: "H45", Title: "certificates", Category: Integrity, judge: judgeExpiry, Limits: []string{"cert-expiry", "cert-expiry-critical"},

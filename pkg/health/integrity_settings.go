@@ -217,14 +217,14 @@ func judgeDrift(f *Facts, _ Limits, o *outcome) {
 		return
 	}
 	for _, a := range agreements() {
-		judgeAgreement(a, members, newest, o)
+		judgeAgreement(a, members, newest, f.canApply(), o)
 	}
 	if len(members) > 0 {
 		o.ok("%s run with the same settings", etcd.Count(len(members), "member"))
 	}
 }
 
-func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
+func judgeAgreement(a agreement, members []Member, newest int64, canApply bool, o *outcome) {
 	values := map[string][]string{}
 	for _, m := range members {
 		minor := newest
@@ -238,6 +238,7 @@ func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
 		for _, name := range []string{"experimental-" + a.flag, a.flag} { // up to 3.6 some have the older name
 			if set, ok := m.Settings.Value[name]; ok {
 				value = a.canonical(set)
+				canApply = canApply && name == a.flag // the members need the same name, too
 			}
 		}
 		values[value] = append(values[value], m.Name())
@@ -254,8 +255,14 @@ func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
 		parts = append(parts, fmt.Sprintf("%q of %s", value, strings.Join(values[value], ", ")))
 	}
 	o.say(a.level, "--%s differs: %s", a.flag, strings.Join(parts, "; "))
-	o.fixSummary("choose one of these values, and set --%s to the same value on all members, one after the other, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", a.flag)
-	if odd := outvoted(values); odd != "" {
+	switch odd := outvoted(values); {
+	case odd == "" && canApply:
+		o.fixSummary("choose one of these values, and set --%s to it on all members; with kubeadm: %s", a.flag, applySetting("FLAG=VALUE"))
+	case odd == "":
+		o.fixSummary("choose one of these values, and set --%s to the same value on all members, one after the other, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", a.flag)
+	case canApply && common != "" && a.flag != "auth-token": // --set needs a value, and the paths in a token's have lost their capitals
+		o.fixSummary("give %s the value of the others; with kubeadm: %s", odd, applySetting(a.flag+"="+common))
+	default:
 		o.fixSummary("on the node of %s, set --%s=%s like the others, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", odd, a.flag, common)
 	}
 }

@@ -163,7 +163,9 @@ func flagCases() []checkCase {
 func driftCases() []checkCase {
 	return []checkCase{
 		{id: "H44", name: "same", change: resize(3), level: OK, says: "3 members run with the same settings"},
-		{id: "H44", name: "heartbeats", change: with(1, "heartbeat-interval=200"), level: Critical, says: `--heartbeat-interval differs: "100" of etcd-node0, etcd-node2; "200" of etcd-node1`, fix: "on the node of etcd-node1, set --heartbeat-interval=100 like the others"},
+		{id: "H44", name: "heartbeats", change: with(1, "heartbeat-interval=200"), level: Critical, says: `--heartbeat-interval differs: "100" of etcd-node0, etcd-node2; "200" of etcd-node1`, fix: "tune --apply --set heartbeat-interval=100"},
+		{id: "H44", name: "heartbeats, without Kubernetes", level: Critical, says: "differs", fix: "on the node of etcd-node1, set --heartbeat-interval=100 like the others",
+			change: both(with(1, "heartbeat-interval=200"), func(f *Facts) { f.Kubernetes = nil })},
 		{id: "H44", name: "elections", change: with(1, "election-timeout=2000"), level: Critical, says: `"2000" of etcd-node1`},
 		{id: "H44", name: "etcd's default is the same", level: OK, change: with(1, "heartbeat-interval=100", "election-timeout=1s", "pre-vote=true", "quota-backend-bytes=0", "auto-compaction-retention=0")},
 		{id: "H44", name: "quota", change: with(1, "quota-backend-bytes=8589934592"), level: Warning, says: `"8589934592" of etcd-node1`},
@@ -180,7 +182,7 @@ func driftCases() []checkCase {
 		{id: "H44", name: "restart pending", level: Info, says: "restart pending: etcd-node1, --heartbeat-interval: 200 ≠ 100", fix: "restart", change: func(f *Facts) {
 			f.Members[1].Pending = map[string]string{"heartbeat-interval": "200 ≠ 100"}
 		}},
-		{id: "H44", name: "restart pending, and apart", level: Warning, says: "restart pending", fix: "on the node of etcd-node1, set --max-request-bytes=1572864 like the others", change: both(with(1, "max-request-bytes=1"), func(f *Facts) {
+		{id: "H44", name: "restart pending, and apart", level: Warning, says: "restart pending", fix: "tune --apply --set max-request-bytes=1572864", change: both(with(1, "max-request-bytes=1"), func(f *Facts) {
 			f.Members[1].Pending = map[string]string{"heartbeat-interval": "200 ≠ 100"}
 		})},
 		{id: "H44", name: "one of a single", change: resize(1), level: OK, says: "1 member"},

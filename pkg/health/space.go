@@ -56,7 +56,7 @@ func spaceChecks() []Check {
 			ID: "H25", Title: "quota", Category: Space, judge: judgeQuota, Limits: []string{"quota-size"},
 			Measures: "the quota, compared with 8 GiB and with the node's memory",
 			Source:   "etcd FAQ, system requirements; " + maxQuotaText,
-			Remedy:   command.Textf("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory"),
+			Remedy:   command.Textf("set --quota-backend-bytes to 8 GiB, or less if a node has less memory; with kubeadm: %s", applySetting("quota-backend-bytes=8GiB")),
 		},
 		{
 			ID: "H26", Title: "compaction", Category: Space, judge: judgeCompaction,
@@ -306,6 +306,9 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 			o.warn("%s has a quota of %s, more than the %s of memory of its node", m.Name(), etcd.Size(m.Value), etcd.Size(memory))
 			o.fixSummary("give the node of %s more than %s of memory", m.Name(), etcd.Size(m.Value))
 		}
+	}
+	if o.level.AtLeast(Warning) && o.remedy.IsZero() && !f.canApply() {
+		o.fix("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory")
 	}
 	if len(quotas) > 0 {
 		o.ok("quotas fit")

@@ -183,7 +183,8 @@ func sizeCases() []checkCase {
 
 		{id: "H25", name: "fits", change: resize(3), level: OK, says: "quotas fit"},
 		{id: "H25", name: "at the most", change: quota(8 << 30), level: OK, says: "quotas fit"},
-		{id: "H25", name: "more than etcd is made for", change: quota(8<<30 + 1), level: Warning, says: "more than the 8 GiB", fix: "--quota-backend-bytes"},
+		{id: "H25", name: "more than etcd is made for", change: quota(8<<30 + 1), level: Warning, says: "more than the 8 GiB", fix: "tune --apply --set quota-backend-bytes=8GiB"},
+		{id: "H25", name: "of the etcd for events", level: Warning, says: "no quota", fix: "manifests/etcd.yaml", change: both(quota(-1), func(f *Facts) { f.Kubernetes.Serves = "events" })},
 		{id: "H25", name: "more than the node has", level: Warning, says: "etcd-node1 has a quota of 2 GiB, more than the 1.5 GiB of memory", change: func(f *Facts) {
 			f.Members[1].Pod.NodeMemory = 3 << 29
 		}},
