@@ -68,6 +68,11 @@ func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
 }
 
+// AddArchiveEtcd adds --etcd to a command that reads only an archive.
+func AddArchiveEtcd(flags *pflag.FlagSet, name *string) {
+	flags.StringVar(name, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+}
+
 // AddScratch adds --scratch-dir.
 func (f *ArchiveFlags) AddScratch(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ScratchDir, "scratch-dir", "", "`DIR` for temporary files, which are encrypted (default the user's cache)")

@@ -50,6 +50,16 @@ func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []strin
 	return f.Code
 }
 
+// Run returns the RunE of a command that checks its arguments and flags with complete, and then does its work.
+func Run(complete func(args []string) error, run func(context.Context) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		if err := complete(args); err != nil {
+			return err
+		}
+		return run(c.Context())
+	}
+}
+
 // report writes an error and its next steps. If there is no message, the command has already shown it.
 func (s *Session) report(f Fault) {
 	if f.Message == "" {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -282,6 +283,22 @@ func (t *Target) Connect(ctx context.Context) ([]*connect.Cluster, error) {
 	}
 	options.ReadOnly = true
 	return connect.Open(ctx, options)
+}
+
+// ConnectToRead opens the one cluster that the flags name, for reading. If they name none, and there are several, it
+// opens the one called preferred, if there is one.
+func (t *Target) ConnectToRead(ctx context.Context, preferred string) (*connect.Cluster, error) {
+	options, err := t.ConnectOptions()
+	if err != nil {
+		return nil, err
+	}
+	options.ReadOnly = true
+	cluster, err := connect.OpenOne(ctx, options)
+	if several, ok := errors.AsType[*connect.SeveralError](err); ok && options.Name == "" && slices.Contains(several.Clusters, preferred) {
+		options.Name = preferred
+		return connect.OpenOne(ctx, options)
+	}
+	return cluster, err
 }
 
 // ConnectOne opens the one cluster that the flags name.

@@ -15,8 +15,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // UpkeepFlags are the flags of commands that change a running etcd.
@@ -38,13 +36,6 @@ func AddOverrideOwner(flags *pflag.FlagSet, override *bool) {
 	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, RKE2, …)")
 }
 
-// NothingDone shows how to carry out the plan of a dry run.
-func (f UpkeepFlags) NothingDone(s *render.Screen, idle bool, refusals []maintain.Refusal) {
-	if f.DryRun && !idle && len(refusals) == 0 {
-		s.Line(render.Cell{Text: "nothing was changed; run the command again without --dry-run to do it", Tone: render.Dim})
-	}
-}
-
 // UpkeepAdvice returns the owner's own way to free space and disarm alarms.
 func UpkeepAdvice(o discover.Owner) string { return cmp.Or(o.Upkeep, o.Advice) }
 
@@ -62,23 +53,6 @@ func ManagedBy(c discover.Cluster, what string) error {
 }
 
 var OverrideHint = command.Textf("to do it anyway: %s", rerun.Add("--override-owner"))
-
-// ObserveEach observes the members of every selected cluster.
-func (t *Target) ObserveEach(ctx context.Context, seen func(*connect.Cluster, etcd.Overview)) (err error) {
-	clusters, err := t.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, connect.Close(clusters)) }()
-	for _, c := range clusters {
-		overview, err := c.Observe(ctx, t.Timeout)
-		if err != nil {
-			return err
-		}
-		seen(c, overview)
-	}
-	return nil
-}
 
 // Place returns the name of the cluster for a confirmation prompt.
 func (t *Target) Place(c *connect.Cluster) string {
@@ -101,25 +75,6 @@ func (s *Session) ContextName() string {
 		return ""
 	}
 	return raw.CurrentContext
-}
-
-// Refused returns an error with the first reason why a plan can't be carried out, and the next step for each
-// reason.
-func Refused(what string, refusals []maintain.Refusal) error {
-	hints := []command.Text{refusals[0].Instead}
-	for _, r := range refusals[1:] {
-		hints = append(hints, command.Textf("%s: %s", r.Reason, r.Instead))
-	}
-	return WithHints(fmt.Errorf("%s: %s", what, refusals[0].Reason), hints...)
-}
-
-// PlanScreen returns where a plan is shown before the confirmation prompt: stdout, unless the output
-// is machine-readable.
-func (s *Session) PlanScreen() *render.Screen {
-	if s.Format.Structured() {
-		return s.ScreenOn(s.ErrOut)
-	}
-	return s.Screen()
 }
 
 // Unread returns why no member can be read. If all of them answer now, it gives the caller's reasons.

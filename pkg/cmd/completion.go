@@ -12,7 +12,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -141,12 +140,7 @@ func memberWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words [
 	if !ok {
 		return nil
 	}
-	options, err := t.ConnectOptions()
-	if err != nil {
-		return nil
-	}
-	options.ReadOnly = true
-	r, err := connect.OpenOne(ctx, options)
+	r, err := t.ConnectToRead(ctx, "")
 	if err != nil {
 		return nil
 	}

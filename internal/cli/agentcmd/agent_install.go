@@ -56,12 +56,7 @@ func (o *installOptions) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "install [LOCATION]", Short: "Start or change the continuous backup", Long: installLong, Example: installExample,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	o.flags = c.Flags()
 	cli.AddYes(o.flags, &o.yes)
@@ -116,16 +111,11 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if o.DryRun && o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan})
-	}
-	screen := o.PlanScreen()
-	o.viewPlan(screen, site, plan, replacedSettings(site.installed, request.Options))
-	cli.UpkeepFlags{DryRun: o.DryRun}.NothingDone(screen, false, nil)
-	if err := screen.Flush(); err != nil || o.DryRun {
-		return err
-	}
-	if err := o.Agreed(ctx, fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()), o.yes); err != nil {
+	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
+		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
+		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replacedSettings(site.installed, request.Options)) },
+		Question: fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()),
+	}); !agreed {
 		return err
 	}
 	if err := o.key.save(o.Session); err != nil {
@@ -203,19 +193,9 @@ var otherCredentials = []command.Text{
 }
 
 func (o *installOptions) print(result *agent.Result) error {
-	if o.Format.Structured() {
-		if err := o.Format.Print(o.Out, render.Object{Kind: "AgentInstallation", Name: result.Plan.Name, Value: result}); err != nil {
-			return err
-		}
-	} else {
-		screen := o.Screen()
-		o.viewInstalled(screen, result)
-		if err := screen.Flush(); err != nil {
-			return err
-		}
-	}
-	if len(result.Missing) > 0 {
+	err := o.Print(render.Object{Kind: "AgentInstallation", Name: result.Plan.Name, Value: result}, func(s *render.Screen) { o.viewInstalled(s, result) })
+	if err == nil && len(result.Missing) > 0 {
 		return cli.ExitWith(cli.ExitFindings)
 	}
-	return nil
+	return err
 }

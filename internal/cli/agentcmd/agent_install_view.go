@@ -59,9 +59,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	for _, node := range p.LeftOut {
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": node " + node + " or its member of etcd is not ready: run this again when it is"})
 	}
-	for _, warning := range p.Warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
-	}
+	views.Warnings(s, p.Warnings)
 }
 
 // viewInstalled shows what install has achieved, and ends with its verdict.
@@ -79,9 +77,7 @@ func (o *installOptions) viewInstalled(s *render.Screen, r *agent.Result) {
 	case !o.NoEncryption:
 		views.Fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
 	}
-	for _, text := range slices.Concat(r.Warnings, r.Missing) {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + text})
-	}
+	views.Warnings(s, slices.Concat(r.Warnings, r.Missing))
 	if len(r.Missing) > 0 {
 		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", but see the warnings", Tone: render.Strong})
 		return

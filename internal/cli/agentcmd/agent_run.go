@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -21,9 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -70,39 +67,24 @@ func (o *agentRunOptions) complete() (err error) {
 }
 
 func (o *agentRunOptions) run(ctx context.Context) (err error) {
-	id, uid, err := o.ArchiveIdentity(ctx, "", nil)
-	if err != nil {
-		return err
-	}
-	bucket, err := source.CreateBucket(ctx, o.SourceSpec(o.ArchiveFlags, ""))
+	archive, bucket, err := o.CreateArchive(ctx, "", nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, bucket.Close()) }()
-	archive, err := store.NewArchive(bucket, id, o.Writer)
-	if err != nil {
-		return cli.BadArchiveName(err)
-	}
-	dir, err := source.ScratchDir(o.ScratchDir)
-	if err != nil {
-		return err
-	}
 	log, written := &backupcmd.FollowLog{Out: render.Raw(o.Out), JSON: o.Format.Structured(), Every: o.Every}, &backupcmd.Metrics{}
 	options := daemon.Options{
 		Pod: o.Getenv(agent.PodEnv), Node: o.Getenv(agent.NodeEnv), Version: o.Version,
 		Location: bucket.String(), ProveEvery: o.proveEvery,
-		Open: func(url string) (*etcd.Client, error) { return o.openMember(ctx, url) },
-		Log:  func(event daemon.Event, text string) { log.Line(o.Now(), string(event), text, nil) },
-		Backup: o.Observed(backup.ArchiveOptions{
-			Archive: archive, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush, ScratchDir: dir, SpoolMax: o.SpoolBytes, Rate: o.RateBytes,
-			Snapshot: backup.Options{AbortAtQuota: o.QuotaShare, Timeout: o.Timeout}, Now: o.Now, Random: rand.Uint32,
-		}, log, written),
+		Open:   func(url string) (*etcd.Client, error) { return o.openMember(ctx, url) },
+		Log:    func(event daemon.Event, text string) { log.Line(o.Now(), string(event), text, nil) },
+		Backup: o.Observed(archive, log, written),
 	}
 	for _, u := range o.URLs {
 		options.Endpoints = append(options.Endpoints, u.String())
 	}
 	a := daemon.New(options)
-	stop, err := o.serve(a, id, written, options.Log)
+	stop, err := o.serve(a, archive.Archive.ID(), written, options.Log)
 	if err != nil {
 		return err
 	}

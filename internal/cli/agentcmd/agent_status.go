@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -75,7 +76,11 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	if len(backups) == 0 {
 		backups = agent.Judge(nil)
 	}
-	if err := errors.Join(ctx.Err(), o.print(backups)); err != nil {
+	err = o.Print(cli.ListOf("AgentStatus", backups, func(b agent.Backup) string { return b.Name }), func(s *render.Screen) {
+		title := func(b agent.Backup) string { return views.Qualified(b.Namespace, b.Name) }
+		views.Each(s, backups, title, func(s *render.Screen, b agent.Backup) { viewAgents(s, b, o.HintFlags) })
+	})
+	if err := errors.Join(ctx.Err(), err); err != nil {
 		return err
 	}
 	switch {
@@ -107,25 +112,4 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 		}
 	}
 	return nil
-}
-
-func (o *agentStatusOptions) print(backups []agent.Backup) error {
-	if o.Format.Structured() {
-		list := render.List{Kind: "AgentStatusList"}
-		for _, b := range backups {
-			list.Items = append(list.Items, render.Object{Kind: "AgentStatus", Name: b.Name, Value: b})
-		}
-		return o.Format.Print(o.Out, list)
-	}
-	screen := o.Screen()
-	for i, b := range backups {
-		if i > 0 {
-			screen.Line()
-		}
-		if len(backups) > 1 {
-			screen.Line(render.Cell{Text: strings.Trim(b.Namespace+"/"+b.Name, "/"), Tone: render.Strong})
-		}
-		viewAgents(screen, b, o.HintFlags)
-	}
-	return screen.Flush()
 }

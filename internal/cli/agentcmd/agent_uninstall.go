@@ -58,7 +58,9 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	plan.Warnings = site.WaitingChanges(ctx, site.installed)
 	screen := o.PlanScreen()
 	viewRemoval(screen, site.cluster.Name, plan)
-	cli.UpkeepFlags{DryRun: o.DryRun}.NothingDone(screen, false, nil)
+	if o.DryRun {
+		cli.NothingChanged(screen)
+	}
 	if err := screen.Flush(); err != nil {
 		return err
 	}
@@ -84,9 +86,7 @@ func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
 		views.Fact(s, "program", "temporary privileged pods remove it from %s on each node", plan.Program)
 	}
 	views.Fact(s, "keeps", "the archive, and your private key")
-	for _, warning := range plan.Warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
-	}
+	views.Warnings(s, plan.Warnings)
 }
 
 // print shows the result. It has no verdict after a dry run.
@@ -94,18 +94,15 @@ func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error)
 	if len(plan.Left) > 0 {
 		err = cli.ExitWith(cli.ExitFindings)
 	}
-	if o.Format.Structured() {
-		return cmp.Or(o.Format.Print(o.Out, render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}), err)
-	}
-	s := o.Screen()
-	switch {
-	case err != nil:
-		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": " + verdict, Tone: render.Strong})
-		for _, text := range plan.Left {
-			s.Item(text, render.Plain)
+	return cmp.Or(o.Print(render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}, func(s *render.Screen) {
+		switch {
+		case err != nil:
+			s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+			for _, text := range plan.Left {
+				s.Item(text, render.Plain)
+			}
+		case verdict != "":
+			s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
 		}
-	case verdict != "":
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
-	}
-	return cmp.Or(s.Flush(), err)
+	}), err)
 }

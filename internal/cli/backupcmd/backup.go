@@ -74,10 +74,7 @@ type Options struct {
 
 // NewBackupCommand builds "kubectl etcd backup".
 func NewBackupCommand(s *cli.Session) *cobra.Command {
-	return (&Options{Target: cli.NewTarget(s), Now: time.Now}).command()
-}
-
-func (o *Options) command() *cobra.Command {
+	o := &Options{Target: cli.NewTarget(s), Now: time.Now}
 	c := &cobra.Command{
 		Use:     "backup [CLUSTER] [FILE | URL]",
 		Short:   "Back up etcd to a file or an archive",
@@ -282,14 +279,9 @@ func showBackupEvent(progress *render.Progress, e backup.Event) {
 
 // print shows the report, on stderr if the snapshot goes to stdout.
 func (o *Options) print(report *backup.Report, next command.Command) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Backup", Name: filepath.Base(report.Path), Value: report})
-	}
-	w := o.Out
+	s := *o.Session
 	if o.toStdout() {
-		w = o.ErrOut
+		s.Out = o.ErrOut
 	}
-	screen := o.ScreenOn(w)
-	viewBackup(screen, report, next)
-	return screen.Flush()
+	return s.Print(render.Object{Kind: "Backup", Name: filepath.Base(report.Path), Value: report}, func(s *render.Screen) { viewBackup(s, report, next) })
 }

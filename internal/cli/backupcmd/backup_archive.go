@@ -112,11 +112,13 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 	if o.DryRun {
 		return o.outlook(ctx, c, sources)
 	}
-	options, closeArchive, err := o.archiveOptions(ctx, c, sources)
+	options, bucket, err := o.CreateArchive(ctx, c.Name, c.Kubernetes)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeArchive()) }()
+	defer func() { err = errors.Join(err, bucket.Close()) }()
+	o.Noticef("backing up to archive %s in %s", options.Archive.ID(), bucket)
+	options.Sources, options.Snapshot = sources, o.snapshotOptions(c)
 	if o.Follow {
 		return o.followInto(ctx, options)
 	}
@@ -137,12 +139,13 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 		return explainBackup(ctx, c, err)
 	}
 	progress.Done()
-	return o.printBase(options.Archive, notice)
+	return o.Print(render.Object{Kind: "ArchiveBase", Name: notice.Mark.Revision.String(), Value: notice}, func(s *render.Screen) { o.viewBase(s, options.Archive, notice) })
 }
 
-// archiveOptions opens the archive and returns the options for the backup.
-func (o *Options) archiveOptions(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (backup.ArchiveOptions, func() error, error) {
-	id, uid, err := o.ArchiveIdentity(ctx, c.Name, c.Kubernetes)
+// CreateArchive opens the archive to write to, and returns the options for the backup, without the members. The caller
+// closes the bucket.
+func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect.Kubernetes) (backup.ArchiveOptions, *store.Bucket, error) {
+	id, uid, err := o.ArchiveIdentity(ctx, etcdName, k)
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
 	}
@@ -158,13 +161,12 @@ func (o *Options) archiveOptions(ctx context.Context, c *connect.Cluster, source
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, errors.Join(err, bucket.Close())
 	}
-	o.Noticef("backing up to archive %s in %s", id, bucket)
 	return backup.ArchiveOptions{
-		Archive: archive, Sources: sources, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
+		Archive: archive, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
 		ScratchDir: dir, SpoolMax: o.SpoolBytes, Rate: o.RateBytes,
-		Snapshot: o.snapshotOptions(c),
+		Snapshot: backup.Options{AbortAtQuota: o.QuotaShare, Timeout: o.Timeout},
 		Now:      o.Now, Random: rand.Uint32,
-	}, bucket.Close, nil
+	}, bucket, nil
 }
 
 // ArchiveIdentity returns the archive's name, and the UID that identifies the Kubernetes cluster.
@@ -204,11 +206,7 @@ func kubeClusterName(s *cli.Session) string {
 	if err != nil {
 		return "cluster"
 	}
-	name := *s.Kube.Context
-	if name == "" {
-		name = raw.CurrentContext
-	}
-	if context := raw.Contexts[name]; context != nil {
+	if context := raw.Contexts[s.ContextName()]; context != nil {
 		return context.Cluster
 	}
 	return "cluster"
@@ -222,11 +220,7 @@ func archiveFolder(cluster, uid string) string {
 	return safe[:min(len(safe), 100)] + "-" + uid[:min(len(uid), 8)]
 }
 
-func (o *Options) printBase(a *store.Archive, b *backup.BaseNotice) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "ArchiveBase", Name: b.Mark.Revision.String(), Value: b})
-	}
-	s := o.Screen()
+func (o *Options) viewBase(s *render.Screen, a *store.Archive, b *backup.BaseNotice) {
 	verdict := s.State("ok", render.Good)
 	if len(b.Warnings) > 0 {
 		verdict = s.State("warning", render.Warn)
@@ -243,5 +237,4 @@ func (o *Options) printBase(a *store.Archive, b *backup.BaseNotice) error {
 	views.Fact(s, "took", "%s", render.Duration(b.Info.Finished.Sub(b.Info.Started)))
 	s.Line()
 	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.SeeBackups.With(o.HintFlags), Tone: render.Strong})
-	return s.Flush()
 }

@@ -32,12 +32,7 @@ func (o *Options) outlook(ctx context.Context, c *connect.Cluster, sources []etc
 		return explainBackup(ctx, c, err)
 	}
 	progress.Done()
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "BackupOutlook", Name: c.Name, Value: out})
-	}
-	s := o.Screen()
-	viewOutlook(s, out, o.Every, o.Flush)
-	return s.Flush()
+	return o.Print(render.Object{Kind: "BackupOutlook", Name: c.Name, Value: out}, func(s *render.Screen) { viewOutlook(s, out, o.Every, o.Flush) })
 }
 
 func viewOutlook(s *render.Screen, out *backup.Outlook, every, flush time.Duration) {

@@ -48,7 +48,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.AddPlace(c.Flags())
-	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	return c
 }
 
@@ -110,7 +110,8 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	if len(list) == 0 && damage == nil {
 		return cli.WithHint(fmt.Errorf("archive %s is empty: %w", a.Location(), store.ErrNotFound), "take a first backup: %s", cli.TakeBase)
 	}
-	return errors.Join(o.print(list), damage)
+	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
+	return errors.Join(o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, o.view) }), damage)
 }
 
 func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (history, error) {
@@ -151,24 +152,6 @@ func gapsOf(spans []store.Span, pruned []store.Hole) (gaps []gap) {
 		gaps = append(gaps, g)
 	}
 	return gaps
-}
-
-func (o *backupsOptions) print(list []history) error {
-	if o.Format.Structured() {
-		items := render.List{Kind: "ArchiveTimelineList"}
-		for _, h := range list {
-			items.Items = append(items.Items, render.Object{Kind: "ArchiveTimeline", Name: string(h.ID), Value: h})
-		}
-		return o.Format.Print(o.Out, items)
-	}
-	s := o.Screen()
-	for i, h := range list {
-		if i > 0 {
-			s.Line()
-		}
-		o.view(s, h)
-	}
-	return s.Flush()
 }
 
 // view shows the latest time to which a timeline can be restored, its ranges, and

@@ -43,7 +43,7 @@ func NewIndexCommand(s *cli.Session) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}
 	o.AddReader(c.Flags())
-	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "also encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign the index with this private key `FILE` (or "+cli.SignKeyEnv+")")
 	return c
@@ -69,7 +69,8 @@ func (o *indexOptions) run(ctx context.Context) error {
 	if len(list) == 0 && err != nil {
 		return err
 	}
-	if err := errors.Join(o.print(list), err); err != nil {
+	result := cli.ListOf("ArchiveIndex", list, func(done source.Indexed) string { return string(done.Timeline) })
+	if err := errors.Join(o.Print(result, func(s *render.Screen) { viewIndexed(s, list) }), err); err != nil {
 		return err
 	}
 	for _, done := range list {
@@ -84,15 +85,7 @@ func (o *indexOptions) run(ctx context.Context) error {
 	return nil
 }
 
-func (o *indexOptions) print(list []source.Indexed) error {
-	if o.Format.Structured() {
-		items := render.List{Kind: "ArchiveIndexList"}
-		for _, done := range list {
-			items.Items = append(items.Items, render.Object{Kind: "ArchiveIndex", Name: string(done.Timeline), Value: done})
-		}
-		return o.Format.Print(o.Out, items)
-	}
-	s := o.Screen()
+func viewIndexed(s *render.Screen, list []source.Indexed) {
 	for _, done := range list {
 		state, text := s.State("ok", render.Good), fmt.Sprintf(": timeline %s is indexed", done.Timeline)
 		if done.Unusable > 0 {
@@ -105,5 +98,4 @@ func (o *indexOptions) print(list []source.Indexed) error {
 		}
 		views.Fact(s, "added", "%d of %s, in %s of %s", done.Added, etcd.Count(done.Segments, "segment"), etcd.Count(done.Objects, "file"), render.Bytes(done.Bytes))
 	}
-	return s.Flush()
 }

@@ -73,10 +73,7 @@ func keygen(s *cli.Session, path string, now time.Time) error {
 		Path      string `json:"path"`
 		Recipient string `json:"recipient"`
 	}{path, recipient}
-	if s.Format.Structured() {
-		return s.Format.Print(s.Out, render.Object{Kind: "ArchiveKey", Name: filepath.Base(path), Value: made})
-	}
-	return showKey(s, path, "recipient", recipient, "--recipient", recipient)
+	return showKey(s, render.Object{Kind: "ArchiveKey", Name: filepath.Base(path), Value: made}, path, "recipient", recipient, "--recipient", recipient)
 }
 
 // KeyFileText returns a key file as age-keygen writes it.
@@ -102,10 +99,7 @@ func keygenSigning(s *cli.Session, path string, now time.Time) error {
 		Writer      string `json:"writer"`
 		Fingerprint string `json:"fingerprint"`
 	}{path, store.WriterText(public), store.WriterFingerprint(public)}
-	if s.Format.Structured() {
-		return s.Format.Print(s.Out, render.Object{Kind: "WriterKey", Name: filepath.Base(path), Value: made})
-	}
-	return showKey(s, path, "writer", made.Writer, "--recipient", "KEY", "--sign-key", path)
+	return showKey(s, render.Object{Kind: "WriterKey", Name: filepath.Base(path), Value: made}, path, "writer", made.Writer, "--recipient", "KEY", "--sign-key", path)
 }
 
 // WriteKey writes a private key that only its owner can read.
@@ -121,12 +115,12 @@ func WriteKey(path string, content []byte) error {
 	return file.Commit()
 }
 
-func showKey(s *cli.Session, path, kind, public string, flags ...string) error {
-	screen := s.Screen()
-	screen.Say(2, screen.State("ok", render.Good), render.Cell{Text: ": secret key in " + path + ", for you only", Tone: render.Strong})
-	views.Fact(screen, kind, "%s", public)
-	screen.Line()
+func showKey(s *cli.Session, result render.Object, path, kind, public string, flags ...string) error {
 	follow := slices.Concat([]string{"backup", "--follow"}, flags, []string{"--keep-within", "48h", "--keep-daily", "14"})
-	screen.Line(render.Cell{Text: "next: "}, render.Cell{Text: command.New(command.Archive, follow...).With(s.HintFlags), Tone: render.Strong})
-	return screen.Flush()
+	return s.Print(result, func(screen *render.Screen) {
+		screen.Say(2, screen.State("ok", render.Good), render.Cell{Text: ": secret key in " + path + ", for you only", Tone: render.Strong})
+		views.Fact(screen, kind, "%s", public)
+		screen.Line()
+		screen.Line(render.Cell{Text: "next: "}, render.Cell{Text: command.New(command.Archive, follow...).With(s.HintFlags), Tone: render.Strong})
+	})
 }

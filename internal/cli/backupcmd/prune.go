@@ -62,7 +62,7 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 	o.AddPlace(c.Flags())
 	c.Flags().StringArrayVar(&o.Trusted, "trusted-writer", nil, "public `KEY` that your backups are signed with, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
 	o.keep.add(c.Flags())
-	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	cli.AddYes(c.Flags(), &o.yes)
 	return c
@@ -80,7 +80,8 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 		return withSignedHint(err)
 	}
 	defer func() { err = errors.Join(err, withDamageHint(plan.Damage)) }()
-	if err := o.print(plan); err != nil || o.dryRun || !plan.Deletes() {
+	result := cli.ListOf("ArchivePruning", plan.Timelines, func(p *store.Pruning) string { return string(p.Timeline) })
+	if err := o.Print(result, func(s *render.Screen) { viewPruning(s, plan) }); err != nil || o.dryRun || !plan.Deletes() {
 		return err
 	}
 	if err := o.Agreed(ctx, fmt.Sprintf("delete these old backups from %s?", a.Location()), o.yes); err != nil {
@@ -102,15 +103,7 @@ func withDamageHint(err error) error {
 	return cli.WithHint(err, "see what is damaged: %s", cli.SeeDamage)
 }
 
-func (o *pruneOptions) print(plan pruning.Plan) error {
-	if o.Format.Structured() {
-		items := render.List{Kind: "ArchivePruningList"}
-		for _, p := range plan.Timelines {
-			items.Items = append(items.Items, render.Object{Kind: "ArchivePruning", Name: string(p.Timeline), Value: p})
-		}
-		return o.Format.Print(o.Out, items)
-	}
-	s := o.Screen()
+func viewPruning(s *render.Screen, plan pruning.Plan) {
 	if !plan.Deletes() {
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": nothing to prune", Tone: render.Strong})
 	}
@@ -122,9 +115,7 @@ func (o *pruneOptions) print(plan pruning.Plan) error {
 		if p.Whole {
 			views.Fact(s, "goes", "the whole timeline")
 		}
-		for _, warning := range p.Warnings {
-			s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
-		}
+		views.Warnings(s, p.Warnings)
 		for _, line := range leftAlone(p) {
 			s.Say(2, s.State("left alone", render.Warn), render.Cell{Text: ": " + line})
 		}
@@ -135,5 +126,4 @@ func (o *pruneOptions) print(plan pruning.Plan) error {
 			views.Fact(s, "goes", "base of %s, revision %d, %s", render.Time(b.Time), b.Info.Last, render.Bytes(b.Info.StoredSize))
 		}
 	}
-	return s.Flush()
 }

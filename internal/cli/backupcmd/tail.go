@@ -17,6 +17,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -74,12 +76,7 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "tail [CLUSTER]", Short: "Show changes in etcd, live or from an archive",
 		Long: tailLong, Example: tailExample, Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	flags := c.Flags()
 	o.AddReader(flags)
@@ -111,11 +108,11 @@ func (o *tailOptions) complete(args []string) (err error) {
 	if o.last, err = o.MomentFlag("--until", o.until, o.now()); err != nil {
 		return err
 	}
-	etcd := o.Name
-	if etcd == "" && len(args) > 0 {
-		etcd = args[0]
+	name := o.Name
+	if name == "" && len(args) > 0 {
+		name = args[0]
 	}
-	if o.spec = o.SourceSpec(o.ArchiveFlags, etcd); o.into == "" {
+	if o.spec = o.SourceSpec(o.ArchiveFlags, name); o.into == "" {
 		o.spec = o.spec.For(o.first, o.last)
 	}
 	given := o.spec.NamesArchive()
@@ -153,7 +150,7 @@ func (o *tailOptions) run(ctx context.Context) error {
 	case o.spec.NamesArchive():
 		return source.Changes(ctx, o.spec, o.first, o.last, func(c segment.Change) error { return o.print(c) })
 	}
-	return o.live(ctx)
+	return o.withMembers(ctx, o.live)
 }
 
 // noteUnmatched says if a filter has dropped changes of a cluster whose prefix was not known.
@@ -193,6 +190,11 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	if b.Writer, err = o.WriterKeys(o.ArchiveFlags, o.AskPassphrase); err != nil {
 		return err
 	}
+	return o.withMembers(ctx, b.runArchive)
+}
+
+// withMembers calls do with the running etcd, and those of its members that could be opened.
+func (o *tailOptions) withMembers(ctx context.Context, do func(context.Context, *connect.Cluster, []etcd.Source) error) error {
 	c, err := o.ConnectOne(ctx)
 	if err != nil {
 		return err
@@ -202,20 +204,11 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.runArchive(ctx, c, sources)
+	return do(ctx, c, sources)
 }
 
 // live shows the changes of the running etcd.
-func (o *tailOptions) live(ctx context.Context) error {
-	c, err := o.ConnectOne(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close() //nolint:errcheck // the connections are only read from
-	sources, err := backupSources(c)
-	if err != nil {
-		return err
-	}
+func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
 	rand.Shuffle(len(sources), func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })
 	asked := o.now()
 	head, _, err := capture.Head(ctx, sources, o.Timeout)

@@ -58,7 +58,7 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.AddReader(c.Flags())
-	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.deep, "deep", false, "restore in --scratch-dir, too, and compare with the cluster's hashes")
 	c.Flags().StringVar(&o.scratch, "scratch-dir", ".", "with --deep: `DIR` for the temporary database")
 	return c
@@ -83,7 +83,8 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 		}
 		list = append(list, v)
 	}
-	if err := errors.Join(o.print(list), damage, faulty(list)); err != nil {
+	result := cli.ListOf("ArchiveVerification", list, func(v *restore.Verification) string { return string(v.Timeline) })
+	if err := errors.Join(o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, viewVerification) }), damage, faulty(list)); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(list, func(v *restore.Verification) bool { return v.Bases > 0 }) {
@@ -151,24 +152,6 @@ func faulty(list []*restore.Verification) error {
 		return nil
 	}
 	return cli.ExitWith(cli.ExitDamaged)
-}
-
-func (o *verifyOptions) print(list []*restore.Verification) error {
-	if o.Format.Structured() {
-		items := render.List{Kind: "ArchiveVerificationList"}
-		for _, v := range list {
-			items.Items = append(items.Items, render.Object{Kind: "ArchiveVerification", Name: string(v.Timeline), Value: v})
-		}
-		return o.Format.Print(o.Out, items)
-	}
-	s := o.Screen()
-	for i, v := range list {
-		if i > 0 {
-			s.Line()
-		}
-		viewVerification(s, v)
-	}
-	return s.Flush()
 }
 
 func viewVerification(s *render.Screen, v *restore.Verification) {

@@ -67,20 +67,12 @@ type clusterHealth struct {
 
 // NewHealthCommand builds "kubectl etcd health".
 func NewHealthCommand(s *cli.Session) *cobra.Command {
-	return (&healthOptions{Target: cli.NewTarget(s), now: time.Now}).command()
-}
-
-func (o *healthOptions) command() *cobra.Command {
+	o := &healthOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use: "health [CLUSTER]", Short: "Find problems and how to fix them",
 		Long: healthLong, Example: healthExample, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "short"},
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE:        cli.Run(o.complete, o.run),
 	}
 	flags := c.Flags()
 	flags.StringSliceVar(&o.checks, "check", nil, "run only these `CHECKS`, such as H01,H20")
@@ -215,16 +207,8 @@ func (c clusterHealth) answered() bool {
 }
 
 func (o *healthOptions) print(clusters []clusterHealth) error {
-	if o.Format.Structured() {
-		list := render.List{Kind: "ClusterHealthList"}
-		for _, c := range clusters {
-			list.Items = append(list.Items, render.Object{Kind: "ClusterHealth", Name: c.Cluster, Value: c})
-		}
-		return o.Format.Print(o.Out, list)
-	}
-	screen := o.Screen()
-	viewHealth(screen, clusters, o.Format.Special == "short")
-	return screen.Flush()
+	list := cli.ListOf("ClusterHealth", clusters, func(c clusterHealth) string { return c.Cluster })
+	return o.Print(list, func(s *render.Screen) { viewHealth(s, clusters, o.Format.Special == "short") })
 }
 
 // verdict returns exit code 3 if a cluster has findings at or above --fail-on, or if nothing could be measured.

@@ -13,19 +13,12 @@ import (
 // viewHealth shows the verdict of each cluster, its findings, worst first, and the number of results by category.
 // With -o wide it shows every check, and with -o short only one line for each finding.
 func viewHealth(s *render.Screen, clusters []clusterHealth, short bool) {
-	for i, c := range clusters {
-		if i > 0 && !short {
-			s.Line()
-		}
-		if len(clusters) > 1 && !short {
-			s.Line(render.Cell{Text: strings.TrimPrefix(c.Namespace+"/"+c.Cluster, "/"), Tone: render.Strong})
-		}
-		switch {
-		case short:
-			viewFindings(s, c, len(clusters) > 1)
-		default:
-			viewClusterHealth(s, c)
-		}
+	if !short {
+		views.Each(s, clusters, func(c clusterHealth) string { return views.Qualified(c.Namespace, c.Cluster) }, viewClusterHealth)
+		return
+	}
+	for _, c := range clusters {
+		viewFindings(s, c, len(clusters) > 1)
 	}
 }
 
@@ -57,9 +50,7 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 	}
 	s.Line()
 	viewCounts(s, c.Report)
-	for _, note := range c.Notes {
-		s.Text(0, "note: "+note, render.Dim)
-	}
+	views.Notes(s, c.Notes)
 }
 
 // healthCounts returns the number of findings: "1 critical, 2 warnings".

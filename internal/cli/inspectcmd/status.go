@@ -75,10 +75,7 @@ type clusterStatus struct {
 
 // NewStatusCommand builds "kubectl etcd status".
 func NewStatusCommand(s *cli.Session) *cobra.Command {
-	return (&statusOptions{Target: cli.NewTarget(s)}).command()
-}
-
-func (o *statusOptions) command() *cobra.Command {
+	o := &statusOptions{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use:     "status [CLUSTER]",
 		Short:   "Show whether etcd is healthy, and how to fix it",
@@ -243,20 +240,13 @@ func (c clusterStatus) answers() int {
 }
 
 func (o *statusOptions) print(clusters []clusterStatus, watching bool) error {
-	if o.Format.Structured() {
-		list := render.List{Kind: "ClusterStatusList"}
-		for _, c := range clusters {
-			list.Items = append(list.Items, render.Object{Kind: "ClusterStatus", Name: c.Cluster, Value: c})
+	return o.Print(cli.ListOf("ClusterStatus", clusters, func(c clusterStatus) string { return c.Cluster }), func(s *render.Screen) {
+		if watching {
+			s.Redraw()
+			s.Line(render.Cell{Text: render.Time(time.Now()), Tone: render.Dim})
 		}
-		return o.Format.Print(o.Out, list)
-	}
-	screen := o.Screen()
-	if watching {
-		screen.Redraw()
-		screen.Line(render.Cell{Text: render.Time(time.Now()), Tone: render.Dim})
-	}
-	viewStatus(screen, clusters)
-	return screen.Flush()
+		viewStatus(s, clusters)
+	})
 }
 
 // hint prints the next step if no member of a cluster could be asked. The rows show the errors, which usually

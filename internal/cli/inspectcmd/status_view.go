@@ -38,15 +38,7 @@ var statusColumns = []render.Column{
 
 // viewStatus shows the members of each cluster, then the verdict, its reasons and the notes.
 func viewStatus(s *render.Screen, clusters []clusterStatus) {
-	for i, c := range clusters {
-		if i > 0 {
-			s.Line()
-		}
-		if len(clusters) > 1 {
-			s.Line(render.Cell{Text: strings.TrimPrefix(c.Namespace+"/"+c.Cluster, "/"), Tone: render.Strong})
-		}
-		viewCluster(s, c)
-	}
+	views.Each(s, clusters, func(c clusterStatus) string { return views.Qualified(c.Namespace, c.Cluster) }, viewCluster)
 }
 
 func viewCluster(s *render.Screen, c clusterStatus) {
@@ -56,9 +48,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 	}
 	if len(table.Rows) > 0 {
 		hidden := s.Table(table)
-		for _, note := range statusNotes(c, hidden, s.Wide) {
-			s.Text(0, "note: "+note, render.Dim)
-		}
+		views.Notes(s, statusNotes(c, hidden, s.Wide))
 		s.Line()
 	}
 	for _, b := range c.Backups {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -229,24 +230,12 @@ func (r tuneReport) measured() bool {
 }
 
 func (o *tuneOptions) print(reports []tuneReport) error {
-	switch {
-	case o.Format.Special == "patch":
+	if o.Format.Special == "patch" {
 		return o.printPatches(reports)
-	case o.Format.Structured():
-		list := render.List{Kind: "ClusterAdviceList"}
-		for _, r := range reports {
-			list.Items = append(list.Items, render.Object{Kind: "ClusterAdvice", Name: r.Cluster, Value: r})
-		}
-		return o.Format.Print(o.Out, list)
 	}
-	screen := o.Screen()
-	for i, r := range reports {
-		if i > 0 {
-			screen.Line()
-		}
-		viewTune(screen, r, o.suggest, o.HintFlags)
-	}
-	return screen.Flush()
+	return o.Print(cli.ListOf("ClusterAdvice", reports, func(r tuneReport) string { return r.Cluster }), func(s *render.Screen) {
+		views.Each(s, reports, nil, func(s *render.Screen, r tuneReport) { viewTune(s, r, o.suggest, o.HintFlags) })
+	})
 }
 
 // printPatches prints only the patches to apply.

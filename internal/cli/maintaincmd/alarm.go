@@ -56,9 +56,6 @@ func NewAlarmCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// alarmListOptions are the options of "kubectl etcd alarm list".
-type alarmListOptions struct{ cli.Target }
-
 // clusterAlarms are the alarms of one cluster, for -o json and for the view.
 type clusterAlarms struct {
 	Cluster   string     `json:"cluster"`
@@ -75,64 +72,17 @@ type alarmRow struct {
 }
 
 func newAlarmListCommand(s *cli.Session) *cobra.Command {
-	o := &alarmListOptions{cli.NewTarget(s)}
-	c := &cobra.Command{
-		Use: "list [CLUSTER]", Short: "List the active alarms",
-		Example: alarmListExample, Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
-	}
-	o.AddFlags(c.Flags())
-	return c
+	l := listing[clusterAlarms]{kind: "ClusterAlarms", what: "its alarms", read: readAlarms, view: viewAlarms}
+	return l.command(s, &cobra.Command{Short: "List the active alarms", Example: alarmListExample})
 }
 
-func (o *alarmListOptions) run(ctx context.Context) error {
-	list, unknown := render.List{Kind: "ClusterAlarmsList"}, false
-	var all []clusterAlarms
-	var obstacle error
-	err := o.ObserveEach(ctx, func(c *connect.Cluster, overview etcd.Overview) {
-		alarms := listAlarms(overview)
-		for i, alarm := range alarms.Alarms {
-			alarms.Alarms[i].Means = alarm.Means.With(o.HintFlagsFor(c.Cluster))
-		}
-		alarms.Cluster, alarms.Namespace = c.Name, c.Namespace
-		if alarms.Unknown != "" {
-			unknown, obstacle = true, c.Obstacle(ctx, o.Timeout)
-		}
-		all = append(all, alarms)
-		list.Items = append(list.Items, render.Object{Kind: "ClusterAlarms", Name: alarms.Cluster, Value: alarms})
-	})
-	if err := cmp.Or(err, obstacle); err != nil {
-		return err
+func readAlarms(t *cli.Target, c *connect.Cluster, overview etcd.Overview) (_ clusterAlarms, known bool) {
+	alarms := listAlarms(overview)
+	for i, alarm := range alarms.Alarms {
+		alarms.Alarms[i].Means = alarm.Means.With(t.HintFlagsFor(c.Cluster))
 	}
-	if err := o.print(all, list); err != nil {
-		return err
-	}
-	if unknown {
-		return cli.WithHint(errors.New("no member reported its alarms"), "see which members are down: %s", cli.SeeStatus)
-	}
-	return nil
-}
-
-func (o *alarmListOptions) print(all []clusterAlarms, list render.List) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, list)
-	}
-	screen := o.Screen()
-	for i, c := range all {
-		if i > 0 {
-			screen.Line()
-		}
-		if len(all) > 1 {
-			screen.Line(render.Cell{Text: strings.TrimPrefix(c.Namespace+"/"+c.Cluster, "/"), Tone: render.Strong})
-		}
-		viewAlarms(screen, c)
-	}
-	return screen.Flush()
+	alarms.Cluster, alarms.Namespace = c.Name, c.Namespace
+	return alarms, alarms.Unknown == ""
 }
 
 // listAlarms returns all alarms of an overview. Every member that answers knows all of them.
@@ -151,7 +101,7 @@ func listAlarms(overview etcd.Overview) clusterAlarms {
 		c.Alarms = append(c.Alarms, newAlarmRow(alarm, name))
 	}
 	slices.SortStableFunc(c.Alarms, func(a, b alarmRow) int { return cmp.Compare(a.Type, b.Type) }) // CORRUPT first
-	if !answersAny(overview) {
+	if !slices.ContainsFunc(overview.Members, func(m etcd.MemberView) bool { return m.Status != nil }) {
 		c.Unknown = "no member answers"
 	}
 	return c
@@ -204,12 +154,7 @@ func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "disarm [CLUSTER]", Short: "Let a full etcd accept writes again",
 		Long: alarmDisarmLong, Example: alarmDisarmExample, Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.Complete, o.run),
 	}
 	c.Flags().BoolVar(&o.plan.Force, "force", false, "disarm NOSPACE even if a database uses 90% of its quota or more")
 	c.Flags().BoolVar(&o.plan.Corrupt, "disarm-corrupt", false, "disarm CORRUPT, too; only after you have rebuilt the damaged member")
@@ -230,23 +175,16 @@ func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
 	}
 	done := disarming{Cluster: c.Name, Namespace: c.Namespace, Plan: maintain.PlanDisarm(overview, o.plan)}
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings, done.Plan.Before)
-	refusals := done.Plan.Refusals
-	if o.DryRun || len(done.Plan.Alarms) == 0 || len(refusals) > 0 {
-		if err := o.print(done); err != nil || len(refusals) == 0 {
-			return err
-		}
-		return cli.Refused("not disarmed", refusals)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "AlarmDisarming", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewDisarming(s, done) },
+		Idle: len(done.Plan.Alarms) == 0, Refusals: done.Plan.Refusals, NotDone: "not disarmed",
+		Question: fmt.Sprintf("disarm %s of %s?", alarmTypes(done.Plan.Alarms), o.Place(c)),
 	}
-	screen := o.PlanScreen()
-	viewDisarming(screen, done)
-	if err := screen.Flush(); err != nil {
-		return err
-	}
-	if err := o.Agreed(ctx, fmt.Sprintf("disarm %s of %s?", alarmTypes(done.Plan.Alarms), o.Place(c)), o.Yes); err != nil {
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
 	}
 	done.Disarmed, err = maintain.Disarm(ctx, c.Sources(), done.Plan, o.Timeout)
-	return errors.Join(o.print(done), err)
+	return errors.Join(o.Print(p.Result, p.View), err)
 }
 
 func alarmTypes(alarms []etcd.Alarm) string {
@@ -256,16 +194,6 @@ func alarmTypes(alarms []etcd.Alarm) string {
 	}
 	slices.Sort(types)
 	return strings.Join(slices.Compact(types), ", ")
-}
-
-func (o *alarmDisarmOptions) print(done disarming) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "AlarmDisarming", Name: done.Cluster, Value: done})
-	}
-	screen := o.Screen()
-	viewDisarming(screen, done)
-	o.NothingDone(screen, len(done.Plan.Alarms) == 0, done.Plan.Refusals)
-	return screen.Flush()
 }
 
 func viewDisarming(s *render.Screen, done disarming) {

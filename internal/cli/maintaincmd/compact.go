@@ -62,10 +62,7 @@ type compaction struct {
 
 // NewCompactCommand builds "kubectl etcd compact".
 func NewCompactCommand(s *cli.Session) *cobra.Command {
-	return (&compactOptions{Target: cli.NewTarget(s), now: time.Now}).command()
-}
-
-func (o *compactOptions) command() *cobra.Command {
+	o := &compactOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use: "compact [CLUSTER]", Short: "Delete etcd's old history",
 		Long: compactLong, Example: compactExample, Args: cobra.MaximumNArgs(1),
@@ -124,26 +121,19 @@ func (o *compactOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
-	refusals := done.Plan.Refusals
-	if o.DryRun || done.Plan.Idle || len(refusals) > 0 {
-		if err := o.print(done); err != nil || len(refusals) == 0 {
-			return err
-		}
-		return cli.Refused("not compacted", refusals)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "Compaction", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewCompaction(s, done) },
+		Idle: done.Plan.Idle, Refusals: done.Plan.Refusals, NotDone: "not compacted",
+		Question: fmt.Sprintf("compact %s to revision %d?", o.Place(c), done.Plan.Revision),
 	}
-	screen := o.PlanScreen()
-	viewCompaction(screen, done)
-	if err := screen.Flush(); err != nil {
-		return err
-	}
-	if err := o.Agreed(ctx, fmt.Sprintf("compact %s to revision %d?", o.Place(c), done.Plan.Revision), o.Yes); err != nil {
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
 	}
 	if err := maintain.Compact(ctx, c.Sources(), done.Plan, o.Timeout); err != nil {
 		return err
 	}
 	done.Done, done.Next = true, command.New(command.Cluster, "defrag").With(o.HintFlags)
-	return o.print(done)
+	return o.Print(p.Result, p.View)
 }
 
 func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compaction, error) {
@@ -163,16 +153,6 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	}
 	done.Kubernetes, done.Plan = found.Kubernetes, maintain.PlanCompact(found, revision, o.physical)
 	return done, nil
-}
-
-func (o *compactOptions) print(done compaction) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Compaction", Name: done.Cluster, Value: done})
-	}
-	screen := o.Screen()
-	viewCompaction(screen, done)
-	o.NothingDone(screen, done.Plan.Idle, done.Plan.Refusals)
-	return screen.Flush()
 }
 
 func viewCompaction(s *render.Screen, done compaction) {

@@ -75,10 +75,7 @@ type defragmentation struct {
 
 // NewDefragCommand builds "kubectl etcd defrag".
 func NewDefragCommand(s *cli.Session) *cobra.Command {
-	return (&defragOptions{Target: cli.NewTarget(s), now: time.Now}).command()
-}
-
-func (o *defragOptions) command() *cobra.Command {
+	o := &defragOptions{Target: cli.NewTarget(s), now: time.Now}
 	c := &cobra.Command{
 		Use: "defrag [CLUSTER]", Short: "Free disk space, one member at a time",
 		Long: defragLong, Example: defragExample, Args: cobra.MaximumNArgs(1),
@@ -154,14 +151,22 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	}
 	done.Takes, done.Waits = o.estimate(done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
-	refusals := done.Plan.Refusals
-	if o.DryRun || done.Plan.Empty() || len(refusals) > 0 {
-		if err := o.print(done); err != nil || len(refusals) == 0 {
-			return err
-		}
-		return cli.Refused("not defragmented", refusals)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "Defragmentation", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewDefragPlan(s, done) },
+		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: "not defragmented",
+		Question: fmt.Sprintf("defragment %s of %s?", strings.Join(defragged(done.Plan), ", "), o.Place(c)),
 	}
-	return o.carryOut(ctx, c, facts, done)
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
+		return err
+	}
+	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
+		Timeout: o.Timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
+		Busy: func(ctx context.Context, id etcd.ID) []string {
+			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
+		},
+	})
+	done.Report = &report
+	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), resumeHints(err))
 }
 
 // estimate returns how long a plan takes, and how much of that is waiting between members.
@@ -175,27 +180,6 @@ func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Du
 	}
 	waits = time.Duration(max(members-1, 0)) * o.settle
 	return takes + waits, waits
-}
-
-// carryOut shows the plan, asks for confirmation, and runs it.
-func (o *defragOptions) carryOut(ctx context.Context, c *connect.Cluster, facts maintain.DefragFacts, done defragmentation) error {
-	screen := o.PlanScreen()
-	viewDefragPlan(screen, done)
-	if err := screen.Flush(); err != nil {
-		return err
-	}
-	question := fmt.Sprintf("defragment %s of %s?", strings.Join(defragged(done.Plan), ", "), o.Place(c))
-	if err := o.Agreed(ctx, question, o.Yes); err != nil {
-		return err
-	}
-	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
-		Timeout: o.Timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
-		Busy: func(ctx context.Context, id etcd.ID) []string {
-			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
-		},
-	})
-	done.Report = &report
-	return errors.Join(o.print(done), resumeHints(err))
 }
 
 // resumeHints adds the next steps to the error of a run that ended early.
@@ -220,15 +204,6 @@ func defragged(plan maintain.DefragPlan) (names []string) {
 	return names
 }
 
-func answersAny(overview etcd.Overview) bool {
-	for _, m := range overview.Members {
-		if m.Status != nil {
-			return true
-		}
-	}
-	return false
-}
-
 // showEvent reports progress on stderr.
 func (o *defragOptions) showEvent(e maintain.DefragEvent) {
 	number := fmt.Sprintf("%d/%d", e.Number, e.Of)
@@ -242,18 +217,4 @@ func (o *defragOptions) showEvent(e maintain.DefragEvent) {
 	case maintain.PhaseDone:
 		o.Noticef("%s %s is healthy: %s freed, it paused for %s", number, e.Member.Member, render.Bytes(e.Member.Reclaimed), render.Duration(e.Member.Pause))
 	}
-}
-
-func (o *defragOptions) print(done defragmentation) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Defragmentation", Name: done.Cluster, Value: done})
-	}
-	screen := o.Screen()
-	if done.Report != nil {
-		viewDefragReport(screen, done)
-	} else {
-		viewDefragPlan(screen, done)
-	}
-	o.NothingDone(screen, done.Plan.Empty(), done.Plan.Refusals)
-	return screen.Flush()
 }

@@ -53,9 +53,7 @@ func viewDefragPlan(s *render.Screen, done defragmentation) {
 		s.Item(m.Member+" is skipped: "+m.Why, render.Dim)
 	}
 	views.Refusals(s, plan.Refusals, plan.Warnings)
-	for _, note := range done.Notes {
-		s.Text(0, "note: "+note, render.Dim)
-	}
+	views.Notes(s, done.Notes)
 }
 
 func defragTable(plan maintain.DefragPlan) render.Table {

@@ -96,9 +96,12 @@ func planned(text string, plan func(etcd.Overview, etcd.MemberView) maintain.Mem
 	}
 }
 
-// change plans, shows the plan, asks for confirmation, and runs it. next adds the
+// change checks the flags, plans, shows the plan, asks for confirmation, and runs it. next adds the
 // steps that follow.
 func (o *memberChange) change(ctx context.Context, refusal string, plan planMembers, next func(*connect.Cluster, *membership)) (err error) {
+	if err := o.Complete(nil); err != nil {
+		return err
+	}
 	o.AskOthers = true // the plan depends on every member
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", func(owner discover.Owner) string { return owner.Advice })
 	if err != nil {
@@ -120,24 +123,19 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	}
 	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
-	if refusals := done.Plan.Refusals; o.DryRun || done.Plan.Empty() || len(refusals) > 0 {
-		if next != nil && len(refusals) == 0 && !o.DryRun {
-			next(c, &done)
-		}
-		if err := o.print(done); err != nil || len(refusals) == 0 {
-			return err
-		}
-		return cli.Refused(refusal, refusals)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewMembership(s, done) },
+		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: refusal,
+		Question: fmt.Sprintf("change the members of %s?", o.Place(c)),
 	}
-	screen := o.PlanScreen()
-	viewMemberPlan(screen, done)
-	if err := screen.Flush(); err != nil {
+	if next != nil && p.Idle && len(p.Refusals) == 0 && !o.DryRun {
+		next(c, &done)
+	}
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
 	}
-	if err := o.Agreed(ctx, fmt.Sprintf("change the members of %s?", o.Place(c)), o.Yes); err != nil {
-		return err
-	}
-	return o.carryOut(ctx, c, done, next)
+	err = o.carryOut(ctx, c, &done, next)
+	return errors.Join(o.Print(p.Result, p.View), err)
 }
 
 // orphanedAPIServers returns a warning for each API server that reaches etcd only through the member to be
@@ -164,20 +162,20 @@ func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings 
 	return warnings
 }
 
-func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, done membership, next func(*connect.Cluster, *membership)) error {
+func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, done *membership, next func(*connect.Cluster, *membership)) error {
 	report, err := maintain.ChangeMembers(ctx, c.Sources(), done.Plan, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent})
 	if err == nil {
 		err = o.waitHealthy(ctx, c, done.Plan, &report)
 	}
 	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
 	if next != nil {
-		next(c, &done)
+		next(c, done)
 	}
 	// After a step is done, the error's own advice to run the command again may be wrong.
 	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {
 		err = cli.WithHint(err, "see which changes were made: %s", cli.SeeMembers)
 	}
-	return errors.Join(o.print(done), err)
+	return err
 }
 
 // resumeCommand returns the command that adds the new member if only the old one was removed.
@@ -239,21 +237,6 @@ func (o *memberChange) showEvent(e maintain.MemberEvent) {
 		o.told, o.since = e.Waiting, time.Now()
 		o.Noticef("%s %s", number, e.Waiting)
 	}
-}
-
-func (o *memberChange) print(done membership) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "MemberChange", Name: done.Cluster, Value: done})
-	}
-	screen := o.Screen()
-	if done.Report == nil {
-		viewMemberPlan(screen, done)
-	} else {
-		viewMemberReport(screen, done)
-	}
-	viewJoining(screen, done)
-	o.NothingDone(screen, done.Plan.Empty(), done.Plan.Refusals)
-	return screen.Flush()
 }
 
 // plainYAML matches what is safe in a manifest without quotes. YAML knows more line breaks than etcd rejects.

@@ -44,9 +44,6 @@ func newMemberAddCommand(s *cli.Session) *cobra.Command {
 		Use: "add NAME --peer-urls URL", Short: "Add a member, and print how to start it",
 		Long: memberAddLong, Example: memberAddExample, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(nil); err != nil {
-				return err
-			}
 			if err := o.complete(args[0]); err != nil {
 				return err
 			}

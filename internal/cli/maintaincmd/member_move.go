@@ -21,9 +21,6 @@ func newMemberMoveCommand(s *cli.Session) *cobra.Command {
 		Use: "move-leader [MEMBER]", Short: "Make another member the leader",
 		Example: memberMoveExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(nil); err != nil {
-				return err
-			}
 			plan := func(overview etcd.Overview) (maintain.MemberPlan, error) {
 				return maintain.PlanMove(overview, nil), nil
 			}

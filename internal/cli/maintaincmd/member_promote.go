@@ -29,9 +29,6 @@ func newMemberPromoteCommand(s *cli.Session) *cobra.Command {
 		Use: "promote MEMBER", Short: "Give a learner a vote, once it has caught up",
 		Long: memberPromoteLong, Example: memberPromoteExample, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(nil); err != nil {
-				return err
-			}
 			if o.wait <= 0 {
 				return cli.RunThis(cli.Usagef("--wait must be more than 0"), rerun.Set("--wait", rerun.Duration))
 			}

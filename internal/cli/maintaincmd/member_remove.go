@@ -25,9 +25,6 @@ func newMemberRemoveCommand(s *cli.Session) *cobra.Command {
 		Use: "remove MEMBER", Short: "Remove a member for good",
 		Long: memberRemoveLong, Example: memberRemoveExample, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(nil); err != nil {
-				return err
-			}
 			return o.change(c.Context(), "not removed", planned(args[0], maintain.PlanRemove), nil)
 		},
 	}

@@ -44,9 +44,6 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 		Use: "replace MEMBER", Short: "Replace a lost member",
 		Long: memberReplaceLong, Example: memberReplaceExample, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.Complete(nil); err != nil {
-				return err
-			}
 			if err := o.complete(); err != nil {
 				return err
 			}

@@ -43,9 +43,7 @@ func viewMemberList(s *render.Screen, c memberList) {
 	s.Say(2, state, render.Cell{Text: ": " + shape, Tone: render.Strong})
 	views.Fix(s, c.Fix)
 	views.SayHidden(s, hidden)
-	for _, note := range c.Notes {
-		s.Text(0, "note: "+note, render.Dim)
-	}
+	views.Notes(s, c.Notes)
 }
 
 func memberListRow(s *render.Screen, m etcd.MemberView) []render.Cell {
@@ -92,6 +90,16 @@ func memberState(s *render.Screen, m etcd.MemberView) render.Cell {
 	return s.State("not healthy", render.Bad)
 }
 
+// viewMembership shows a change before or after it is made, and the steps that follow.
+func viewMembership(s *render.Screen, done membership) {
+	if done.Report == nil {
+		viewMemberPlan(s, done)
+	} else {
+		viewMemberReport(s, done)
+	}
+	viewJoining(s, done)
+}
+
 // viewMemberPlan shows the steps, the quorum before and after, and what prevents the plan.
 func viewMemberPlan(s *render.Screen, done membership) {
 	plan := done.Plan
@@ -112,9 +120,7 @@ func viewMemberPlan(s *render.Screen, done membership) {
 		views.Fact(s, "then", "%s", plan.After)
 	}
 	views.Refusals(s, plan.Refusals, plan.Warnings)
-	for _, note := range done.Notes {
-		s.Text(0, "note: "+note, render.Dim)
-	}
+	views.Notes(s, done.Notes)
 }
 
 // viewMemberReport shows what was done and, if the run ended early, how far it got.

@@ -122,7 +122,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	}
 	if !o.spec.NamesBackup() {
 		var c *connect.Cluster
-		if c, err = openToRead(searching, &o.Target, "main"); err != nil {
+		if c, err = o.ConnectToRead(searching, "main"); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, c.Close()) }()

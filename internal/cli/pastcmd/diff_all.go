@@ -12,9 +12,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // differenceList is the result of diff without an object.
@@ -25,15 +27,8 @@ type differenceList struct {
 }
 
 // runAll lists all objects that are not as they were.
-func (o *revertOptions) runAll(ctx context.Context) (err error) {
-	cluster, err := o.connectToRead(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, cluster.Close()) }()
-	if o.spec.Prefix, err = o.prefixOf(ctx, cluster); err != nil {
-		return err
-	}
+func (o *revertOptions) runAll(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (err error) {
+	o.spec.Prefix = target.Prefix()
 	live, err := o.etcd(ctx, cluster)
 	if err != nil {
 		return err
@@ -57,15 +52,13 @@ func (o *revertOptions) runAll(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, state.Close()) }()
 	all := len(list.Differences)
 	list.Differences = slices.DeleteFunc(list.Differences, func(d accident.Difference) bool { return d.StatusOnly })
-	if list.StatusOnly = all - len(list.Differences); o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Differences", Value: list})
-	}
-	if len(list.Differences) > 0 {
-		o.Noticef("comparing with revision %d", list.Revision)
-	}
-	screen := o.Screen()
-	viewDifferences(screen, list)
-	return screen.Flush()
+	list.StatusOnly = all - len(list.Differences)
+	return o.Print(render.Object{Kind: "Differences", Value: list}, func(s *render.Screen) {
+		if len(list.Differences) > 0 {
+			o.Noticef("comparing with revision %d", list.Revision)
+		}
+		viewDifferences(s, list)
+	})
 }
 
 func viewDifferences(s *render.Screen, list differenceList) {

@@ -14,8 +14,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const historyExample = `  # What changed in a Deployment in the last minutes?
@@ -57,7 +59,7 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 			if o.last, err = o.EarlierFlag("--until", o.until, o.now()); err != nil {
 				return err
 			}
-			return o.run(c.Context())
+			return o.withTarget(c.Context(), o.run)
 		},
 	}
 	flags := c.Flags()
@@ -83,16 +85,7 @@ type objectHistory struct {
 	Changes []past.Edit `json:"changes"`
 }
 
-func (o *historyOptions) run(ctx context.Context) (err error) {
-	cluster, err := o.connectToRead(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, cluster.Close()) }()
-	target, err := o.resolve(ctx, cluster)
-	if err != nil {
-		return err
-	}
+func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
 	if o.spec.Prefix = target.Prefix(); !o.spec.NamesBackup() {
 		live, err := o.etcd(ctx, cluster)
 		if err != nil {
@@ -112,15 +105,12 @@ func (o *historyOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]past.Edit{}, edits.List...)}
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found})
-	}
-	screen := o.Screen()
-	viewHistory(screen, found)
-	if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
-		o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
-	}
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found}, func(s *render.Screen) {
+		viewHistory(s, found)
+		if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
+			o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
+		}
+	})
 }
 
 func viewHistory(s *render.Screen, found objectHistory) {

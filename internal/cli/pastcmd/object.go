@@ -198,33 +198,26 @@ func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, liv
 	return source.Open(ctx, o.spec, o.moment, read)
 }
 
-// connectToRead opens the etcd that has the object, to read it with or without a certificate.
-func (o *objectOptions) connectToRead(ctx context.Context) (*connect.Cluster, error) {
+// withTarget opens the etcd that has the object, to read it with or without a certificate, and calls do.
+func (o *objectOptions) withTarget(ctx context.Context, do func(context.Context, *connect.Cluster, undelete.Target) error) (err error) {
+	name := "main"
 	if o.isEvent() {
-		return openToRead(ctx, &o.Target, "events")
+		name = "events"
 	}
-	return openToRead(ctx, &o.Target, "main")
+	cluster, err := o.ConnectToRead(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	target, err := o.resolve(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	return do(ctx, cluster, target)
 }
 
 func (o *objectOptions) isEvent() bool {
 	return slices.Contains([]string{"ev", "event", "events"}, o.object.Resource)
-}
-
-// openToRead opens the one etcd that the flags name. If they name none, and there are several, it opens the one
-// called name.
-func openToRead(ctx context.Context, t *cli.Target, name string) (*connect.Cluster, error) {
-	options, err := t.ConnectOptions()
-	if err != nil {
-		return nil, err
-	}
-	options.ReadOnly = true
-	cluster, err := connect.OpenOne(ctx, options)
-	var several *connect.SeveralError
-	if errors.As(err, &several) && options.Name == "" && slices.Contains(several.Clusters, name) {
-		options.Name = name
-		return connect.OpenOne(ctx, options)
-	}
-	return cluster, err
 }
 
 // inOtherEtcds returns the types of objects that the API servers store in an etcd other than the main

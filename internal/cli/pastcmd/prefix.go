@@ -5,12 +5,10 @@ import (
 
 	"github.com/spf13/pflag"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
 // tenant has the flag that chooses one of several Kubernetes clusters in an etcd.
@@ -24,12 +22,7 @@ func (t *tenant) addPrefix(flags *pflag.FlagSet) {
 func (t *tenant) chooseIn(spec *source.Spec, s *cli.Session) {
 	spec.Prefix = input.KeyPrefix(t.prefix)
 	spec.ClusterUID = func(ctx context.Context) (string, error) {
-		config, err := s.RESTConfig()
-		if err != nil {
-			return "", err
-		}
-		config.Timeout = connect.APITimeout
-		core, err := coreclient.NewForConfig(config)
+		core, err := coreAPI(s)
 		if err != nil {
 			return "", err
 		}

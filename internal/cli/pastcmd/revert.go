@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -76,27 +77,18 @@ func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
 			if err := o.completeType(""); err != nil {
 				return err
 			}
-			return o.runAll(c.Context())
+			return o.withTarget(c.Context(), o.runAll)
 		}
 		if err := o.complete(args); err != nil {
 			return err
 		}
-		return o.run(c.Context())
+		return o.withTarget(c.Context(), o.run)
 	}
 	o.addObject(c.Flags(), "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision")
 	return c
 }
 
-func (o *revertOptions) run(ctx context.Context) (err error) {
-	cluster, err := o.connectToRead(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, cluster.Close()) }()
-	target, err := o.resolve(ctx, cluster)
-	if err != nil {
-		return err
-	}
+func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
 	live, err := o.etcd(ctx, cluster)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -80,7 +81,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 			if o.early = !c.Flags().Changed("wait"); o.early {
 				o.wait = time.Minute
 			}
-			return o.run(c.Context())
+			return o.withTarget(c.Context(), o.run) // without a certificate, the etcdctl in the pod can write too
 		},
 	}
 	flags := c.Flags()
@@ -155,16 +156,7 @@ func (d undeletion) missing() []undelete.Left {
 	return left
 }
 
-func (o *undeleteOptions) run(ctx context.Context) (err error) {
-	cluster, err := o.connectToRead(ctx) // without a certificate, the etcdctl in the pod can write too
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, cluster.Close()) }()
-	target, err := o.resolve(ctx, cluster)
-	if err != nil {
-		return err
-	}
+func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (err error) {
 	target.Selector = o.selector
 	client, err := o.etcd(ctx, cluster)
 	if err != nil {

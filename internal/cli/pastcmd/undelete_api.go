@@ -47,7 +47,7 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 		return err
 	case err == nil && mode == wanted:
 		u.mode = mode
-		u.core, err = u.coreAPI()
+		u.core, err = coreAPI(u.Session)
 		return err
 	case other:
 		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
@@ -58,9 +58,9 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// coreAPI returns a client for volumes, ConfigMaps and Events.
-func (o *objectOptions) coreAPI() (coreclient.CoreV1Interface, error) {
-	config, err := o.RESTConfig()
+// coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.
+func coreAPI(s *cli.Session) (coreclient.CoreV1Interface, error) {
+	config, err := s.RESTConfig()
 	if err != nil {
 		return nil, err
 	}

@@ -39,12 +39,7 @@ func (u *undeleter) listing(found accident.Listing) deletionList {
 // list shows what was deleted. At a terminal, it returns the plan for the newest accident if the user wants it.
 func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	list := u.listing(u.deletions.Accidents(u.filter))
-	if u.Format.Structured() {
-		return nil, u.Format.Print(u.Out, render.Object{Kind: "Deletions", Value: list})
-	}
-	screen := u.Screen()
-	viewDeletions(screen, list)
-	if err := screen.Flush(); err != nil {
+	if err := u.Print(render.Object{Kind: "Deletions", Value: list}, func(s *render.Screen) { viewDeletions(s, list) }); err != nil || u.Format.Structured() {
 		return nil, err
 	}
 	if len(list.Accidents) == 0 {

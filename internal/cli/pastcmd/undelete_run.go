@@ -60,9 +60,7 @@ func (u *undeleter) planner() bringback.Planner {
 
 // ask shows the plan, and asks for confirmation.
 func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
-	screen := u.PlanScreen()
-	viewUndeletePlan(screen, plan)
-	if err := screen.Flush(); err != nil {
+	if err := u.ShowPlan(func(s *render.Screen) { viewUndeletePlan(s, plan) }); err != nil {
 		return err
 	}
 	if plan.Checked > 0 && u.mode == bringback.EtcdOnly {

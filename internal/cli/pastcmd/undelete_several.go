@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -43,9 +44,7 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 			return err
 		}
 	} else if all := u.deletions.Accidents(u.filter); len(all.Accidents) > 1 && u.filter.Names == nil {
-		screen := u.PlanScreen()
-		viewAccidents(screen, u.listing(all))
-		if err := screen.Flush(); err != nil {
+		if err := u.ShowPlan(func(s *render.Screen) { viewAccidents(s, u.listing(all)) }); err != nil {
 			return err
 		}
 		u.NoticeWrapped("note: these are %d separate accidents; for one of them, pass its --since and --until", len(all.Accidents))

@@ -32,25 +32,22 @@ func nameFirst(objects []undelete.Object, some int) string {
 }
 
 func (o *undeleteOptions) print(done undeletion) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done})
-	}
-	screen := o.Screen()
-	switch {
-	case done.Outcome != nil:
-		viewUndeleted(screen, done)
-	case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
-		viewUndeletePlan(screen, done.Plan)
-		screen.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
-	default:
-		viewUndeletePlan(screen, done.Plan)
-		text := "nothing was changed; run the command again without --dry-run to bring them back"
-		if at := done.Plan.DeletedAt; at != nil && !o.spec.NamesBackup() {
-			text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at.Add(cli.CompactionInterval)))
+	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) {
+		switch {
+		case done.Outcome != nil:
+			viewUndeleted(s, done)
+		case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
+			viewUndeletePlan(s, done.Plan)
+			s.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
+		default:
+			viewUndeletePlan(s, done.Plan)
+			text := "nothing was changed; run the command again without --dry-run to bring them back"
+			if at := done.Plan.DeletedAt; at != nil && !o.spec.NamesBackup() {
+				text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at.Add(cli.CompactionInterval)))
+			}
+			s.Line(render.Cell{Text: text, Tone: render.Dim})
 		}
-		screen.Line(render.Cell{Text: text, Tone: render.Dim})
-	}
-	return screen.Flush()
+	})
 }
 
 func viewUndeleted(s *render.Screen, done undeletion) {

@@ -63,7 +63,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	}
 	o.AddReader(c.Flags())
 	o.addMoment(c.Flags())
-	c.Flags().StringVar(&o.etcd, "etcd", "", "`NAME` of the etcd in the archive: main, events, …")
+	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write; it must not exist")
 	return c
 }
@@ -93,18 +93,13 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 	if err := file.Commit(); err != nil {
 		return err
 	}
-	return o.print(plan, m)
+	return o.Print(render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m}, func(s *render.Screen) { o.view(s, plan, m) })
 }
 
-func (o *exportOptions) print(plan *source.Plan, m *source.Made) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m})
-	}
-	s := o.Screen()
+func (o *exportOptions) view(s *render.Screen, plan *source.Plan, m *source.Made) {
 	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": snapshot of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
 	viewMoment(s, plan, o.now())
 	viewMade(s, m)
 	s.Line()
 	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.RestoreCommand(o.file).String(), Tone: render.Strong})
-	return s.Flush()
 }

@@ -243,7 +243,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	name := cmp.Or(from.Label, plan.Snapshot.Path)
 	if o.dryRun {
 		plan.Snapshot.Path = name
-		return o.printPlan(plan)
+		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan) })
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
 	if err != nil {
@@ -264,15 +264,6 @@ func (o *restoreOptions) planOptions() restore.Options {
 	return options
 }
 
-func (o *restoreOptions) printPlan(plan *restore.Plan) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan})
-	}
-	screen := o.Screen()
-	viewPlan(screen, plan)
-	return screen.Flush()
-}
-
 func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
@@ -285,12 +276,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 		done.InPlace = o.inPlace(from)
 		done.ByHand = rerun.Set("--out-dir", rerun.Dir).Wide().Without("--data-dir", "--member").With(o.HintFlags)
 	}
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Restore", Name: report.Plan.Token, Value: done})
-	}
-	screen := o.Screen()
-	viewRestore(screen, done)
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "Restore", Name: report.Plan.Token, Value: done}, func(s *render.Screen) { viewRestore(s, done) })
 }
 
 // steps returns the commands that replace the running cluster's data. Only the running cluster knows where an

@@ -48,7 +48,10 @@ func (o *restoreOptions) list(ctx context.Context) error {
 			files = append(files, file)
 		}
 	}
-	if err := o.printList(files); err != nil {
+	var unseen error
+	list := cli.ListOf("Snapshot", files, func(f found) string { return f.Path })
+	err = o.Print(list, func(s *render.Screen) { unseen = viewFound(s, files, o.HintFlags) })
+	if err := errors.Join(unseen, err); err != nil {
 		return err
 	}
 	return cli.ExitWith(cli.ExitUsage)
@@ -61,17 +64,4 @@ func inspect(ctx context.Context, path string) (*snapshot.File, error) {
 		return nil, err
 	}
 	return from.File, from.Close()
-}
-
-func (o *restoreOptions) printList(files []found) error {
-	if o.Format.Structured() {
-		list := render.List{Kind: "SnapshotList"}
-		for _, f := range files {
-			list.Items = append(list.Items, render.Object{Kind: "Snapshot", Name: f.Path, Value: f})
-		}
-		return o.Format.Print(o.Out, list)
-	}
-	screen := o.Screen()
-	err := viewFound(screen, files, o.HintFlags)
-	return errors.Join(err, screen.Flush())
 }

@@ -107,18 +107,16 @@ type archivePlan struct {
 	Undone *restore.LossReport `json:"undone"`
 }
 
-func (o *restoreOptions) printArchivePlan(s *source.Restorable) error {
-	p := s.Plan
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "ArchiveRestorePlan", Name: string(p.Timeline.ID), Value: archivePlan{
-			p.Archive.Location(), string(p.Timeline.ID), int64(p.Revision), int64(p.Chain.Base.Info.Last), len(p.Chain.Segments),
-			p.Bytes, int64(p.Newest), p.NewestTime, s.Loss,
-		}})
+func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
+	p := from.Plan
+	plan := archivePlan{
+		p.Archive.Location(), string(p.Timeline.ID), int64(p.Revision), int64(p.Chain.Base.Info.Last), len(p.Chain.Segments),
+		p.Bytes, int64(p.Newest), p.NewestTime, from.Loss,
 	}
-	screen := o.Screen()
-	screen.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
-	viewMoment(screen, p, o.now())
-	viewLoss(screen, s.Loss, p.Revision, p.Newest)
-	screen.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "ArchiveRestorePlan", Name: plan.Timeline, Value: plan}, func(s *render.Screen) {
+		s.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
+		viewMoment(s, p, o.now())
+		viewLoss(s, from.Loss, p.Revision, p.Newest)
+		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
+	})
 }

@@ -63,7 +63,7 @@ func viewPlan(s *render.Screen, p *restore.Plan) {
 		views.Fact(s, "make", "%s for %s (%s)", t.Dir, t.Name, strings.Join(t.PeerURLs, ","))
 	}
 	views.Fact(s, "disk", "needs up to %s", render.Bytes(p.DiskBytes))
-	viewWarnings(s, p)
+	views.Warnings(s, p.Warnings)
 	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 }
 
@@ -98,12 +98,6 @@ func viewSource(s *render.Screen, p *restore.Plan) {
 	views.Fact(s, "token", "%s", p.Token)
 }
 
-func viewWarnings(s *render.Screen, p *restore.Plan) {
-	for _, warning := range p.Warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
-	}
-}
-
 // viewRestore shows what was restored, how it was verified, and the command line that starts each member.
 func viewRestore(s *render.Screen, r restored) {
 	what := "data directories"
@@ -134,7 +128,7 @@ func viewRestore(s *render.Screen, r restored) {
 		dirs = append(dirs, b.Dir)
 	}
 	views.Fact(s, "written", "%s", strings.Join(dirs, ", "))
-	viewWarnings(s, &r.Plan)
+	views.Warnings(s, r.Plan.Warnings)
 	if len(r.InPlace.Args) > 0 {
 		s.Line()
 		s.Line(render.Cell{Text: "next, to restore this state on all nodes of a kubeadm cluster:", Tone: render.Strong})

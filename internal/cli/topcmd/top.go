@@ -184,10 +184,5 @@ func (o *options) print(r result) error {
 	for i, f := range r.Findings {
 		r.Findings[i].Remedy = f.Remedy.With(o.HintFlags)
 	}
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "SpaceReport", Name: r.Source, Value: r})
-	}
-	screen := o.Screen()
-	view(screen, r, o.HintFlags)
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "SpaceReport", Name: r.Source, Value: r}, func(s *render.Screen) { view(s, r, o.HintFlags) })
 }

@@ -24,11 +24,14 @@ const pageTimeout = time.Minute
 
 // live reports on the running etcd.
 func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
-	c, err := o.open(ctx)
+	c, err := o.ConnectToRead(ctx, "") // without a client certificate: while the database is full, no pod can be started to get one
 	if err != nil {
 		return result{}, err
 	}
 	defer c.Close() //nolint:errcheck // the connections are only read from
+	if c.Transport == connect.Exec {
+		o.NoticeWrapped("note: without a client certificate, a large database takes many minutes; --helper is faster")
+	}
 	m, reader := o.chooseMember(ctx, c)
 	if m == nil {
 		return result{}, cli.Unread(ctx, c, o.Timeout)
@@ -54,20 +57,6 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 		return result{}, fmt.Errorf("%w: %s: %w", cli.ErrLive, m.Name, err)
 	}
 	return result{m.Name, report}, nil
-}
-
-// open needs no client certificate: while the database is full, no pod can be started to get one.
-func (o *options) open(ctx context.Context) (*connect.Cluster, error) {
-	options, err := o.ConnectOptions()
-	if err != nil {
-		return nil, err
-	}
-	options.ReadOnly = true
-	c, err := connect.OpenOne(ctx, options)
-	if err == nil && c.Transport == connect.Exec {
-		o.NoticeWrapped("note: without a client certificate, a large database takes many minutes; --helper is faster")
-	}
-	return c, err
 }
 
 // chooseMember returns a member that most others agree with, a follower if there is one, or else nil.

@@ -16,6 +16,36 @@ func Fact(s *render.Screen, name, format string, args ...any) {
 	s.Say(12, render.Cell{Text: fmt.Sprintf("  %-9s ", name), Tone: render.Dim}, render.Cell{Text: fmt.Sprintf(format, args...)})
 }
 
+// Each shows items with an empty line between them. If there are several, each gets its title, unless that is nil.
+func Each[T any](s *render.Screen, items []T, title func(T) string, view func(*render.Screen, T)) {
+	for i, item := range items {
+		if i > 0 {
+			s.Line()
+		}
+		if len(items) > 1 && title != nil {
+			s.Line(render.Cell{Text: title(item), Tone: render.Strong})
+		}
+		view(s, item)
+	}
+}
+
+// Qualified returns NAMESPACE/NAME, or the name alone if there is no namespace.
+func Qualified(namespace, name string) string { return strings.Trim(namespace+"/"+name, "/") }
+
+// Warnings shows a line for each warning.
+func Warnings(s *render.Screen, warnings []string) {
+	for _, warning := range warnings {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+	}
+}
+
+// Notes shows a dim line for each note.
+func Notes(s *render.Screen, notes []string) {
+	for _, note := range notes {
+		s.Text(0, "note: "+note, render.Dim)
+	}
+}
+
 // Steps shows the next steps. Each command has its own line, untruncated, so that
 // it can be copied.
 func Steps(s *render.Screen, title string, steps []runbook.Step) {

@@ -1,0 +1,22 @@
+package cli
+
+import "github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+
+// Print writes a command's result to stdout: result if the output is for programs, or else what view shows.
+func (s *Session) Print(result render.Structured, view func(*render.Screen)) error {
+	if s.Format.Structured() {
+		return s.Format.Print(s.Out, result)
+	}
+	screen := s.Screen()
+	view(screen)
+	return screen.Flush()
+}
+
+// ListOf returns items as a list of objects of one kind.
+func ListOf[T any](kind string, items []T, name func(T) string) render.List {
+	list := render.List{Kind: kind + "List"}
+	for _, item := range items {
+		list.Items = append(list.Items, render.Object{Kind: kind, Name: name(item), Value: item})
+	}
+	return list
+}
