@@ -14,6 +14,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -95,22 +96,15 @@ func (in *Installer) pruneProgram(ctx context.Context, leaving string, spare int
 
 // sayWaiting passes a text to Notice every 15 seconds, until stop is called.
 func (in *Installer) sayWaiting(text func() string) (stop func()) {
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var saying sync.WaitGroup
 	saying.Go(func() {
-		ticker := time.NewTicker(15 * time.Second)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-ticker.C:
-				in.Notice(text())
-			}
+		for wait.Sleep(ctx, 15*time.Second) == nil {
+			in.Notice(text())
 		}
 	})
 	return func() {
-		close(done)
+		cancel()
 		saying.Wait()
 	}
 }

@@ -214,15 +214,8 @@ func (s *session) captureEvent(e capture.Event) {
 
 // flush completes segments that are due, and notes when nothing has changed.
 func (s *session) flush(ctx context.Context, rec *recorder) error {
-	ticker := time.NewTicker(max(s.options.Flush/40, 10*time.Millisecond))
-	defer ticker.Stop()
 	var noted time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticker.C:
-		}
+	for wait.Sleep(ctx, max(s.options.Flush/40, 10*time.Millisecond)) == nil {
 		if err := rec.due(false); err != nil {
 			return err
 		}
@@ -235,6 +228,7 @@ func (s *session) flush(ctx context.Context, rec *recorder) error {
 			s.notify(Notice{Err: err})
 		}
 	}
+	return ctx.Err()
 }
 
 func (s *session) noteIdle(ctx context.Context, idle segment.Progress) error {

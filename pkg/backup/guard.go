@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -52,16 +53,9 @@ func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {
 
 // watch returns the reason to end the attempt, or nil once ctx ends.
 func (g *guard) watch(ctx context.Context) error {
-	ticker := time.NewTicker(g.attempt.options.PollEvery)
-	defer ticker.Stop()
 	poller := &poller{attempt: g.attempt}
 	defer poller.close()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
+	for wait.Sleep(ctx, g.attempt.options.PollEvery) == nil {
 		if quiet := g.meter.silence(); quiet > g.attempt.options.StallAfter {
 			return fmt.Errorf("%w: no data for %s", ErrStalled, quiet.Round(time.Second))
 		}
@@ -77,6 +71,7 @@ func (g *guard) watch(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // warnUnwatched warns, once, that the quota isn't watched. The snapshot continues.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -19,14 +20,7 @@ const slowHash = 100 * time.Millisecond
 // watch checks for compactions, and asks the members for their hash after each.
 func (n *notes) watch(ctx context.Context) error {
 	w := &compactions{options: n.options, slow: map[string]bool{}}
-	ticker := time.NewTicker(n.options.Every)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticker.C:
-		}
+	for wait.Sleep(ctx, n.options.Every) == nil {
 		for i, source := range n.options.Sources {
 			if checkMember(ctx, n.options.Sources, i, n.options.Timeout) != nil {
 				continue
@@ -38,6 +32,7 @@ func (n *notes) watch(ctx context.Context) error {
 			}
 		}
 	}
+	return ctx.Err()
 }
 
 // compactions remembers at which revision etcd was last compacted.

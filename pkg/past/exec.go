@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -248,13 +249,8 @@ func (e Exec) watch(ctx context.Context, request watchRequest, each func(watchAn
 // sendWatch writes etcdctl's commands for a watch, until ctx ends or commands is closed.
 func sendWatch(ctx context.Context, commands io.Writer, request watchRequest) {
 	line := fmt.Sprintf("watch %s --rev=%d --prefix=%t\n", quote(request.key), request.from, isPrefix(request.key))
-	for wait := request.askAfter; ; line, wait = "progress\n", askEvery {
-		if _, err := io.WriteString(commands, line); err != nil {
-			return
-		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+	for pause := request.askAfter; ; line, pause = "progress\n", askEvery {
+		if _, err := io.WriteString(commands, line); err != nil || wait.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
 // activity records when a relay last transferred a byte, and whether callers are connected.
@@ -49,13 +51,9 @@ func (a *activity) remaining(idle, alone time.Duration) time.Duration {
 // awaitIdle waits until the relay has been idle for too long, and returns errIdle. If ctx ends
 // before that, it returns ctx's error.
 func (a *activity) awaitIdle(ctx context.Context, idle, alone time.Duration) error {
-	tick := time.NewTicker(min(idle, alone, 4*time.Second) / 4)
-	defer tick.Stop()
 	for a.remaining(idle, alone) > 0 {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wait.Sleep(ctx, min(idle, alone, 4*time.Second)/4); err != nil {
+			return err
 		}
 	}
 	return errIdle
