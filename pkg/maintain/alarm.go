@@ -36,7 +36,7 @@ type DisarmPlan struct {
 // PlanDisarm returns which alarms can be disarmed, and what has to be done first.
 func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	p := DisarmPlan{Alarms: []etcd.Alarm{}}
-	if has := overview.Verdict.HasQuorum; has == nil || !*has {
+	if !hasQuorum(overview) {
 		p.Refusals = append(p.Refusals, Refusal{"there is no quorum, or too few members can be reached, so etcd can't disarm anything", seeHealth})
 	}
 	noSpace, corrupt := alarmsOf(overview, NoSpace), alarmsOf(overview, Corrupt)

@@ -61,7 +61,7 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	case revision == facts.Head && facts.Kubernetes:
 		refuse(keepMinutes, "%d is the newest revision: every running list and watch of Kubernetes would have to start again", revision)
 	}
-	if has := facts.Overview.Verdict.HasQuorum; has == nil || !*has {
+	if !hasQuorum(facts.Overview) {
 		refuse(seeHealth, "there is no quorum, or too few members can be reached")
 	}
 	if len(alarmsOf(facts.Overview, Corrupt)) > 0 {

@@ -92,15 +92,9 @@ func Defrag(ctx context.Context, members Members, plan DefragPlan, run DefragRun
 	if len(plan.Refusals) > 0 {
 		return DefragReport{}, asError(plan.Refusals)
 	}
-	if run.Timeout <= 0 {
-		run.Timeout = defaultTimeout
-	}
-	if run.Healthy <= 0 {
-		run.Healthy = defaultHealthy
-	}
-	if run.longest <= 0 {
-		run.longest = defaultLongest
-	}
+	run.Timeout = orDefault(run.Timeout, defaultTimeout)
+	run.Healthy = orDefault(run.Healthy, defaultHealthy)
+	run.longest = orDefault(run.longest, defaultLongest)
 	d := &defrag{DefragRun: run, members: members, plan: plan, leader: plan.Leader}
 	d.report.Members = []DefragResult{}
 	began := time.Now()

@@ -80,7 +80,7 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 		return err
 	}
 	d.notify(PhaseWaits, i, nil)
-	after, err := d.await(context.WithoutCancel(ctx), d.asPlanned, errChanged)
+	after, err := d.members.await(ctx, d.Timeout, d.Healthy, d.asPlanned, errChanged)
 	if now, ok := find(after, step.ID); ok && now.Status != nil {
 		result.After = now.Status.DBSize
 		result.Reclaimed = result.Before - result.After
@@ -149,37 +149,7 @@ func (d *defrag) settle(ctx context.Context, i int) error {
 		return nil
 	}
 	d.notify(PhaseSettles, i, nil)
-	if wait.Sleep(ctx, d.Settle) != nil {
-		return ctx.Err()
-	}
-	return nil
-}
-
-// await observes the cluster until want returns nil, for at most Healthy. It returns at once if
-// want returns the error final, which may be nil.
-func (d *defrag) await(ctx context.Context, want func(etcd.Overview) error, final error) (etcd.Overview, error) {
-	ctx, cancel := context.WithTimeout(ctx, d.Healthy)
-	defer cancel()
-	var last error
-	for {
-		overview := etcd.Observe(ctx, d.members, d.Timeout)
-		if err := want(overview); err == nil || final != nil && errors.Is(err, final) {
-			return overview, err
-		} else if ctx.Err() == nil {
-			last = err
-		}
-		if wait.Sleep(ctx, eachPoll) != nil {
-			return overview, errors.Join(last, interrupted(ctx))
-		}
-	}
-}
-
-// interrupted returns the error of ctx if it was canceled, and nil if its time was up.
-func interrupted(ctx context.Context) error {
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return ctx.Err()
-	}
-	return nil
+	return wait.Sleep(ctx, d.Settle)
 }
 
 // move moves the leadership, if the leader itself sees the other member in sync. It ignores the end
@@ -190,8 +160,8 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 	if client == nil {
 		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
-	if state := raftState(ctx, client, step.ToID, d.Timeout); state != "" && state != "StateReplicate" {
-		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state), waitMinutes)
+	if err := checkCaughtUp(ctx, client, step.ToID, step.To, d.Timeout); err != nil {
+		return err
 	}
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, d.Timeout)
@@ -200,24 +170,9 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 		return err
 	}
 	d.leader = step.ToID
-	_, err := d.await(ctx, d.asPlanned, nil)
+	_, err := d.members.await(ctx, d.Timeout, d.Healthy, d.asPlanned, nil)
 	d.report.Moved = err == nil
 	return err
-}
-
-// raftState returns the raft state of a member as the leader sees it; empty if unknown.
-func raftState(ctx context.Context, leader *etcd.Client, id etcd.ID, timeout time.Duration) string {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	page, err := leader.Page(ctx, "/debug/vars")
-	if err != nil {
-		return ""
-	}
-	vars, err := page.Vars()
-	if err != nil {
-		return ""
-	}
-	return vars.Raft.Progress[id].State
 }
 
 func (d *defrag) disarm(ctx context.Context, overview etcd.Overview) error {

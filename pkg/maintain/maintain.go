@@ -8,9 +8,11 @@
 package maintain
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/coreos/go-semver/semver"
 
@@ -111,6 +113,14 @@ func isLearner(view etcd.MemberView) bool {
 	return view.Member != nil && view.Member.Learner || view.Status != nil && view.Status.Learner
 }
 
+// hasQuorum is false also if too few members answered to tell.
+func hasQuorum(overview etcd.Overview) bool {
+	return overview.Verdict.HasQuorum != nil && *overview.Verdict.HasQuorum
+}
+
+// orDefault replaces a duration that is not set.
+func orDefault(d, usual time.Duration) time.Duration { return cmp.Or(max(d, 0), usual) }
+
 // inStep reports whether the member has received and applied about as much as the others.
 func inStep(view etcd.MemberView) bool {
 	s := view.Status
@@ -174,7 +184,7 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 	if len(alarmsOf(overview, Corrupt)) > 0 {
 		refuse(seeCorrupt, "the alarm CORRUPT is active: a member has different data")
 	}
-	if has := overview.Verdict.HasQuorum; has == nil || !*has {
+	if !hasQuorum(overview) {
 		refuse(seeHealth, "there is no quorum, or too few members can be reached")
 	}
 	for _, view := range overview.Members {

@@ -116,14 +116,9 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 // share returns how much of the leader's log a learner has, according to the leader, or else to the
 // learner itself.
 func (c *memberChange) share(ctx context.Context, leader *etcd.Client, view etcd.MemberView) (share float64, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	if page, err := leader.Page(ctx, "/debug/vars"); err == nil {
-		if vars, err := page.Vars(); err == nil && vars.Raft.Commit > 0 {
-			if progress, found := vars.Raft.Progress[view.Member.ID]; found {
-				return float64(progress.Match) / float64(vars.Raft.Commit), true
-			}
-		}
+	raft := leaderVars(ctx, leader, c.Timeout).Raft
+	if progress, found := raft.Progress[view.Member.ID]; found && raft.Commit > 0 {
+		return float64(progress.Match) / float64(raft.Commit), true
 	}
 	if view.Status == nil || view.Lag == nil {
 		return 0, false

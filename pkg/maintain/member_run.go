@@ -52,15 +52,9 @@ func ChangeMembers(ctx context.Context, members Members, plan MemberPlan, run Me
 	if len(plan.Refusals) > 0 {
 		return MemberReport{}, asError(plan.Refusals)
 	}
-	if run.Timeout <= 0 {
-		run.Timeout = defaultTimeout
-	}
-	if run.Wait <= 0 {
-		run.Wait = 10 * time.Minute
-	}
-	if run.Healthy <= 0 {
-		run.Healthy = defaultHealthy
-	}
+	run.Timeout = orDefault(run.Timeout, defaultTimeout)
+	run.Wait = orDefault(run.Wait, 10*time.Minute)
+	run.Healthy = orDefault(run.Healthy, defaultHealthy)
 	c := &memberChange{MemberRun: run, members: members, plan: plan, list: slices.Clone(plan.Members), leader: plan.Leader}
 	c.report.Done = []MemberStep{}
 	c.lock = &lock.Lock{Members: members, Work: lock.Change, Timeout: run.Timeout, Notice: func(text string) { c.notify(0, false, text) }}
@@ -154,10 +148,10 @@ func recheck(overview etcd.Overview, step MemberStep) []Refusal {
 // asPlanned returns an error unless there is a quorum, the members are the expected ones, and the
 // leader too if the plan moves it.
 func (c *memberChange) asPlanned(overview etcd.Overview) error {
-	switch has := overview.Verdict.HasQuorum; {
+	switch {
 	case overview.Disagree:
 		return fmt.Errorf("%w: the members disagree about the member list", ErrUnready)
-	case has == nil || !*has:
+	case !hasQuorum(overview):
 		return withNext(fmt.Errorf("%w: there is no quorum, or too few members can be reached", ErrUnready), seeDown)
 	case !slices.Equal(memberIDs(overview), c.list):
 		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", ErrUnready), planAgain)
@@ -224,8 +218,8 @@ func (c *memberChange) move(ctx context.Context, overview etcd.Overview, step Me
 	if err != nil {
 		return err
 	}
-	if state := raftState(ctx, client, step.ToID, c.Timeout); state != "" && state != "StateReplicate" {
-		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, step.To, state), waitMinutes)
+	if err := checkCaughtUp(ctx, client, step.ToID, step.To, c.Timeout); err != nil {
+		return err
 	}
 	if err := c.ask(ctx, func(ctx context.Context) error { return client.MoveLeader(ctx, step.ToID) }); err != nil {
 		return err
@@ -303,18 +297,10 @@ func (c *memberChange) leaderID(overview etcd.Overview) etcd.ID {
 	return leader.ID()
 }
 
-// await observes the cluster until want returns nil, for at most Healthy. It continues after ctx
-// has ended, because the step was done.
+// await waits until want accepts the cluster after a step.
 func (c *memberChange) await(ctx context.Context, want func(etcd.Overview) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Healthy)
-	defer cancel()
-	for {
-		err := want(etcd.Observe(ctx, c.members, c.Timeout))
-		if err == nil {
-			return nil
-		}
-		if wait.Sleep(ctx, eachPoll) != nil {
-			return fmt.Errorf("it is done, but the cluster is not healthy after %s: %w", c.Healthy, err)
-		}
+	if _, err := c.members.await(ctx, c.Timeout, c.Healthy, want, nil); err != nil {
+		return fmt.Errorf("it is done, but the cluster is not healthy after %s: %w", c.Healthy, err)
 	}
+	return nil
 }

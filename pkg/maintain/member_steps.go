@@ -1,13 +1,13 @@
 package maintain
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 )
@@ -33,16 +33,9 @@ type Layout struct {
 }
 
 func (l Layout) withDefaults() Layout {
-	for _, d := range []struct {
-		field *string
-		value string
-	}{
-		{&l.ManifestDir, "/etc/kubernetes/manifests"}, {&l.Manifest, "etcd"}, {&l.DataDir, "/var/lib/etcd"},
-	} {
-		if *d.field == "" {
-			*d.field = d.value
-		}
-	}
+	l.ManifestDir = cmp.Or(l.ManifestDir, "/etc/kubernetes/manifests")
+	l.Manifest = cmp.Or(l.Manifest, "etcd")
+	l.DataDir = cmp.Or(l.DataDir, "/var/lib/etcd")
 	return l
 }
 

@@ -1,0 +1,52 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// await observes the members until want returns nil or the error final, which may be nil. After limit, it returns
+// want's last error. It continues after ctx has ended, because it follows a step that was done.
+func (m Members) await(ctx context.Context, timeout, limit time.Duration, want func(etcd.Overview) error, final error) (etcd.Overview, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	var last error
+	for {
+		overview := etcd.Observe(ctx, m, timeout)
+		err := want(overview)
+		if err == nil || errors.Is(err, final) {
+			return overview, err
+		}
+		if last == nil || ctx.Err() == nil { // an observation that was cut short explains nothing
+			last = err
+		}
+		if wait.Sleep(ctx, eachPoll) != nil {
+			return overview, last
+		}
+	}
+}
+
+// leaderVars returns how the leader sees the other members. It is empty if the leader doesn't say.
+func leaderVars(ctx context.Context, leader *etcd.Client, timeout time.Duration) etcd.Vars {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if page, err := leader.Page(ctx, "/debug/vars"); err == nil {
+		if vars, err := page.Vars(); err == nil {
+			return vars
+		}
+	}
+	return etcd.Vars{}
+}
+
+// checkCaughtUp returns an error if the leader says that a member is not in sync, so that it can't lead.
+func checkCaughtUp(ctx context.Context, leader *etcd.Client, id etcd.ID, name string, timeout time.Duration) error {
+	if state := leaderVars(ctx, leader, timeout).Raft.Progress[id].State; state != "" && state != "StateReplicate" {
+		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, name, state), waitMinutes)
+	}
+	return nil
+}
