@@ -115,15 +115,10 @@ func SampleEncryption(ctx context.Context, client *etcd.Client, prefix string) F
 // "k8s:enc:aescbc:v1:key1:…". It returns "" if the value is not encrypted (apiserver
 // pkg/server/options/encryptionconfig).
 func provider(value []byte) string {
-	rest, encrypted := bytes.CutPrefix(value, []byte("k8s:enc:"))
-	if !encrypted {
+	if !bytes.HasPrefix(value, []byte("k8s:enc:")) {
 		return ""
 	}
-	parts := bytes.SplitN(rest, []byte(":"), 4)
-	if len(parts) < 4 {
-		return "unknown"
-	}
-	return string(bytes.Join(parts[:3], []byte(":")))
+	return cmp.Or(strings.TrimPrefix(registry.EncryptionKey(value), "k8s:enc:"), "unknown")
 }
 
 // Largest returns the largest objects below prefix, and the number of keys of each resource.
