@@ -35,8 +35,8 @@ const defragExample = `  # Show the order of the members, how much space is free
 const defragLong = `Returns free space in etcd's databases to the disk, one member at a time, the leader last.
 
 A member does not answer while it is defragmented. Cluster health is checked before each member;
-defrag stops at the first problem. If you interrupt it, it stops after the current member. A second run
-is refused while one is active, except when etcd has no space left for the lock (NOSPACE).
+defrag stops at the first problem. If you interrupt it, it stops after the current member. It is refused
+while another defrag, member, tune --apply or recover runs, unless etcd has no space for their lock (NOSPACE).
 
 It refuses to start when a member is unhealthy, when the cluster can't do without one (see --force),
 with the alarm CORRUPT, while a learner joins or a snapshot is taken, before etcd 3.5.6, and when the
