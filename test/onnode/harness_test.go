@@ -1,3 +1,5 @@
+//go:build linux
+
 package onnode
 
 import (
@@ -68,8 +70,11 @@ func setUp(t *testing.T, program string) {
 	t.Helper()
 	if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Mount("proc", "/proc", "proc", 0, "")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		syscall.Exit(noMounts)
+		os.Exit(noMounts)
 	}
+	own, err := os.Open(program) // its folder may be among those that are hidden
+	must(t, err)
+	defer own.Close()
 	for _, dir := range []string{"/etc", "/var/lib", "/run", "/sys"} {
 		must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, ""))
 	}
@@ -81,7 +86,7 @@ func setUp(t *testing.T, program string) {
 	must(t, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, loopback))
 
 	put(t, remote.Program, "")
-	must(t, unix.Mount(program, remote.Program, "", unix.MS_BIND, ""))
+	must(t, unix.Mount(fmt.Sprint("/proc/self/fd/", own.Fd()), remote.Program, "", unix.MS_BIND, ""))
 	put(t, "/etc/kubernetes/pki/etcd/ca.crt", "")
 	put(t, "/etc/kubernetes/pki/etcd/ca.key", "-----BEGIN KEY-----\nAAAA\n-----END KEY-----\n")
 	put(t, etcdManifest, before)
