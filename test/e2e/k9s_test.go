@@ -17,7 +17,6 @@ import (
 // substituted as text, in the named shell. less is replaced by a stub that passes its input
 // through: less may not be installed, and it would wait for a key.
 func TestK9sPlugins(t *testing.T) {
-	t.Parallel()
 	content, err := os.ReadFile("../../plugins.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -18,7 +19,11 @@ const etcdManifest = "/etc/kubernetes/manifests/etcd.yaml"
 
 func tuneWith(t *testing.T, args string, code int) result {
 	t.Helper()
-	got := runWith(t, append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig()), strings.Fields("tune "+args)...)
+	env := append(programEnv(t), "KUBECONFIG="+shared.Kubeconfig())
+	if strings.Contains(args, "--ssh") {
+		env = append(env, "PATH="+sshFolder(t)+":"+os.Getenv("PATH"))
+	}
+	got := runWith(t, env, strings.Fields("tune "+args)...)
 	t.Logf("tune %s, %s:\n%s%s", args, got.took.Round(time.Second), got.stderr, got.stdout[:min(len(got.stdout), 1500)])
 	got.wantExit(t, code)
 	return got
@@ -131,8 +136,23 @@ func TestTuneApply(t *testing.T) {
 		t.Log(wait().stderr)
 		args = args[:3]
 	}
-	tuneWith(t, "--apply --yes", 0).wantStdout(t, "3 of 3 members and kubeadm's configuration have "+quota)
 	waitReady(t)
+	for _, args := range [][]string{{"defrag", "--yes"}, {"member", "move-leader", "--yes"}} {
+		eventually(t, time.Minute, "only the lock keeps "+args[0]+" away", func() error {
+			got := runWithCerts(t, args...)
+			if got.wantExit(t, 1); !strings.Contains(got.stdout+got.stderr, "tune --apply is restarting members") {
+				return errors.New(got.stdout + got.stderr)
+			}
+			return nil
+		})
+	}
+	resumed := tuneWith(t, "--apply --yes --ssh root@{node}", 0)
+	resumed.wantStdout(t, "3 of 3 members and kubeadm's configuration have "+quota)
+	if strings.Contains(resumed.stderr, "privileged") {
+		t.Error("it has used pods, although it has SSH")
+	}
+	waitReady(t)
+	runWithCerts(t, "member", "move-leader", "--yes").wantExit(t, 0) // the lock is free
 	wantInKubeadmConfig(t, "8589934592")
 }
 
