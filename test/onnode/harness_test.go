@@ -1,4 +1,4 @@
-//go:build linux
+//go:build tools && linux
 
 package onnode
 
@@ -20,7 +20,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
-	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const etcdManifest = "/etc/kubernetes/manifests/etcd.yaml"
@@ -45,7 +44,6 @@ func onNode(t *testing.T, test func()) {
 		return
 	}
 	t.Parallel()
-	needs.Programs(t, "sh", "seq", "setsid")
 	inner := exec.CommandContext(t.Context(), program, "-test.run=^"+t.Name()+"$", "-test.timeout=4m")
 	inner.Env = []string{marker + "=1", "PATH=" + os.Getenv("PATH"), "KUBECONFIG=" + os.DevNull}
 	inner.SysProcAttr = &syscall.SysProcAttr{
@@ -53,25 +51,14 @@ func onNode(t *testing.T, test func()) {
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	}
-	out, err := inner.CombinedOutput()
-	switch exit, started := errors.AsType[*exec.ExitError](err); {
-	case err == nil:
-	case !started, exit.ExitCode() == noMounts:
-		t.Skipf("needs user namespaces: %v %s", err, out)
-	default:
+	if out, err := inner.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
 
-// noMounts is the exit code of a test that may make namespaces, but not mount in them.
-const noMounts = 77
-
 func setUp(t *testing.T, program string) {
 	t.Helper()
-	if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Mount("proc", "/proc", "proc", 0, "")); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(noMounts)
-	}
+	must(t, errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Mount("proc", "/proc", "proc", 0, "")))
 	own, err := os.Open(program) // its folder may be among those that are hidden
 	must(t, err)
 	defer own.Close()

@@ -1,3 +1,5 @@
+//go:build tools
+
 package onnode
 
 import (
@@ -55,7 +57,7 @@ func follow(id string, wait time.Duration) []string {
 	return []string{"recover", "serve", fmt.Sprintf(`{"Op":"follow","Job":{"ID":%q,"Unattended":true,"Port":2378,"GiveUpAfter":%d}}`, id, wait)}
 }
 
-func TestRecoverRefusesDuringARestart(t *testing.T) {
+func TestToolRecoverRefusesDuringARestart(t *testing.T) {
 	onNode(t, func() {
 		beginRestart(t)
 		_, out := run(t, nil, "recover", "serve", `{"Op":"look"}`)
@@ -72,7 +74,7 @@ func TestRecoverRefusesDuringARestart(t *testing.T) {
 	})
 }
 
-func TestRestartRefusesDuringARecovery(t *testing.T) {
+func TestToolRestartRefusesDuringARecovery(t *testing.T) {
 	onNode(t, func() {
 		recovery, output := begin(t, recoverOnNode...)
 		eventually(t, "the recovery waits", func() bool { return strings.Contains(read(output), "waiting for the node that has the snapshot") })
@@ -94,7 +96,7 @@ func TestRestartRefusesDuringARecovery(t *testing.T) {
 	})
 }
 
-func TestRecoverEndsAFrozenRestart(t *testing.T) {
+func TestToolRecoverEndsAFrozenRestart(t *testing.T) {
 	onNode(t, func() {
 		beginRestart(t)
 		for _, pid := range processes(restartWorker) {
@@ -116,7 +118,7 @@ func TestRecoverEndsAFrozenRestart(t *testing.T) {
 	})
 }
 
-func TestRecoverEndsADeadRestart(t *testing.T) {
+func TestToolRecoverEndsADeadRestart(t *testing.T) {
 	onNode(t, func() {
 		rebootDuringRestart(t)
 		if _, out := run(t, nil, "recover", "serve", `{"Op":"look"}`); strings.Contains(out, `"kind":"restart"`) {
@@ -130,7 +132,7 @@ func TestRecoverEndsADeadRestart(t *testing.T) {
 	})
 }
 
-func TestRecoverDespiteADamagedRestart(t *testing.T) {
+func TestToolRecoverDespiteADamagedRestart(t *testing.T) {
 	onNode(t, func() {
 		put(t, restartFile, "{")
 		_, out := run(t, nil, follow("a", time.Millisecond)...)
@@ -138,7 +140,7 @@ func TestRecoverDespiteADamagedRestart(t *testing.T) {
 	})
 }
 
-func TestReleasedRestartResumes(t *testing.T) {
+func TestToolReleasedRestartResumes(t *testing.T) {
 	onNode(t, func() {
 		rebootDuringRestart(t)
 		var s rollout.State
@@ -150,7 +152,7 @@ func TestReleasedRestartResumes(t *testing.T) {
 }
 
 // A job's process is started again after it was killed, until another job replaces it.
-func TestRecoveryJob(t *testing.T) {
+func TestToolRecoveryJob(t *testing.T) {
 	onNode(t, func() {
 		const worker = `../kubectl-etcd recover serve {"Op":"work"}`
 		first, output := begin(t, follow("a", time.Hour)...)

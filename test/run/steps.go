@@ -36,7 +36,10 @@ func packageSteps() []step {
 
 // toolPackages are the packages that have tests with the tag tools.
 func toolPackages() []string {
-	return []string{"./test/run"}
+	return []string{
+		"./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
+		"./test/archive", "./test/chart", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
+	}
 }
 
 // releaseSteps are too slow for every day.
