@@ -44,6 +44,7 @@ type archived struct {
 	t        *testing.T
 	location string
 	identity *age.X25519Identity
+	access   store.Access
 }
 
 func newArchived(t *testing.T, location string) *archived {
@@ -51,12 +52,12 @@ func newArchived(t *testing.T, location string) *archived {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &archived{t, location, identity}
+	return &archived{t: t, location: location, identity: identity}
 }
 
 func (a *archived) open(keys store.Keys) *store.Archive {
 	a.t.Helper()
-	bucket, err := store.OpenBucket(a.t.Context(), a.location, true)
+	bucket, err := store.OpenBucketWith(a.t.Context(), a.location, true, a.access)
 	if err != nil {
 		a.t.Fatal(err)
 	}

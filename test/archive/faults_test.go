@@ -31,14 +31,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
+// inBucket is newArchived with a server's keys. A test that put them into the environment could not be parallel.
+func inBucket(t *testing.T, server *s3.Server, location string) *archived {
+	a := newArchived(t, location)
+	a.access.Env = map[string]string{"AWS_ACCESS_KEY_ID": server.AccessKey, "AWS_SECRET_ACCESS_KEY": server.SecretKey}
+	return a
+}
+
 // TestStoreFaults: whatever the store does, the writer continues, and nothing is missing.
 func TestStoreFaults(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	server := s3.StartFake(t)
-	server.Login(t)
 	proxy := server.Faulty(t)
-	a := newArchived(t, proxy.URL("archive"))
+	a := inBucket(t, server, proxy.URL("archive"))
 	w := truth{}
 	f := a.follow(cluster.Clients(), nil)
 	f.base()
@@ -61,8 +68,8 @@ func TestStoreFaults(t *testing.T) {
 
 // TestPruneSlowStore: pruning deletes objects in parallel, so a slow store delays it only a little.
 func TestPruneSlowStore(t *testing.T) {
+	t.Parallel()
 	server := s3.StartFake(t)
-	server.Login(t)
 	const together = 4
 	var deleting atomic.Int32
 	held, release := context.WithTimeout(t.Context(), time.Minute)
@@ -83,7 +90,7 @@ func TestPruneSlowStore(t *testing.T) {
 	}))
 	defer front.Close()
 	server.Endpoint = front.URL
-	archive := newArchived(t, server.URL("archive")).writer()
+	archive := inBucket(t, server, server.URL("archive")).writer()
 	p := &store.Pruning{Timeline: "20260725T120000Z-00000001", Names: []string{"200 segments"}}
 	for i := range segment.Revision(200) { // deleting a missing object is not an error
 		p.Segments = append(p.Segments, store.Segment{Name: segment.Name{First: i + 1, Last: i + 1, Time: time.Now(), Writer: 1}})
@@ -98,12 +105,12 @@ func TestPruneSlowStore(t *testing.T) {
 
 // TestSpoolFull: if the store accepts nothing, the writer ends before memory or disk are exhausted.
 func TestSpoolFull(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Clients()[0]
 	server := s3.StartFake(t)
-	server.Login(t)
 	proxy := server.Faulty(t)
-	a := newArchived(t, proxy.URL("archive"))
+	a := inBucket(t, server, proxy.URL("archive"))
 	f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) { o.SpoolMax = 64 << 10 })
 	f.base()
 	proxy.Refuse(500)
@@ -476,6 +483,22 @@ func files(t *testing.T, dir string) (paths []string) {
 	return paths
 }
 
+// flip changes a bit of a file's byte in place. To write the file anew would make ext4 flush it.
+func flip(t *testing.T, path string, at int) {
+	t.Helper()
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := make([]byte, 1)
+	_, read := file.ReadAt(one, int64(at))
+	one[0] ^= 1 << (at % 8)
+	_, written := file.WriteAt(one, int64(at))
+	if err := errors.Join(read, written, file.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestEveryByteFlipped: every changed byte is found or harmless. Wrong data is never restored.
 func TestEveryByteFlipped(t *testing.T) {
 	t.Parallel()
@@ -495,9 +518,7 @@ func TestEveryByteFlipped(t *testing.T) {
 		}
 		step := max(1, len(whole)/200) // every byte of small objects, some bytes of a base
 		for i := 0; i < len(whole); i += step {
-			flipped := bytes.Clone(whole)
-			flipped[i] ^= 1 << (i % 8)
-			write(t, path, flipped)
+			flip(t, path, i)
 			flips++
 			if err := a.tryRestore(last, w[last]); err != nil {
 				found++
@@ -505,8 +526,8 @@ func TestEveryByteFlipped(t *testing.T) {
 					t.Errorf("byte %d of %s: %v", i, filepath.Base(path), err)
 				}
 			}
+			flip(t, path, i)
 		}
-		write(t, path, whole)
 	}
 	t.Logf("%d bytes flipped, %d found out", flips, found)
 	if found < flips*9/10 {
