@@ -31,6 +31,7 @@ func sourcesOf(cluster *etcdtest.Cluster) Sources {
 // Collect gets all facts from real members. A dead member only costs its own timeout, and doesn't
 // affect the others.
 func TestCollect(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 3, etcdtest.Options{Configure: steady.Leader})
 	cluster.Fill(20, 100)
 	sources := sourcesOf(cluster)
@@ -95,6 +96,7 @@ func whole(t *testing.T, m Member) {
 // A member that freezes after its first answer takes no longer than one that never answers, even if
 // ReadTime is long.
 func TestFrozenMember(t *testing.T) {
+	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	line := etcdtest.NewLine(cluster.Members[0].Addr())
 	defer line.Release()

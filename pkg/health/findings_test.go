@@ -14,6 +14,7 @@ import (
 
 // TestFindings compares all findings of the table, as they are shown, with testdata/findings.txt.
 func TestFindings(t *testing.T) {
+	t.Parallel()
 	var findings strings.Builder
 	for _, c := range allCases() {
 		if !c.level.AtLeast(Info) {

@@ -29,6 +29,7 @@ func allCases() []checkCase {
 
 // TestChecks runs the checks on every state in the tables.
 func TestChecks(t *testing.T) {
+	t.Parallel()
 	for _, c := range allCases() {
 		t.Run(c.id+"/"+c.name, func(t *testing.T) {
 			facts := healthy(3)

@@ -21,6 +21,7 @@ import (
 // TestRealStates creates problems in a real etcd, and checks that each is found. For problems of
 // Kubernetes, test/e2e does the same on a real control plane.
 func TestRealStates(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name, check string
 		make        func(t *testing.T) *etcdtest.Cluster
@@ -60,6 +61,7 @@ func TestRealStates(t *testing.T) {
 		{"a certificate ends", "H45", start(1, etcdtest.Options{Server: etcdtest.Leaf{NotAfter: time.Now().Add(5 * 24 * time.Hour)}}), nil, Critical, "certificate"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
 			sources := sourcesOf(test.make(t))
 			sources.Deep = test.check == "H40"
 			limits := DefaultLimits()

@@ -38,6 +38,7 @@ func beside(c *etcdtest.Cluster) func(*Server) {
 }
 
 func TestEtcdThroughTheRelay(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 1, etcdtest.Options{})
 	c.Fill(300, 1<<10)
 	client := through(t, c, startRelay(t, beside(c)), 0)
@@ -81,6 +82,7 @@ func TestEtcdThroughTheRelay(t *testing.T) {
 
 // A snapshot that nobody reads does not delay other calls.
 func TestAStalledSnapshotDelaysNothing(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 1, etcdtest.Options{})
 	c.Fill(192, 64<<10)
 	s := startRelay(t, beside(c))

@@ -82,6 +82,7 @@ func TestRelay(t *testing.T) {
 
 // If the pod is gone, for whatever reason, the next stream starts a new one.
 func TestRelayReplacesAPodThatIsGone(t *testing.T) {
+	t.Parallel()
 	k, m, options := startWith(t)
 	r := start(t, options)
 	first := k.names()[0]
@@ -115,6 +116,7 @@ func TestMemberErrorStartsNoPod(t *testing.T) {
 
 // A relay is replaced before it ends. Its streams continue until then, and its pod is deleted.
 func TestRelayIsReplacedBeforeItEnds(t *testing.T) {
+	t.Parallel()
 	k, m, options := startWith(t)
 	options.Lifetime = 8 * time.Second
 	r := start(t, options)
@@ -229,6 +231,7 @@ func TestStartInterrupted(t *testing.T) {
 // A run that is interrupted while its pod is created waits for the pod and deletes it, even if the
 // API server creates it late, answers late, or does not know whether it was created.
 func TestStartInterruptedWhileThePodIsCreated(t *testing.T) {
+	t.Parallel()
 	at := func(code int) func(context.Context) int { return func(context.Context) int { return code } }
 	for _, test := range []struct {
 		name   string

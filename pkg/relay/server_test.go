@@ -306,6 +306,7 @@ func TestDialContext(t *testing.T) {
 }
 
 func TestRelayEndsWhenNobodyNeedsIt(t *testing.T) {
+	t.Parallel()
 	m := startMember(t, etcdtest.Leaf{}, echo)
 	wantEnd := func(name string, s *site) {
 		t.Helper()

@@ -116,6 +116,7 @@ func TestConnReportsTheNodesRefusal(t *testing.T) {
 
 // If the pod resets the connection, it must not look like a normal end.
 func TestConnResetByThePod(t *testing.T) {
+	t.Parallel()
 	bothProtocols(t, func(t *testing.T, change func(*apiServer)) {
 		for _, closesData := range []bool{false, true} {
 			address := startTCP(t, func(c *net.TCPConn) {
@@ -329,6 +330,7 @@ func ourGoroutines() []string {
 }
 
 func TestConnsDoNotDelayEachOther(t *testing.T) {
+	t.Parallel()
 	// Every pod sends 2 MiB; one conn is not read.
 	const size = 2 << 20
 	address := startTCP(t, func(c *net.TCPConn) { _, _ = c.Write(make([]byte, size)) })
@@ -356,6 +358,7 @@ func TestConnsDoNotDelayEachOther(t *testing.T) {
 }
 
 func TestDialContextBoundsTheSetUpOnly(t *testing.T) {
+	t.Parallel()
 	server := startAPIServer(t, startTCP(t, echo), nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	c, err := server.dialer(t, Options{}).DialContext(ctx, testPod, 2379)

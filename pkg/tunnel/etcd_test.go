@@ -115,6 +115,7 @@ func connect(t *testing.T, d *Dialer, tlsConfig *tls.Config) *clientv3.Client {
 }
 
 func TestEtcdThroughTheTunnel(t *testing.T) {
+	t.Parallel()
 	address, tlsConfig := startEtcd(t)
 	bothProtocols(t, func(t *testing.T, change func(*apiServer)) {
 		server := startAPIServer(t, address, change)

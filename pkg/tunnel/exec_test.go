@@ -216,6 +216,7 @@ func TestExecReportsAFullDisk(t *testing.T) {
 }
 
 func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
+	t.Parallel()
 	runs := 0
 	server := startExec(t, func(*apiServer) {}, func(*http.Request, io.Writer, io.Writer) int {
 		runs++
@@ -237,6 +238,7 @@ func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
 
 // The addresses of the API servers inside the cluster are often not routable from the user's machine.
 func TestExecWaitsForASlowServer(t *testing.T) {
+	t.Parallel()
 	server := startExec(t, func(a *apiServer) {
 		a.refuse = func(*http.Request) *metav1.Status { time.Sleep(1200 * time.Millisecond); return nil }
 	}, func(_ *http.Request, stdout, _ io.Writer) int { _, _ = io.WriteString(stdout, "x"); return 0 })

@@ -134,6 +134,7 @@ func closedPort(t *testing.T) string {
 }
 
 func TestDialTriesAlternatives(t *testing.T) {
+	t.Parallel()
 	ill := startAPIServer(t, "127.0.0.1:1", func(a *apiServer) {
 		a.refuse = func(*http.Request) *metav1.Status { return newStatus(503, "etcdserver: no leader") }
 	})

@@ -99,6 +99,7 @@ func TestSessionGivesUpASilentPeer(t *testing.T) {
 // If the caller doesn't read, the peer's answers to pings are stuck behind the data. The connection must
 // stay open. (This test uses real time: the peer waits for mutexes, and synctest's clock stops then.)
 func TestSessionLetsACallerStall(t *testing.T) {
+	t.Parallel()
 	const size = 4 * maxBuffers * bufferSize
 	const period = 100 * time.Millisecond
 	c, _ := startSession(t, period, func(data httpstream.Stream) {
@@ -117,6 +118,7 @@ func TestSessionLetsACallerStall(t *testing.T) {
 // A node may send the pod's data before it accepts the error stream. If that data doesn't fit into the
 // session's buffers, the reply arrives only after the caller has read.
 func TestSessionOpensWhileThePodSends(t *testing.T) {
+	t.Parallel()
 	const size = 4 * maxBuffers * bufferSize
 	near, far := net.Pipe()
 	network := &largeWrites{Conn: far, large: make(chan struct{})}

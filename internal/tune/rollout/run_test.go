@@ -107,6 +107,7 @@ func (p *plane) want(t *testing.T, goal Flags) {
 }
 
 func TestRun(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		from []string
 		goal Flags
@@ -245,6 +246,7 @@ func (h host) EtcdProcess(manifest string) int {
 }
 
 func TestJob(t *testing.T) {
+	t.Parallel()
 	works := recover.Probe{Quorum: true, Answers: true}
 	pids := 0
 	for name, test := range map[string]struct {

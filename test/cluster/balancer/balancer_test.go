@@ -117,6 +117,7 @@ func TestDeadBackendIsSkippedAtOnce(t *testing.T) {
 }
 
 func TestReadyBackendsComeFirst(t *testing.T) {
+	t.Parallel()
 	a, b := newServer(t, "a"), newServer(t, "b")
 	b.ready.Store(false)
 	address := serve(t, a.address(), b.address())
@@ -140,6 +141,7 @@ func TestNoBackendClosesTheConnection(t *testing.T) {
 // When a backend's machine goes down, its established connections are cut.
 // Here, refused connections signal that the machine is down.
 func TestConnectionsOfADeadBackendAreCut(t *testing.T) {
+	t.Parallel()
 	backend, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
