@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"filippo.io/age"
 	"github.com/spf13/pflag"
@@ -183,6 +184,13 @@ var SeeDamage = command.New(command.Archive, "verify")
 
 // SignPublicHint is for a signed archive that is read without a trusted writer.
 var SignPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))
+
+// NewestBackup returns the func that finds a cluster's newest backup, in the archive of f or from its agent.
+func (t *Target) NewestBackup(f *ArchiveFlags, c *connect.Cluster, now func() time.Time) func(context.Context) health.Fact[health.Archive] {
+	return func(ctx context.Context) health.Fact[health.Archive] {
+		return facts.NewestBackup(f.Archived(ctx, t.Session, c), facts.Backups(ctx, c, t.NodeRoot, t.Timeout), now())
+	}
+}
 
 // Archived returns the archive's contents for a cluster.
 func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Cluster) health.Fact[health.Archive] {

@@ -112,8 +112,13 @@ func (list rules) Hints(f Failure) []command.Text {
 
 // is returns the rule for a sentinel.
 func is(sentinel error, format string, values ...any) rule {
+	return when(func(f Failure) bool { return f.is(sentinel) }, format, values...)
+}
+
+// when returns the rule for the failures that meet a condition.
+func when(fits func(Failure) bool, format string, values ...any) rule {
 	return func(f Failure) []command.Text {
-		if !f.is(sentinel) {
+		if !fits(f) {
 			return nil
 		}
 		return Texts(format, values...)

@@ -140,8 +140,9 @@ var dataRules = rules{
 	is(recover.ErrRefused, "remove the cause, then run this again: %s", SameAgain),
 	is(recover.ErrReturned, "Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node")),
 	forbiddenByKubernetes,
-	notLoggedIn,
-	backupExists,
+	when(func(f Failure) bool { return apierrors.IsUnauthorized(f.Err) }, "log in to the cluster again; to check that it worked: kubectl auth whoami"),
+	when(func(f Failure) bool { return f.is(backup.ErrWrite) && f.is(fs.ErrExist) }, // restore has no --overwrite
+		"choose another file, or replace this one: %s", rerun.Add("--overwrite")),
 	noMemberAnswers,
 }
 
@@ -278,20 +279,6 @@ func forbiddenByKubernetes(f Failure) []command.Text {
 		hints = append(hints, command.Textf("if you already have it, etcd is probably down, and the API server refuses everyone; %s", OnNodeHint))
 	}
 	return hints
-}
-
-func notLoggedIn(f Failure) []command.Text {
-	if !apierrors.IsUnauthorized(f.Err) {
-		return nil
-	}
-	return Texts("log in to the cluster again; to check that it worked: kubectl auth whoami")
-}
-
-func backupExists(f Failure) []command.Text {
-	if !f.is(backup.ErrWrite) || !f.is(fs.ErrExist) { // restore has no --overwrite
-		return nil
-	}
-	return Texts("choose another file, or replace this one: %s", rerun.Add("--overwrite"))
 }
 
 func noMemberAnswers(f Failure) []command.Text {

@@ -40,7 +40,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		Args:              OnlyCommands,
 		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			s.HintFlags = s.hintFlagsOf(c.Flags())
+			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
 			conflict := mergeSpellings(c.Flags())
 			s.HintFlags.Typed = typed(c)
 			if conflict != nil {

@@ -49,6 +49,8 @@ type Session struct {
 	// not an error.
 	Endless bool
 
+	flags *pflag.FlagSet // of the command that runs
+
 	Format render.Format
 	Colors render.Color
 	Log    *slog.Logger
@@ -70,6 +72,9 @@ func (s *Session) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.Color, "color", "auto", "use colors `WHEN`: auto, always or never")
 	flags.CountVarP(&s.Verbosity, "verbose", "v", "log to stderr; -vv logs more, -v=6 each request to Kubernetes, -v=7 its headers; never secrets")
 }
+
+// Given reports whether the user has given a flag of the command that runs, such as "keep".
+func (s *Session) Given(flag string) bool { return s.flags != nil && s.flags.Changed(flag) }
 
 // Complete parses the common flags.
 func (s *Session) Complete() (err error) {

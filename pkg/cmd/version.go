@@ -77,23 +77,20 @@ func newVersionCommand(s *cli.Session) *cobra.Command {
 }
 
 func printVersion(s *cli.Session, b build) error {
-	if s.Format.Structured() {
-		return s.Format.Print(s.Out, render.Object{Kind: "Version", Name: cli.BinaryName, Value: b})
-	}
-	screen := s.Screen()
-	commit := b.Commit
-	if b.Modified {
-		commit += " (modified)"
-	}
-	for _, line := range [][2]string{
-		{cli.BinaryName, b.Version}, {"commit", commit}, {"committed", b.CommitTime},
-		{"go", fmt.Sprintf("%s %s", b.Go, b.Platform)},
-		{"etcd client", b.EtcdClient}, {"etcd server", b.EtcdServer}, {"client-go", b.Kubernetes},
-		{"relay image", b.RelayImage},
-	} {
-		if line[1] != "" {
-			screen.Line(render.Cell{Text: fmt.Sprintf("%-14s", line[0])}, render.Cell{Text: line[1]})
+	return s.Print(render.Object{Kind: "Version", Name: cli.BinaryName, Value: b}, func(screen *render.Screen) {
+		commit := b.Commit
+		if b.Modified {
+			commit += " (modified)"
 		}
-	}
-	return screen.Flush()
+		for _, line := range [][2]string{
+			{cli.BinaryName, b.Version}, {"commit", commit}, {"committed", b.CommitTime},
+			{"go", fmt.Sprintf("%s %s", b.Go, b.Platform)},
+			{"etcd client", b.EtcdClient}, {"etcd server", b.EtcdServer}, {"client-go", b.Kubernetes},
+			{"relay image", b.RelayImage},
+		} {
+			if line[1] != "" {
+				screen.Line(render.Cell{Text: fmt.Sprintf("%-14s", line[0])}, render.Cell{Text: line[1]})
+			}
+		}
+	})
 }

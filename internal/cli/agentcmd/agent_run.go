@@ -38,12 +38,7 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	o := &agentRunOptions{Options: newAgentOptions(s).Options}
 	c := &cobra.Command{
 		Use: "run", Short: "Be one agent; its pod runs this", Hidden: true, Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.complete(); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	addDaemonFlags(c.Flags(), &o.port, &o.proveEvery)
 	o.AddArchiveFlags(c.Flags())
@@ -52,7 +47,7 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *agentRunOptions) complete() (err error) {
+func (o *agentRunOptions) complete([]string) (err error) {
 	o.Follow, o.DryRun = true, false
 	if len(o.Endpoints) == 0 {
 		return cli.RunThis(cli.Usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))

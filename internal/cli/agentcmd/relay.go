@@ -47,12 +47,7 @@ func NewRelayCommand(s *cli.Session) *cobra.Command {
 		Example: relayExample,
 		Hidden:  true,
 		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.complete(); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE:    cli.Run(o.complete, o.run),
 	}
 	c.Flags().StringVar(&o.caller, "caller", "", "`PIN` of the only key that may connect")
 	c.Flags().StringVar(&o.listen, "listen", net.JoinHostPort("127.0.0.1", strconv.Itoa(relay.Port)), "`ADDRESS` to listen on")
@@ -65,7 +60,7 @@ func NewRelayCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *relayServerOptions) complete() (err error) {
+func (o *relayServerOptions) complete([]string) (err error) {
 	if o.pin, err = relay.ParsePin(o.caller); err != nil {
 		return cli.RunThis(cli.Usagef("--caller: %w", err), rerun.Set("--caller", rerun.Any))
 	}

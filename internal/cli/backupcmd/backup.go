@@ -74,20 +74,14 @@ type Options struct {
 
 // NewBackupCommand builds "kubectl etcd backup".
 func NewBackupCommand(s *cli.Session) *cobra.Command {
-	o := &Options{Target: cli.NewTarget(s), Now: time.Now}
+	o := &Options{Target: cli.NewTarget(s), Now: time.Now, archiving: archiving{writes: true}}
 	c := &cobra.Command{
 		Use:     "backup [CLUSTER] [FILE | URL]",
 		Short:   "Back up etcd to a file or an archive",
 		Long:    backupLong,
 		Example: backupExample,
 		Args:    cobra.MaximumNArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			o.writes = true
-			if err := o.Complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE:    cli.Run(o.Complete, o.run),
 	}
 	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write, or - for standard output (default etcd-<cluster>-<UTC time>.db)")
 	c.Flags().StringVar(&o.from, "from", "", "read from this `MEMBER` only: its name, or the name of its pod or node")

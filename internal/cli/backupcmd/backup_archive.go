@@ -221,14 +221,7 @@ func archiveFolder(cluster, uid string) string {
 }
 
 func (o *Options) viewBase(s *render.Screen, a *store.Archive, b *backup.BaseNotice) {
-	verdict := s.State("ok", render.Good)
-	if len(b.Warnings) > 0 {
-		verdict = s.State("warning", render.Warn)
-	}
-	s.Say(2, verdict, render.Cell{Text: ": base in " + a.Location(), Tone: render.Strong})
-	for _, warning := range b.Warnings {
-		views.Fact(s, "warning", "%s", warning)
-	}
+	viewSaved(s, "base in "+a.Location(), b.Warnings)
 	views.Fact(s, "revision", "%d; every one from %d on can be restored", b.Info.Last, max(b.Info.Floor, 1))
 	views.Fact(s, "keys", "%d, %d leases", b.Info.Keys, b.Info.Leases)
 	views.Fact(s, "size", "%s, stored as %s", render.Bytes(b.Info.Size), render.Bytes(b.Info.StoredSize))

@@ -15,14 +15,7 @@ func viewBackup(s *render.Screen, r *backup.Report, next command.Command) {
 	if where == "" {
 		where = "standard output"
 	}
-	verdict := s.State("ok", render.Good)
-	if len(r.Warnings) > 0 {
-		verdict = s.State("warning", render.Warn)
-	}
-	s.Say(2, verdict, render.Cell{Text: ": snapshot in " + where, Tone: render.Strong})
-	for _, warning := range r.Warnings {
-		views.Fact(s, "warning", "%s", warning)
-	}
+	viewSaved(s, "snapshot in "+where, r.Warnings)
 	views.Fact(s, "size", "%s (%d bytes)", render.Bytes(r.Size), r.Size)
 	if c := r.Contents; c != nil {
 		views.Fact(s, "revision", "%d (%s)", c.Revision, compacted(c.CompactRevision))
@@ -42,6 +35,18 @@ func viewBackup(s *render.Screen, r *backup.Report, next command.Command) {
 	if r.Path != "" {
 		s.Line()
 		s.Line(render.Cell{Text: "to restore it: "}, render.Cell{Text: next.String(), Tone: render.Strong})
+	}
+}
+
+// viewSaved shows the verdict on a backup, and its warnings.
+func viewSaved(s *render.Screen, what string, warnings []string) {
+	verdict := s.State("ok", render.Good)
+	if len(warnings) > 0 {
+		verdict = s.State("warning", render.Warn)
+	}
+	s.Say(2, verdict, render.Cell{Text: ": " + what, Tone: render.Strong})
+	for _, warning := range warnings {
+		views.Fact(s, "warning", "%s", warning)
 	}
 }
 

@@ -59,7 +59,6 @@ type tailOptions struct {
 	object       string
 	deletes      bool
 	flush        time.Duration
-	scratch      string
 	prefix       string
 
 	spec        source.Spec
@@ -94,7 +93,7 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.prefix, "etcd-prefix", "", "show only the cluster with this key `PREFIX`, as in its API server's flag")
 	flags.BoolVar(&o.deletes, "deletes", false, "show only deletions")
 	flags.DurationVar(&o.flush, "flush", 10*time.Second, "with --into: `TIME` between uploads")
-	flags.StringVar(&o.scratch, "scratch-dir", "", "with --into: `DIR` for temporary files, which are encrypted (default the user's cache)")
+	flags.StringVar(&o.ScratchDir, "scratch-dir", "", "with --into: `DIR` for temporary files, which are encrypted (default the user's cache)")
 	flags.BoolP("follow", "f", true, "it always does")
 	flags.Lookup("follow").Hidden = true // for users of "tail -f" and "kubectl logs -f"
 	o.AddFlags(flags)
@@ -184,7 +183,7 @@ func (o *tailOptions) capture(ctx context.Context) error {
 	o.Location = o.into
 	o.Take(o.Getenv)
 	b := &Options{Target: o.Target, Now: o.now}
-	b.ArchiveFlags, b.Follow, b.Flush, b.ScratchDir = o.ArchiveFlags, true, o.flush, o.scratch
+	b.ArchiveFlags, b.Follow, b.Flush = o.ArchiveFlags, true, o.flush
 	b.SpoolBytes, b.Keep.All = 1<<30, true
 	var err error
 	if b.Writer, err = o.WriterKeys(o.ArchiveFlags, o.AskPassphrase); err != nil {

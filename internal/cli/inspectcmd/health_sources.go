@@ -27,9 +27,7 @@ func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
 		}
 		s.Kubernetes = k.Collect
 	} else if o.Location == "" {
-		s.Archive = func(ctx context.Context) health.Fact[health.Archive] {
-			return facts.NewestBackup(o.Archived(ctx, o.Session, c), facts.Backups(ctx, c, o.NodeRoot, o.Timeout), o.now())
-		}
+		s.Archive = o.NewestBackup(&o.ArchiveFlags, c, o.now)
 	}
 	return s
 }

@@ -82,15 +82,7 @@ func NewStatusCommand(s *cli.Session) *cobra.Command {
 		Long:    statusLong,
 		Example: statusExample,
 		Args:    cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			if c.Flags().Changed("interval") && !o.watch {
-				return cli.RunThis(cli.Usagef("--interval works only with --watch: add --watch"), rerun.Add("--watch"))
-			}
-			return o.run(c.Context())
-		},
+		RunE:    cli.Run(o.complete, o.run),
 	}
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh until stopped")
 	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
@@ -110,6 +102,9 @@ func (o *statusOptions) complete(args []string) error {
 	}
 	if o.interval <= 0 {
 		return cli.RunThis(cli.Usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
+	}
+	if o.Given("interval") && !o.watch {
+		return cli.RunThis(cli.Usagef("--interval works only with --watch: add --watch"), rerun.Add("--watch"))
 	}
 	return nil
 }

@@ -66,13 +66,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 		Use: "tune [CLUSTER]", Short: "Recommend timeouts and other settings",
 		Long: tuneLong, Example: tuneExample, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "patch"},
-		RunE: func(c *cobra.Command, args []string) error {
-			o.waitGiven = c.Flags().Changed("give-up-after")
-			if err := o.complete(args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE:        cli.Run(o.complete, o.run),
 	}
 	flags := c.Flags()
 	flags.BoolVar(&o.suggest, "suggest", false, "check every flag, and recommend values")

@@ -31,8 +31,7 @@ type applyFlags struct {
 	giveUpAfter          time.Duration
 	ssh                  cli.SSHHosts
 
-	waitGiven bool
-	given     rollout.Flags // set, parsed
+	given rollout.Flags // set, parsed
 }
 
 func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
@@ -63,7 +62,7 @@ const shortestWait = 30 * time.Second
 
 func (o *tuneOptions) completeApply() error {
 	switch {
-	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.waitGiven || len(o.ssh) > 0):
+	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.Given("give-up-after") || len(o.ssh) > 0):
 		return cli.RunThis(cli.Usagef("--set, --dry-run, --force, --give-up-after and --ssh work only with --apply"), rerun.Add("--apply").Without("--yes"))
 	case !o.apply:
 		return nil
@@ -171,9 +170,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	screen := o.PlanScreen()
-	viewApplyPlan(screen, plan)
-	if err := screen.Flush(); err != nil {
+	if err := o.ShowPlan(func(s *render.Screen) { viewApplyPlan(s, plan) }); err != nil {
 		return err
 	}
 	if !o.dryRun {
@@ -181,12 +178,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 			return err
 		}
 	}
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Rollout", Name: main.Name, Value: plan})
-	}
-	screen = o.Screen()
-	viewApplied(screen, plan)
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "Rollout", Name: main.Name, Value: plan}, func(s *render.Screen) { viewApplied(s, plan) })
 }
 
 // targets returns the hosts of --ssh, or else a pod for each node of a cluster.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -42,7 +43,7 @@ func viewApplied(s *render.Screen, plan applied) {
 	case len(plan.Flags) == 0:
 		s.Line(render.Cell{Text: "nothing was changed: no value is suggested"})
 	case plan.DryRun && (len(plan.Steps) > 0 || plan.Kubeadm):
-		s.Line(render.Cell{Text: "nothing was changed; run the command again without --dry-run to do it", Tone: render.Dim})
+		cli.NothingChanged(s)
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": %d of %[1]d members and kubeadm's configuration have %s", plan.members, values), Tone: render.Strong})
 	}

@@ -77,7 +77,7 @@ func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags)
 func viewAdvice(s *render.Screen, r tuneReport) {
 	s.Say(2, s.State(string(r.Level), adviceTone(r.Level)), render.Cell{Text: ": " + r.Summary, Tone: render.Strong})
 	if sim := r.Simulated; sim != nil {
-		s.Item(fmt.Sprintf("simulated: %d members of etcd %s, round trip %s, fsync %s", sim.Members, sim.Version, render.Duration(sim.RTT), factText(sim.Fsync)), render.Plain)
+		s.Item(fmt.Sprintf("simulated: %d members of etcd %s, round trip %s, fsync %s", sim.Members, sim.Version, render.Duration(sim.RTT), latencyText(sim.Fsync, "not measured")), render.Plain)
 	}
 	for _, reason := range r.Reasons {
 		s.Item(reason, render.Plain)
@@ -157,7 +157,7 @@ func viewRoundTrips(s *render.Screen, shown []tune.RTT) {
 		if s.TTY && confidence != "" && !strings.Contains(confidence, " ") { // "±700µs" needs no line of its own
 			method, confidence = method+" "+confidence, ""
 		}
-		row := []render.Cell{{Text: r.From}, {Text: r.To}, {Text: latencyText(r.P50)}, {Text: latencyText(r.P99)}, {Text: strconv.Itoa(r.Samples)}, {Text: method}, {Text: views.Dash(confidence)}}
+		row := []render.Cell{{Text: r.From}, {Text: r.To}, {Text: latencyText(r.P50, "?")}, {Text: latencyText(r.P99, "?")}, {Text: strconv.Itoa(r.Samples)}, {Text: method}, {Text: views.Dash(confidence)}}
 		pairs.Rows = append(pairs.Rows, row)
 	}
 	if len(pairs.Rows) > 0 {
@@ -190,7 +190,7 @@ func viewDisks(s *render.Screen, members []tune.Member) {
 		if m.Learner {
 			role = "learner"
 		}
-		disks.Rows = append(disks.Rows, []render.Cell{{Text: m.Name}, {Text: views.Dash(m.Node)}, {Text: role}, {Text: latencyText(m.Fsync)}, {Text: latencyText(m.Commit)}, {Text: views.Dash(cmp.Or(m.Fsync.Missing, m.Commit.Missing))}})
+		disks.Rows = append(disks.Rows, []render.Cell{{Text: m.Name}, {Text: views.Dash(m.Node)}, {Text: role}, {Text: latencyText(m.Fsync, "?")}, {Text: latencyText(m.Commit, "?")}, {Text: views.Dash(cmp.Or(m.Fsync.Missing, m.Commit.Missing))}})
 	}
 	s.Table(disks)
 }
@@ -278,22 +278,15 @@ func viewWrites(s *render.Screen, writes []tune.WriteCost) {
 			note = strings.TrimPrefix(note+"; not measured: "+w.Latency.Missing, "; ")
 		}
 		table.Rows = append(table.Rows, []render.Cell{
-			{Text: strconv.Itoa(w.Members)}, {Text: strconv.Itoa(w.CanLose)}, {Text: latencyText(w.Latency)}, {Text: note},
+			{Text: strconv.Itoa(w.Members)}, {Text: strconv.Itoa(w.CanLose)}, {Text: latencyText(w.Latency, "?")}, {Text: note},
 		})
 	}
 	s.Table(table)
 }
 
-func latencyText(f tune.Fact[time.Duration]) string {
+func latencyText(f tune.Fact[time.Duration], unknown string) string {
 	if f.Value == nil {
-		return "?"
-	}
-	return render.Duration(*f.Value)
-}
-
-func factText(f tune.Fact[time.Duration]) string {
-	if f.Value == nil {
-		return "not measured"
+		return unknown
 	}
 	return render.Duration(*f.Value)
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -66,12 +65,7 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "compact [CLUSTER]", Short: "Delete etcd's old history",
 		Long: compactLong, Example: compactExample, Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(c.Flags(), args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.until, "until", "", "delete the history before this `TIME` or revision: 14:03, 123456")
@@ -87,11 +81,11 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 // keepMinutes asks for how much history to keep.
 var keepMinutes = rerun.Set("--keep", rerun.Duration).Without("--until")
 
-func (o *compactOptions) complete(flags *pflag.FlagSet, args []string) error {
+func (o *compactOptions) complete(args []string) error {
 	if err := o.Complete(args); err != nil {
 		return err
 	}
-	if flags.Changed("until") == flags.Changed("keep") {
+	if o.Given("until") == o.Given("keep") {
 		return cli.Usagef("use either --keep or --until, to say what to keep").Hint("run this: %s", keepMinutes)
 	}
 	now := o.now()

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -52,7 +52,6 @@ type defragOptions struct {
 	cli.Target
 	cli.ArchiveFlags
 	cli.UpkeepFlags
-	auto, force                 bool
 	minFree, minShare, minQuota string
 	diskSpeed                   string
 	settle, healthyWithin       time.Duration
@@ -79,21 +78,16 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "defrag [CLUSTER]", Short: "Free disk space, one member at a time",
 		Long: defragLong, Example: defragExample, Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(c.Flags(), args); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	rule, flags := maintain.DefaultRule(), c.Flags()
-	flags.BoolVar(&o.auto, "auto", false, "skip members that don't need it")
+	flags.BoolVar(&o.plan.ByRule, "auto", false, "skip members that don't need it")
 	flags.StringVar(&o.minFree, "min-free", fmt.Sprintf("%dMiB", rule.MinFree>>20), "with --auto: free `SPACE` in the file from which on a member needs it (half of it near the quota)")
 	flags.StringVar(&o.minShare, "min-fragmentation", percent(rule.MinFragmentation), "with --auto: free `SHARE` of the file from which on a member needs it")
 	flags.StringVar(&o.minQuota, "min-quota-usage", percent(rule.MinQuotaUsage), "with --auto: `SHARE` of the quota from which on a database counts as nearly full")
 	flags.StringVar(&o.diskSpeed, "disk-speed", "", "`SPEED` of the disks per second, such as 200MiB (default from earlier runs, otherwise 20MiB)")
 	flags.DurationVar(&o.plan.MaxPause, "max-pause", 0, "refuse if a member would pause for longer (default half the time of its liveness probe)")
-	flags.BoolVar(&o.force, "force", false, "allow an outage: defragment even if etcd stops answering meanwhile")
+	flags.BoolVar(&o.plan.Force, "force", false, "allow an outage: defragment even if etcd stops answering meanwhile")
 	flags.DurationVar(&o.settle, "settle", 36*time.Second, "`TIME` to wait between members, so that Kubernetes' clients can renew their leases")
 	flags.DurationVar(&o.healthyWithin, "healthy-within", time.Minute, "maximum `TIME` for a member to become healthy again")
 	o.AddConsent(flags)
@@ -104,14 +98,13 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 
 func percent(share float64) string { return fmt.Sprintf("%g%%", 100*share) }
 
-func (o *defragOptions) complete(flags *pflag.FlagSet, args []string) (err error) {
+func (o *defragOptions) complete(args []string) (err error) {
 	if err := o.Complete(args); err != nil {
 		return err
 	}
 	o.Take(o.Getenv)
-	o.plan.Force, o.plan.ByRule = o.force, o.auto
 	for _, name := range []string{"min-free", "min-fragmentation", "min-quota-usage"} {
-		o.plan.ByRule = o.plan.ByRule || flags.Changed(name)
+		o.plan.ByRule = o.plan.ByRule || o.Given(name)
 	}
 	if o.plan.Rule.MinFree, err = input.ParseBytes(o.minFree); err != nil {
 		return cli.RunThis(cli.Usagef("--min-free %w", err), rerun.Set("--min-free", rerun.Size))
@@ -141,13 +134,14 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	facts, err := o.collector(c).Collect(ctx)
+	collector := facts.Defrag{Cluster: c, Timeout: o.Timeout, Now: o.now, Archive: o.NewestBackup(&o.ArchiveFlags, c, o.now)}
+	found, err := collector.Collect(ctx)
 	if err != nil {
 		return err
 	}
 	done := defragmentation{
 		Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes,
-		Plan: maintain.PlanDefrag(facts, o.plan),
+		Plan: maintain.PlanDefrag(found, o.plan),
 	}
 	done.Takes, done.Waits = o.estimate(done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
@@ -162,7 +156,7 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	report, err := maintain.Defrag(ctx, c.Sources(), done.Plan, maintain.DefragRun{
 		Timeout: o.Timeout, Healthy: o.healthyWithin, Settle: o.settle, OnEvent: o.showEvent,
 		Busy: func(ctx context.Context, id etcd.ID) []string {
-			return o.collector(c).Busy(ctx, id, facts.Around[id].Unseen == "")
+			return collector.Busy(ctx, id, found.Around[id].Unseen == "")
 		},
 	})
 	done.Report = &report

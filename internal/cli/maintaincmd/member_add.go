@@ -43,12 +43,7 @@ func newMemberAddCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "add NAME --peer-urls URL", Short: "Add a member, and print how to start it",
 		Long: memberAddLong, Example: memberAddExample, Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args[0]); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE: cli.Run(o.complete, o.run),
 	}
 	c.Flags().StringSliceVar(&o.peers, "peer-urls", nil, "`URL` at which the other members reach it, such as https://10.0.0.4:2380")
 	c.Flags().BoolVar(&o.new.Voter, "voter", false, "add it as a voter; it then counts for the quorum before it runs")
@@ -56,7 +51,8 @@ func newMemberAddCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *memberAddOptions) complete(name string) (err error) {
+func (o *memberAddOptions) complete(args []string) (err error) {
+	name := args[0]
 	if err := nameOfMember(name); err != nil {
 		return cli.RunThis(cli.Usage(err), rerun.For(rerun.Member))
 	}

@@ -43,22 +43,14 @@ etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reache
 
 // atOptions are the options of "kubectl etcd at".
 type atOptions struct {
-	cli.Target
-	cli.ArchiveFlags
-	tenant
-	serve     bool
-	file      string
-	namespace string
-	now       func() time.Time
-
-	spec    source.Spec
-	moment  source.Moment
+	objectOptions
+	serve   bool
 	command []string // empty for a shell
 }
 
 // NewAtCommand builds "kubectl etcd at".
 func NewAtCommand(s *cli.Session) *cobra.Command {
-	o := &atOptions{Target: cli.NewTarget(s), now: time.Now}
+	o := &atOptions{objectOptions: newObjectOptions(s)}
 	c := &cobra.Command{
 		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
 		Long: atLong, Example: atExample, Args: cobra.MinimumNArgs(1),
@@ -71,11 +63,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
 	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
-	c.Flags().StringVar(&o.file, "from-file", "", "snapshot `FILE` to read; a time after it means its end")
-	o.addPrefix(c.Flags())
-	o.AddReader(c.Flags())
-	o.AddScratch(c.Flags())
-	o.AddFlags(c.Flags())
+	o.addSource(c.Flags(), "snapshot `FILE` to read; a time after it means its end")
 	return c
 }
 
@@ -86,10 +74,11 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
 	case len(o.command) > 0 && dash != 1:
 		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command))
-	case o.file != "" && o.Location != "":
-		return cli.AgainWithout(cli.Usagef("--from-file and --archive can't be combined: keep only one of them"), "--from-file")
 	case len(o.command) > 0 && o.serve:
 		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
+	}
+	if err := o.completeType(""); err != nil {
+		return err
 	}
 	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
 		err = o.moment.CheckPast()
@@ -97,10 +86,7 @@ func (o *atOptions) complete(args []string, dash int) (err error) {
 	if err != nil {
 		return cli.RunThis(cli.Usage(err), atLine(rerun.Moment, o.command))
 	}
-	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
-	o.spec.Path = o.file
-	o.chooseIn(&o.spec, o.Session)
-	return o.Complete(nil)
+	return nil
 }
 
 // atLine returns the user's command line with a moment, and with the command to run then, which may be empty.

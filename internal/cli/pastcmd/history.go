@@ -63,17 +63,11 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	flags := c.Flags()
-	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
 	flags.BoolVar(&o.status, "status", false, "include changes of only the status")
-	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the changes from; it contains the minutes before it")
 	flags.StringVar(&o.since, "since", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
 	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision (default the newest change)")
 	cli.AddSpelling(flags, "since", "from")
-	o.AddReader(flags)
-	o.AddScratch(flags)
-	o.addDecryption(flags)
-	o.addPrefix(flags)
-	o.AddFlags(flags)
+	o.addObject(flags, "snapshot `FILE` to read the changes from; it contains the minutes before it")
 	return c
 }
 

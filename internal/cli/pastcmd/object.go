@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
@@ -36,13 +37,14 @@ type objectOptions struct {
 	everywhere bool // --all-namespaces
 	at         string
 	file       string
-	decryption
-	tenant
+	config     string // --encryption-config
+	prefix     string // --etcd-prefix, which chooses one of several Kubernetes clusters in an etcd
 
 	object schema.GroupResource
 	named  string // empty for several objects of the type, for example with "undelete -l"
 	spec   source.Spec
 	moment source.Moment // zero without --at
+	keys   registry.Keys // nil without --encryption-config
 	now    func() time.Time
 }
 
@@ -50,38 +52,36 @@ func newObjectOptions(s *cli.Session) objectOptions {
 	return objectOptions{Target: cli.NewTarget(s), now: time.Now}
 }
 
-// addObject adds the flags. at is the description of --at.
-func (o *objectOptions) addObject(flags *pflag.FlagSet, at string) {
-	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
-	flags.StringVar(&o.at, "at", "", at)
-	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` to read the earlier state from")
-	o.addDecryption(flags)
-	o.addPrefix(flags)
+// addSource adds the flags that say what to read. file is the description of --from-file.
+func (o *objectOptions) addSource(flags *pflag.FlagSet, file string) {
+	flags.StringVar(&o.file, "from-file", "", file)
+	flags.StringVar(&o.prefix, "etcd-prefix", "", "key `PREFIX` of the cluster, as in its API server's flag (default that of your kubeconfig's cluster)")
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
 }
 
-// decryption has the keys for values that API servers have encrypted.
-type decryption struct {
-	config string
-	keys   registry.Keys // nil without --encryption-config
+// earlierFile describes --from-file for the commands that have --at.
+const earlierFile = "snapshot `FILE` to read the earlier state from"
+
+// addObject is addSource for a command that names an object.
+func (o *objectOptions) addObject(flags *pflag.FlagSet, file string) {
+	flags.StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` of the object (default from the context)")
+	flags.StringVar(&o.config, "encryption-config", "", "read encrypted values with the keys in the API server's EncryptionConfiguration `FILE`")
+	o.addSource(flags, file)
 }
 
-func (d *decryption) addDecryption(flags *pflag.FlagSet) {
-	flags.StringVar(&d.config, "encryption-config", "", "read encrypted values with the keys in the API server's EncryptionConfiguration `FILE`")
-}
-
-func (d *decryption) readKeys() error {
-	if d.config == "" {
+// readKeys reads the keys for values that API servers have encrypted.
+func (o *objectOptions) readKeys() error {
+	if o.config == "" {
 		return nil
 	}
-	content, err := input.ReadText(d.config)
+	content, err := input.ReadText(o.config)
 	if err != nil {
 		return fmt.Errorf("read encryption keys: %w", err)
 	}
-	if d.keys, err = registry.ParseKeys(content); err != nil {
-		return fmt.Errorf("%s: %w", d.config, err)
+	if o.keys, err = registry.ParseKeys(content); err != nil {
+		return fmt.Errorf("%s: %w", o.config, err)
 	}
 	return nil
 }
@@ -117,8 +117,21 @@ func (o *objectOptions) completeType(kind string) error {
 	}
 	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
 	o.spec.Path, o.spec.Keys = o.file, o.keys
-	o.chooseIn(&o.spec, o.Session)
+	o.spec.Prefix, o.spec.ClusterUID = input.KeyPrefix(o.prefix), o.clusterUID
 	return nil
+}
+
+// clusterUID returns what identifies the kubeconfig's cluster among several in one etcd.
+func (o *objectOptions) clusterUID(ctx context.Context) (string, error) {
+	core, err := o.coreAPI()
+	if err != nil {
+		return "", err
+	}
+	system, err := core.Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
+	if err != nil {
+		return "", err
+	}
+	return string(system.UID), nil
 }
 
 // prefixOf returns the prefix of the keys of the user's cluster.

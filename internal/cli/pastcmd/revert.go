@@ -84,7 +84,8 @@ func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
 		}
 		return o.withTarget(c.Context(), o.run)
 	}
-	o.addObject(c.Flags(), "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision")
+	c.Flags().StringVar(&o.at, "at", "", "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision")
+	o.addObject(c.Flags(), earlierFile)
 	return c
 }
 

@@ -47,7 +47,7 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 		return err
 	case err == nil && mode == wanted:
 		u.mode = mode
-		u.core, err = coreAPI(u.Session)
+		u.core, err = u.coreAPI()
 		return err
 	case other:
 		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
@@ -59,8 +59,8 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 }
 
 // coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.
-func coreAPI(s *cli.Session) (coreclient.CoreV1Interface, error) {
-	config, err := s.RESTConfig()
+func (o *objectOptions) coreAPI() (coreclient.CoreV1Interface, error) {
+	config, err := o.RESTConfig()
 	if err != nil {
 		return nil, err
 	}

@@ -174,14 +174,8 @@ func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
 }
 
 // printProof shows what works after the recovery.
-func (o *recoverOptions) printProof(proof *recover.Proof) (err error) {
-	if o.Format.Structured() {
-		err = o.Format.Print(o.Out, render.Object{Kind: "RecoveryProof", Name: "main", Value: proof})
-	} else {
-		screen := o.Screen()
-		viewRecovered(screen, proof)
-		err = screen.Flush()
-	}
+func (o *recoverOptions) printProof(proof *recover.Proof) error {
+	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) { viewRecovered(s, proof) })
 	if err == nil && len(proof.Problems) > 0 {
 		err = cli.ExitWith(cli.ExitFindings)
 	}

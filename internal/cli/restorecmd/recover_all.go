@@ -232,7 +232,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 		}
 	}
 	if o.dryRun {
-		screen.Line(render.Cell{Text: "nothing was changed; run the command again without --dry-run to do it", Tone: render.Dim})
+		cli.NothingChanged(screen)
 	}
 	return screen.Flush()
 }

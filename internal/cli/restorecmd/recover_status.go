@@ -43,29 +43,25 @@ func (o *recoverOptions) status() error {
 		return errors.New("this node has not taken part in a recovery")
 	}
 	plan := journal.State.Plan
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "Recovery", Name: plan.ID, Value: journal})
-	}
-	screen := o.Screen()
-	screen.Line(render.Cell{Text: fmt.Sprintf("%s: %s; recovery to revision %d, from %s", journal.State.Member, journal.State.Phase, plan.Revision, plan.From), Tone: render.Strong})
-	for _, event := range journal.Events {
-		screen.Line(render.Cell{Text: event.Time.Format(time.RFC3339) + "  " + strings.TrimSpace(event.Phase.String()+" "+string(event.Vote))})
-	}
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "Recovery", Name: plan.ID, Value: journal}, func(s *render.Screen) {
+		s.Line(render.Cell{Text: fmt.Sprintf("%s: %s; recovery to revision %d, from %s", journal.State.Member, journal.State.Phase, plan.Revision, plan.From), Tone: render.Strong})
+		for _, event := range journal.Events {
+			s.Line(render.Cell{Text: event.Time.Format(time.RFC3339) + "  " + strings.TrimSpace(event.Phase.String()+" "+string(event.Vote))})
+		}
+	})
 }
 
 func (o *recoverOptions) statusAll(_ context.Context, nodes []*remote.Node) error {
-	if o.Format.Structured() {
-		return o.Format.Print(o.Out, render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}})
+	if !o.Format.Structured() { // the nodes in the result have their obstacles
+		defer o.warnOfObstacles(nodes)
 	}
-	screen := o.Screen()
-	viewNodes(screen, nodes)
-	if busy := remote.UnderWay(nodes); busy != nil {
-		screen.Line()
-		screen.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
-	}
-	defer o.warnOfObstacles(nodes)
-	return screen.Flush()
+	return o.Print(render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}}, func(s *render.Screen) {
+		viewNodes(s, nodes)
+		if busy := remote.UnderWay(nodes); busy != nil {
+			s.Line()
+			s.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
+		}
+	})
 }
 
 // warnOfObstacles names what would make any recovery fail. That may also be why etcd doesn't work.

@@ -64,12 +64,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 		Use: "top [CLUSTER | FILE]", Short: "Show what fills etcd",
 		Long: topLong, Example: topExample, Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args, time.Now()); err != nil {
-				return err
-			}
-			return o.run(c.Context())
-		},
+		RunE:              cli.Run(o.complete, o.run),
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.by, "by", string(top.ByResource), "one row for each `KIND`: resource, namespace, object or client")
@@ -85,7 +80,8 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *options) complete(args []string, now time.Time) (err error) {
+func (o *options) complete(args []string) (err error) {
+	now := time.Now()
 	if !slices.Contains([]top.By{top.ByResource, top.ByNamespace, top.ByObject, top.ByClient}, top.By(o.by)) {
 		return cli.RunThis(cli.Usagef("--by %q is not one of resource, namespace, object, client", o.by), rerun.Set("--by", rerun.Choice))
 	}
