@@ -287,6 +287,9 @@ func TestCompactCommand(t *testing.T) {
 	if code != cli.ExitOK || !strings.Contains(out, fmt.Sprintf("to revision %d\n", want)) || !strings.Contains(out, "by "+key) || !strings.Contains(out, "compact every 5 minutes") {
 		t.Errorf("--dry-run, want %d: %d\n%s%s", want, code, out, errOut)
 	}
+	if _, same, errOut := upkeep(t.Context(), "compact --until 5m --dry-run", reach); same != out {
+		t.Errorf("--until 5m:\n%s%swant\n%s", same, errOut, out)
+	}
 	if code, out, errOut = upkeep(t.Context(), "compact --keep 5m", reach); code != cli.ExitUsage || !strings.Contains(errOut, "no terminal to ask") {
 		t.Errorf("without --yes: %d\n%s%s", code, out, errOut)
 	}
