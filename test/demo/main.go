@@ -27,11 +27,11 @@ func main() {
 	if os.Args[0] == memberProgram {
 		os.Exit(runMember())
 	}
-	os.Exit(runDemo(os.Args[1:]))
+	os.Exit(runDemo(os.Args[1:], story()))
 }
 
 // runDemo returns the exit code.
-func runDemo(args []string) int {
+func runDemo(args []string, steps []step) int {
 	flags := flag.NewFlagSet("demo", flag.ContinueOnError)
 	path := flags.String("program", filepath.Join("bin", "kubectl-etcd"), "`FILE` of the built program")
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
@@ -49,7 +49,7 @@ func runDemo(args []string) int {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	switch err := newDemo(*path, os.Stdout).play(ctx, story()); {
+	switch err := newDemo(*path, os.Stdout).play(ctx, steps); {
 	case err == nil:
 		return 0
 	case errors.Is(err, errInterrupted):

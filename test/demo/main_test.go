@@ -26,6 +26,8 @@ func TestMain(m *testing.M) {
 	switch {
 	case os.Args[0] == "demo", os.Args[0] == memberProgram:
 		main()
+	case os.Args[0] == "short-demo":
+		os.Exit(runDemo(os.Args[1:], []step{{"start", (*demo).start}, {"follow", (*demo).follow}, {"undelete", (*demo).undelete}, {"restore", (*demo).restore}}))
 	case strings.HasPrefix(filepath.Base(os.Args[0]), "kubectl-etcd"):
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		code := plugin.Main(ctx, os.Args[1:], genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr})

@@ -26,6 +26,7 @@ func TestStopsEarly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := demoCommand(t, "-program", built)
+			cmd.Args[0] = "short-demo" // without the measurement, which is slow and needs a quiet machine
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 			var stderr strings.Builder
 			cmd.Stderr = &stderr
