@@ -166,7 +166,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 			return err
 		}
 	}
-	plan, err := o.planApply(ctx, k, clusters[0], nodes)
+	plan, err := o.planApply(ctx, k, clusters[0], nodes, held)
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (o *tuneOptions) targets(ctx context.Context, k *connect.Kubernetes, c disc
 }
 
 // planApply chooses the flags, and refuses what can't work.
-func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *connect.Cluster, nodes *rollout.Rollout) (plan applied, err error) {
+func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *connect.Cluster, nodes *rollout.Rollout, held *lock.Lock) (plan applied, err error) {
 	plan = applied{Flags: rollout.Flags{}, DryRun: o.dryRun, members: len(nodes.Nodes)}
 	if err := nodes.Failure(); err != nil { // of a run that was interrupted
 		if !o.dryRun {
@@ -220,6 +220,7 @@ func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *c
 	case len(o.given) > 0:
 		plan.Flags = o.given
 	default:
+		held.Release(ctx) // measuring may ask for pods
 		if plan.Flags, err = o.suggested(ctx); err != nil || len(plan.Flags) == 0 {
 			return plan, err
 		}
@@ -270,7 +271,11 @@ func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes
 		if len(plan.Steps) == 0 {
 			question = "Update kubeadm's ClusterConfiguration?"
 		}
+		held.Release(ctx) // a question that nobody answers must not keep a recovery away
 		if err := o.Agreed(ctx, question, o.yes); err != nil {
+			return err
+		}
+		if err := held.Hold(ctx); err != nil {
 			return err
 		}
 		if plan.Steps, err = nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {

@@ -219,7 +219,7 @@ func (l *Lock) Leave() {
 	}
 }
 
-// Release lets other commands start, even if ctx has ended. A lock that can't be released expires.
+// Release lets other commands start, even if ctx has ended, and Hold take the lock anew. A lock that can't be released expires.
 func (l *Lock) Release(ctx context.Context) {
 	defer l.Leave()
 	if l.ttl == 0 || l.lost(false) {
@@ -233,5 +233,7 @@ func (l *Lock) Release(ctx context.Context) {
 	}
 	if err == nil {
 		_ = client.RevokeLease(ctx, ID) // only once: a second, late request could release the next command's lock
+		l.Leave()
+		l.ttl = 0
 	}
 }

@@ -1,0 +1,34 @@
+package inspectcmd
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+func TestApplyAsksWithoutTheLock(t *testing.T) {
+	members := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Sources()
+	held := &lock.Lock{Members: members, Work: lock.Restart, Timeout: 20 * time.Second}
+	defer held.Leave()
+	wantHolder := func(when string, want lock.Work) {
+		t.Helper()
+		if h, err := lock.Look(t.Context(), members, held.Timeout); err != nil || h.Work != want {
+			t.Errorf("%s, the holder is %q, want %q: %v", when, h.Work, want, err)
+		}
+	}
+	if err := held.Hold(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s, _, _ := clitest.NewSession(nil)
+	o := &tuneOptions{Target: cli.NewTarget(s)}
+	clitest.CheckUsage(t, "the question", o.carryOut(t.Context(), nil, nil, held, &applied{Kubeadm: true}), "this needs confirmation")
+	wantHolder("at the question", 0)
+	if err := held.Hold(t.Context()); err != nil {
+		t.Error(err)
+	}
+	wantHolder("after the answer", lock.Restart)
+}
