@@ -91,7 +91,7 @@ func (o *compactOptions) complete(args []string) error {
 	now := o.now()
 	until, err := o.EarlierFlag("--until", o.until, now)
 	if !until.Time().IsZero() {
-		o.keep = now.Sub(until.Time())
+		o.keep, o.now = now.Sub(until.Time()), func() time.Time { return now } // the time to connect must not move the moment
 	}
 	switch o.revision = until.Revision(); {
 	case err != nil || o.revision > 0 || o.keep >= time.Minute:
