@@ -60,7 +60,7 @@ func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 		servers = append(servers, &Server{Etcd: e, Stop: stop})
 	}
 	for _, s := range servers {
-		if len(servers) == 1 {
+		if len(s.Etcd.Server.Cluster().Members()) == 1 { // otherwise it would depose the leader
 			elect(t.Context(), s.Etcd.Server)
 		}
 		select {
