@@ -36,7 +36,7 @@ func obstacleHints(f Failure) (hints []command.Text) {
 	}
 	certain := slices.ContainsFunc(err.Obstacles, func(o recover.Obstacle) bool { return !slices.Contains(recover.Uncertain(), o.Kind) })
 	if !certain && strings.Contains(f.path, " recover") {
-		hints = append(hints, command.Textf("only if you know that the check is wrong: %s", rerun.Set("--overrule", rerun.List(rerun.Each(kinds)...))))
+		hints = append(hints, command.Textf("only if you know that it is safe to go on: %s", rerun.Set("--overrule", rerun.List(rerun.Each(kinds)...))))
 	}
 	return hints
 }
