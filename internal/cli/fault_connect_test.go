@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -129,5 +130,12 @@ func TestCertificateFiles(t *testing.T) {
 		if diff := cmp.Diff(test.want, o.certificateFiles()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
+	}
+}
+
+func TestWrongProgramHintNeedsNoRelease(t *testing.T) {
+	s, _, _ := testSession(nil)
+	if got := strings.Join(s.Explain(remote.ErrProgram, "kubectl etcd recover").Hints, "\n"); !strings.Contains(got, "GOOS=linux") {
+		t.Errorf("the hints are %q", got)
 	}
 }
