@@ -19,14 +19,15 @@ func steps() []step {
 	return slices.Concat(packageSteps(), journeySteps(), releaseSteps())
 }
 
-// packageSteps are the tests that need no cluster.
+// packageSteps are the tests that need no cluster. They wait about as much as they compute, so more of them run at a
+// time than a small machine has cores.
 func packageSteps() []step {
 	return []step{
 		{name: "unit", about: "all packages; needs only Go", calls: []call{
-			{flags: []string{"-parallel=8"}, packages: []string{"./..."}, cached: true},
+			{flags: []string{"-p=4", "-parallel=8"}, packages: []string{"./..."}, cached: true},
 		}},
 		{name: "race", about: "the product's packages with the race detector", calls: []call{
-			{flags: []string{"-race", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true},
+			{flags: []string{"-race", "-p=3", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true},
 		}},
 		{name: "tools", about: "the tests that need helm, kubectl, Prometheus, a storage server or root", calls: []call{
 			{flags: []string{"-tags=tools", "-parallel=8", "-run=^TestTool"}, packages: toolPackages(), cluster: true, servers: true},
