@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -31,6 +32,7 @@ var sentinels = []struct {
 	{"quorum", recover.ErrQuorum, "etcd has a quorum: there is nothing to recover from", ""},
 	{"unsupported", recover.ErrUnsupported, "recover supports only", ""},
 	{"no-old-data", recover.ErrNoOldData, "there is nothing to undo", ""},
+	{"locked", lock.ErrHeld, oldRefused, "members are locked"},
 }
 
 const (

@@ -53,6 +53,7 @@ func TestResultsOfOtherVersions(t *testing.T) {
 		`{"Error":"etcd has a quorum: there is nothing to recover from"}`:                                                                                  "[quorum]",
 		`{"Error":"there is nothing to undo: no node has usable data from before a recovery"}`:                                                             "[no-old-data]",
 		`{"Error":"the data is restored, but nothing was changed"}`:                                                                                        "[]",
+		`{"Error":"x","Codes":["refused","locked"]}`:                                                                                                       "[refused locked]",
 		`{"Error":"x","Codes":["of-a-newer-program","refused"]}`:                                                                                           "[refused]",
 	} {
 		if got := codesOf(endsWith(t, result)); got != want {
