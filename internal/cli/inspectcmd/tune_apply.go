@@ -279,15 +279,22 @@ func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes
 			return err
 		}
 		if plan.Steps, err = nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
-			if ctx.Err() != nil {
-				held.Leave()
-				o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
-			}
-			return err
+			return o.stopped(ctx, held, err)
 		}
 		if _, err := rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, false); err != nil {
 			return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; run this again: %s", cli.SameAgain)
 		}
 	}
 	return nodes.Forget(ctx)
+}
+
+// stopped returns the error that has ended the restarts. It leaves the lock in place if a restart may be going on.
+func (o *tuneOptions) stopped(ctx context.Context, held *lock.Lock, err error) error {
+	if ctx.Err() != nil || errors.Is(err, rollout.ErrUnreached) {
+		held.Leave()
+	}
+	if ctx.Err() != nil {
+		o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
+	}
+	return err
 }

@@ -1,12 +1,15 @@
 package inspectcmd
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -31,4 +34,28 @@ func TestApplyAsksWithoutTheLock(t *testing.T) {
 		t.Error(err)
 	}
 	wantHolder("after the answer", lock.Restart)
+}
+
+func TestApplyLeavesTheLockWhileARestartMayGoOn(t *testing.T) {
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, test := range []struct {
+		ctx  context.Context
+		err  error
+		want lock.Work
+	}{
+		{t.Context(), rollout.ErrRolledBack, 0}, {t.Context(), rollout.ErrUnreached, lock.Restart}, {interrupted, context.Canceled, lock.Restart},
+	} {
+		members := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Sources()
+		held := &lock.Lock{Members: members, Work: lock.Restart, Timeout: 20 * time.Second}
+		if err := held.Hold(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s, _, _ := clitest.NewSession(nil)
+		err := (&tuneOptions{Target: cli.NewTarget(s)}).stopped(test.ctx, held, test.err)
+		held.Release(test.ctx)
+		if h, lookErr := lock.Look(t.Context(), members, held.Timeout); !errors.Is(err, test.err) || lookErr != nil || h.Work != test.want {
+			t.Errorf("after %q, the holder is %q, want %q: %v, %v", test.err, h.Work, test.want, err, lookErr)
+		}
+	}
 }
