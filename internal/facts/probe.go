@@ -10,7 +10,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
@@ -69,26 +71,21 @@ func startLogs(ctx context.Context, c *connect.Cluster, timeout time.Duration, l
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	logged := make([]tune.Settings, len(c.Pods))
-	var reading sync.WaitGroup
-	for i, pod := range c.Pods {
-		reading.Go(func() {
-			stream, err := c.Kubernetes.Client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{
-				Container: pod.Container, LimitBytes: new(int64(startLog)),
-			}).Stream(ctx)
-			if err != nil {
-				log.Info("log not read", "pod", pod.Name, "because", err)
-				return
-			}
-			defer stream.Close() //nolint:errcheck // it was only read
-			settings, err := tune.ParseStarted(io.LimitReader(stream, startLog))
-			if err != nil {
-				log.Info("the log does not show the settings", "pod", pod.Name, "because", err)
-			}
-			logged[i] = settings
-		})
-	}
-	reading.Wait()
+	logged := parallel.Map(c.Pods, func(pod discover.Pod) tune.Settings {
+		stream, err := c.Kubernetes.Client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{
+			Container: pod.Container, LimitBytes: new(int64(startLog)),
+		}).Stream(ctx)
+		if err != nil {
+			log.Info("log not read", "pod", pod.Name, "because", err)
+			return nil
+		}
+		defer stream.Close() //nolint:errcheck // it was only read
+		settings, err := tune.ParseStarted(io.LimitReader(stream, startLog))
+		if err != nil {
+			log.Info("the log does not show the settings", "pod", pod.Name, "because", err)
+		}
+		return settings
+	})
 	byPod := map[string]tune.Settings{}
 	for i, pod := range c.Pods {
 		byPod[pod.Name] = logged[i]

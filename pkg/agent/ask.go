@@ -11,10 +11,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 )
 
 // Dial connects to a port of a pod.
@@ -46,13 +47,7 @@ func nodeOf(pod corev1.Pod) string {
 func Ask(ctx context.Context, dial Dial, pods []corev1.Pod, timeout time.Duration) []Agent {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	agents := make([]Agent, len(pods))
-	var asking sync.WaitGroup
-	for i, pod := range pods {
-		asking.Go(func() { agents[i] = ask(ctx, dial, pod) })
-	}
-	asking.Wait()
-	return agents
+	return parallel.Map(pods, func(pod corev1.Pod) Agent { return ask(ctx, dial, pod) })
 }
 
 func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {

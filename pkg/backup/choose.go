@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -92,18 +92,12 @@ type answer struct {
 }
 
 func askAll(ctx context.Context, sources []etcd.Source, options Options) []answer {
-	answers := make([]answer, len(sources))
-	var asked sync.WaitGroup
-	for i, source := range sources {
-		asked.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, options.Timeout)
-			defer cancel()
-			status, err := source.Client.Status(ctx)
-			answers[i] = answer{candidate: candidate{Source: source, status: status}, err: err}
-		})
-	}
-	asked.Wait()
-	return answers
+	return parallel.Map(sources, func(source etcd.Source) answer {
+		ctx, cancel := context.WithTimeout(ctx, options.Timeout)
+		defer cancel()
+		status, err := source.Client.Status(ctx)
+		return answer{candidate: candidate{Source: source, status: status}, err: err}
+	})
 }
 
 // compare sets the agreement of the answers. Members that the user chose are compared with all others.

@@ -6,8 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -108,18 +107,12 @@ func (w *compactions) find(ctx context.Context, source etcd.Source) (segment.Rev
 
 // hashes asks all members at once for their hash at the compaction that they have just done.
 func (w *compactions) hashes(ctx context.Context, floor segment.Revision) (records []segment.Record) {
-	found := make([]segment.Hash, len(w.options.Sources))
-	var group errgroup.Group
-	for i, source := range w.options.Sources {
+	found := parallel.Map(w.options.Sources, func(source etcd.Source) segment.Hash {
 		if w.isSlow(source.Name) {
-			continue
+			return segment.Hash{}
 		}
-		group.Go(func() error {
-			found[i] = w.hash(ctx, source, floor)
-			return nil
-		})
-	}
-	_ = group.Wait() // the functions return no errors
+		return w.hash(ctx, source, floor)
+	})
 	for _, hash := range found {
 		if !hash.IsZero() {
 			records = append(records, hash)

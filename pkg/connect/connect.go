@@ -14,11 +14,11 @@ import (
 	"errors"
 	"log/slog"
 	"net/url"
-	"sync"
 	"time"
 
 	"k8s.io/client-go/rest"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -218,12 +218,7 @@ func (c *Cluster) Close() error {
 	if c.others != nil {
 		errs = append(errs, c.others.close())
 	}
-	left := make([]error, len(c.closeRelays))
-	var closing sync.WaitGroup
-	for i, closeRelay := range c.closeRelays {
-		closing.Go(func() { left[i] = closeRelay() })
-	}
-	closing.Wait()
+	left := parallel.Map(c.closeRelays, func(closeRelay func() error) error { return closeRelay() })
 	for _, err := range left {
 		if err != nil {
 			c.notice("note: a temporary pod could not be deleted; it stops within a minute: " + err.Error())

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -100,19 +101,14 @@ func (o *others) close() error {
 func identify(ctx context.Context, members []*Member, timeout time.Duration) []etcd.ID {
 	ctx, cancel := context.WithTimeout(ctx, min(timeout, probeLimit))
 	defer cancel()
-	ids := make([]etcd.ID, len(members))
-	var asked sync.WaitGroup
-	for i, m := range members {
+	return parallel.Map(members, func(m *Member) etcd.ID {
 		if m.Err == nil {
-			asked.Go(func() {
-				if status, err := m.Client.Status(ctx); err == nil {
-					ids[i] = status.MemberID
-				}
-			})
+			if status, err := m.Client.Status(ctx); err == nil {
+				return status.MemberID
+			}
 		}
-	}
-	asked.Wait()
-	return ids
+		return 0
+	})
 }
 
 // balanced reports whether new connections to the only endpoint, u, reach different members. An address that its member

@@ -10,6 +10,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -52,19 +53,13 @@ func needs(t Transport, namespace string) []Right {
 func (o *opener) preflight(ctx context.Context, client Client, rights []Right) error {
 	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
 	defer cancel()
-	refused := make([]bool, len(rights))
-	var asking sync.WaitGroup
-	for i, r := range rights {
-		asking.Go(func() {
-			allowed, err := r.allowed(ctx, client)
-			if err != nil {
-				o.Logger.Info("not known whether RBAC allows it", "right", r.String(), "namespace", r.Namespace, "because", err)
-				return
-			}
-			refused[i] = !allowed
-		})
-	}
-	asking.Wait()
+	refused := parallel.Map(rights, func(r Right) bool {
+		allowed, err := r.allowed(ctx, client)
+		if err != nil {
+			o.Logger.Info("not known whether RBAC allows it", "right", r.String(), "namespace", r.Namespace, "because", err)
+		}
+		return err == nil && !allowed
+	})
 	var missing []Right
 	for i, r := range rights {
 		if refused[i] {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 )
 
 // DefaultQuota is etcd's quota if quota-backend-bytes is 0 (server/v3 storage.DefaultQuotaBytes).
@@ -15,12 +17,7 @@ const DefaultQuota = 2 << 30
 // Observe asks all sources concurrently, each with its own timeout, and combines the answers. It
 // doesn't return an error: problems are in the overview.
 func Observe(ctx context.Context, sources []Source, timeout time.Duration) Overview {
-	readings := make([]reading, len(sources))
-	var asked sync.WaitGroup
-	for i, source := range sources {
-		asked.Go(func() { readings[i] = read(ctx, source, timeout) })
-	}
-	asked.Wait()
+	readings := parallel.Map(sources, func(source Source) reading { return read(ctx, source, timeout) })
 	statuses := make([]*Status, len(sources))
 	for i, r := range readings {
 		statuses[i] = r.status

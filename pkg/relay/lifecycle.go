@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
@@ -199,11 +200,6 @@ func (r *Relay) Close(ctx context.Context) error {
 	r.done.Wait()
 	r.renewing.Lock() // DialContext may be starting a pod
 	defer r.renewing.Unlock()
-	errs := make([]error, len(r.old)+1)
-	var removing sync.WaitGroup
-	for at, i := range append(r.old, r.current) {
-		removing.Go(func() { errs[at] = r.remove(ctx, i) })
-	}
-	removing.Wait()
+	errs := parallel.Map(append(r.old, r.current), func(i *instance) error { return r.remove(ctx, i) })
 	return errors.Join(errs...)
 }

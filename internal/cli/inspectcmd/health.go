@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -146,15 +146,7 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 	if o.sample > 0 {
 		o.NoticeTTY("measuring twice, %s apart (--sample)", render.Duration(o.sample))
 	}
-	clusters := make([]clusterHealth, len(reached))
-	var group errgroup.Group
-	for i, c := range reached {
-		group.Go(func() error {
-			clusters[i] = o.judge(ctx, c)
-			return nil
-		})
-	}
-	_ = group.Wait()
+	clusters := parallel.Map(reached, func(c *connect.Cluster) clusterHealth { return o.judge(ctx, c) })
 	if err := ctx.Err(); err != nil {
 		return err
 	}
