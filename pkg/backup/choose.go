@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -165,11 +166,11 @@ func rank(candidates []candidate) {
 	highest := highestIndex(candidates)
 	slices.SortFunc(candidates, func(a, b candidate) int {
 		return cmp.Or(
-			falseFirst(a.corrupt(), b.corrupt()),
-			falseFirst(a.leaderless(), b.leaderless()),
+			order.FalseFirst(a.corrupt(), b.corrupt()),
+			order.FalseFirst(a.leaderless(), b.leaderless()),
 			cmp.Compare(b.disputedRevision(), a.disputedRevision()),
-			falseFirst(a.behind(highest), b.behind(highest)),
-			falseFirst(a.leads(), b.leads()),
+			order.FalseFirst(a.behind(highest), b.behind(highest)),
+			order.FalseFirst(a.leads(), b.leads()),
 			cmp.Compare(a.status.DBSize, b.status.DBSize),
 			strings.Compare(a.Name, b.Name),
 		)
@@ -243,14 +244,4 @@ func (c candidate) corrupt() bool {
 // cluster.
 func (c candidate) hasCorruptAlarm(id etcd.ID) bool {
 	return slices.Contains(c.status.Alarms(), etcd.Alarm{MemberID: id, Type: "CORRUPT"})
-}
-
-func falseFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -69,19 +70,12 @@ func sameCompaction(members []Member) bool {
 }
 
 func leaderLast(members []Member) []int {
-	order := make([]int, len(members))
-	for i := range order {
-		order[i] = i
+	indexes := make([]int, len(members))
+	for i := range indexes {
+		indexes[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return rankOfLeader(members[a]) - rankOfLeader(members[b]) })
-	return order
-}
-
-func rankOfLeader(m Member) int {
-	if m.View.Leads() {
-		return 1
-	}
-	return 0
+	slices.SortStableFunc(indexes, func(a, b int) int { return order.FalseFirst(members[a].View.Leads(), members[b].View.Leads()) })
+	return indexes
 }
 
 func (s Sources) clientOf(name string) *etcd.Client {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -117,22 +118,12 @@ func (p *planner) choose() {
 		p.warn("there is little to gain: etcd reuses free space on its own; --auto skips members like this")
 	}
 	slices.SortStableFunc(p.plan.Steps, func(a, b DefragStep) int {
-		if a.Leader != b.Leader {
-			return cmp.Compare(toInt(a.Leader), toInt(b.Leader))
-		}
-		return cmp.Compare(b.Fragmentation, a.Fragmentation)
+		return cmp.Or(order.FalseFirst(a.Leader, b.Leader), cmp.Compare(b.Fragmentation, a.Fragmentation))
 	})
 }
 
 func (p *planner) planned(id etcd.ID) bool {
 	return slices.ContainsFunc(p.plan.Steps, func(s DefragStep) bool { return s.ID == id })
-}
-
-func toInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func (p *planner) step(view etcd.MemberView) DefragStep {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -124,7 +125,9 @@ func ShortensTimeout(nodes []*Node, goal Flags) bool {
 // NewPlan returns the restarts that give all members the goal, with the leader last in each pass. A member gets all other
 // flags with its first restart.
 func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
-	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Or(leaderLast(a.Leads, b.Leads), strings.Compare(a.Member, b.Member)) })
+	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *Node) int {
+		return cmp.Or(order.FalseFirst(a.Leads, b.Leads), strings.Compare(a.Member, b.Member))
+	})
 	passes, err := timingPasses(nodes, goal)
 	if err != nil {
 		return nil, err
@@ -148,16 +151,6 @@ func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
 		}
 	}
 	return steps, nil
-}
-
-func leaderLast(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
 }
 
 // timingPasses returns, for each pass, the timeouts that change on each member. There is at least one pass.
