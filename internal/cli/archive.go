@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"filippo.io/age"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -88,30 +88,21 @@ func (f *ArchiveFlags) Take(getenv func(string) string) {
 		f.CAFile = getenv(CAFileEnv)
 	}
 	if len(f.Recipients) == 0 && !f.NoEncryption {
-		f.Recipients = splitList(getenv(RecipientEnv))
+		f.Recipients = input.List(getenv(RecipientEnv), ",")
 	}
 	if len(f.Identities) == 0 {
-		f.Identities = splitList(getenv(IdentityEnv))
+		f.Identities = input.List(getenv(IdentityEnv), ",")
 	}
 	if f.SignKey == "" {
 		f.SignKey = getenv(SignKeyEnv)
 	}
 	if len(f.Trusted) == 0 {
-		f.Trusted = splitList(getenv(TrustedEnv))
+		f.Trusted = input.List(getenv(TrustedEnv), ",")
 	}
 }
 
 // ReadAgain lists the given flags that make another command read the same archive.
 func (f *ArchiveFlags) ReadAgain() []string { return ArchiveArgs(f.archive()) }
-
-func splitList(text string) (list []string) {
-	for _, part := range strings.Split(text, ",") {
-		if part = strings.TrimSpace(part); part != "" {
-			list = append(list, part)
-		}
-	}
-	return list
-}
 
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -56,7 +57,7 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 			_, err = fmt.Fprintf(s.Out, "ok: kubectl completes \"%s\" by %s\n", cli.CommandName, path)
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
 				s.Noticef("warning: kubectl does not find it; add its folder to your PATH: export PATH=%s:\"$PATH\"", command.Quote(filepath.Dir(path)))
-			} else if !sameFile(found, path) {
+			} else if !input.SameFile(found, path) {
 				s.Noticef("warning: kubectl uses another file, which comes first on your PATH; delete it: rm %s", command.Quote(found))
 			}
 			return err
@@ -112,13 +113,4 @@ func writeWhole(path, content string) (err error) {
 		return err
 	}
 	return os.Rename(file.Name(), path)
-}
-
-func sameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }

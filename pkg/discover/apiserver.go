@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // Defaults of kube-apiserver's flags (pkg/controlplane/apiserver/options, storage/storagebackend).
@@ -53,7 +55,7 @@ func newAPIServer(pod *corev1.Pod, flags []option) APIServer {
 	host := cmp.Or(values["advertise-address"], pod.Status.HostIP, pod.Status.PodIP)
 	server := APIServer{
 		Pod: pod.Name, Node: pod.Spec.NodeName,
-		EtcdServers:   splitList(values["etcd-servers"], ","),
+		EtcdServers:   input.List(values["etcd-servers"], ","),
 		EtcdOverrides: parseOverrides(values["etcd-servers-overrides"]),
 		EtcdPrefix:    cmp.Or(values["etcd-prefix"], defaultEtcdPrefix),
 		Flags:         values,
@@ -76,23 +78,13 @@ func EtcdPrefix(pod *corev1.Pod) (prefix string) { return StaticSetting(pod, "et
 // parseOverrides parses --etcd-servers-overrides: "group/resource#URL;URL,…".
 func parseOverrides(value string) map[string][]string {
 	overrides := map[string][]string{}
-	for _, one := range splitList(value, ",") {
+	for _, one := range input.List(value, ",") {
 		if resource, urls, ok := strings.Cut(one, "#"); ok {
-			overrides[resource] = splitList(urls, ";")
+			overrides[resource] = input.List(urls, ";")
 		}
 	}
 	if len(overrides) == 0 {
 		return nil
 	}
 	return overrides
-}
-
-func splitList(value, separator string) []string {
-	var parts []string
-	for part := range strings.SplitSeq(value, separator) {
-		if part = strings.TrimSpace(part); part != "" {
-			parts = append(parts, part)
-		}
-	}
-	return parts
 }

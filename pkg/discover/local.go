@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // Local is the result of ReadNode.
@@ -183,7 +185,7 @@ func ownURL(pod *Pod) (url, serverName string) {
 // parseInitialCluster parses NAME=URL,NAME=URL. A member with several URLs appears several times.
 func parseInitialCluster(list string) []Peer {
 	var peers []Peer
-	for _, entry := range splitList(list, ",") {
+	for _, entry := range input.List(list, ",") {
 		name, url, ok := strings.Cut(entry, "=")
 		if !ok {
 			continue

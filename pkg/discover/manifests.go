@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 )
 
@@ -101,22 +102,12 @@ func onePerPod(manifests []manifest) (kept []manifest, notes []string) {
 		switch {
 		case at < 0:
 			kept = append(kept, m)
-		case !sameFile(kept[at].path, m.path):
+		case !input.SameFile(kept[at].path, m.path):
 			notes = append(notes, fmt.Sprintf("two manifests define the same pod, and the kubelet may run either: %s, which is used here, and %s: "+
 				"move the wrong one out of its directory", kept[at].path, m.path))
 		}
 	}
 	return kept, notes
-}
-
-// sameFile reports whether a and b are the same file, for example through a link.
-func sameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }
 
 // readManifest reads a static pod, and adds what the kubelet adds: the namespace, the node's name, and the

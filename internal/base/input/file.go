@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"unicode/utf16"
 )
 
@@ -84,4 +85,24 @@ func Unquote(value []byte) []byte {
 		return value[1 : n-1]
 	}
 	return value
+}
+
+// SameFile reports whether a and b are the same file, for example through a link.
+func SameFile(a, b string) bool {
+	first, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
+}
+
+// List splits a text at a separator. It removes the blanks around each part, and leaves out empty parts.
+func List(text, separator string) (parts []string) {
+	for part := range strings.SplitSeq(text, separator) {
+		if part = strings.TrimSpace(part); part != "" {
+			parts = append(parts, part)
+		}
+	}
+	return parts
 }

@@ -255,15 +255,10 @@ func ownMember(c discover.Cluster) string {
 
 // publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
 // exist in the pod. Both have already been parsed.
-func publicKeys(recipient string) (keys []string) {
+func publicKeys(recipient string) []string {
 	content, err := input.ReadLines(recipient)
 	if err != nil {
 		return []string{string(input.Unquote([]byte(recipient)))}
 	}
-	for _, line := range strings.Split(string(content), "\n") {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-			keys = append(keys, line)
-		}
-	}
-	return keys
+	return slices.DeleteFunc(input.List(string(content), "\n"), func(line string) bool { return strings.HasPrefix(line, "#") })
 }
