@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -167,26 +166,7 @@ func (e Exec) Range(ctx context.Context, span Span, revision int64) iter.Seq2[Ke
 
 // Newest implements [Source].
 func (e Exec) Newest(ctx context.Context, keys []string) (map[string]KeyValue, error) {
-	found := map[string]KeyValue{}
-	for chunk := range slices.Chunk(keys, together) {
-		gets := make([]string, len(chunk))
-		for i, key := range chunk {
-			gets[i] = "get " + quote(key)
-		}
-		answer, err := e.txn(ctx, nil, gets)
-		if err != nil {
-			return nil, fmt.Errorf("read %d keys: %w", len(chunk), err)
-		}
-		if len(answer.Responses) != len(chunk) {
-			return nil, errors.New("etcdctl gave no answer")
-		}
-		for _, answer := range answer.ranges() {
-			for _, kv := range answer.KVs {
-				found[string(kv.Key)] = kv.keyValue()
-			}
-		}
-	}
-	return found, nil
+	return newest(ctx, e, keys)
 }
 
 // quote returns s as one word for etcdctl, which reads it with %q.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -81,23 +80,7 @@ const together = 100
 
 // Newest implements [Source].
 func (l Live) Newest(ctx context.Context, keys []string) (map[string]KeyValue, error) {
-	found := map[string]KeyValue{}
-	for chunk := range slices.Chunk(keys, together) {
-		gets := make([]clientv3.Op, len(chunk))
-		for i, key := range chunk {
-			gets[i] = clientv3.OpGet(key)
-		}
-		answer, err := l.Raw().Txn(ctx).Then(gets...).Commit()
-		if err != nil {
-			return nil, fmt.Errorf("read %d keys: %w", len(chunk), err)
-		}
-		for _, response := range answer.Responses {
-			for _, kv := range response.GetResponseRange().Kvs {
-				found[string(kv.Key)] = keyValue(kv)
-			}
-		}
-	}
-	return found, nil
+	return newest(ctx, l, keys)
 }
 
 func keyValue(kv *mvccpb.KeyValue) KeyValue {

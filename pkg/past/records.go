@@ -243,15 +243,5 @@ func (r *Records) Changes(ctx context.Context, key string, from, to int64) iter.
 
 // Newest implements [Source].
 func (r *Records) Newest(ctx context.Context, keys []string) (map[string]KeyValue, error) {
-	found := map[string]KeyValue{}
-	for _, key := range keys {
-		kv, err := Get(ctx, r, key, r.head)
-		if err != nil {
-			return nil, err
-		}
-		if kv != nil {
-			found[key] = *kv
-		}
-	}
-	return found, nil
+	return newest(ctx, r, keys)
 }

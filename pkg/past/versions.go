@@ -105,3 +105,22 @@ func (j *joined) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, er
 	}
 	return GetAll(ctx, struct{ Source }{j}, wanted) // one by one
 }
+
+// newest implements [Source.Newest] with [GetAll].
+func newest(ctx context.Context, s Source, keys []string) (map[string]KeyValue, error) {
+	wanted := make([]Version, len(keys))
+	for i, key := range keys {
+		wanted[i].Key = key
+	}
+	all, err := GetAll(ctx, s, wanted)
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]KeyValue{}
+	for _, kv := range all {
+		if kv != nil {
+			found[kv.Key] = *kv
+		}
+	}
+	return found, nil
+}
