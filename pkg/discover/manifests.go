@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
@@ -121,9 +122,6 @@ func (d disk) readManifest(name, node string) (*manifest, error) {
 	m.pod.Namespace = cmp.Or(m.pod.Namespace, corev1.NamespaceDefault)
 	m.pod.Name += "-" + node
 	m.pod.Spec.NodeName = node
-	if m.pod.Annotations == nil {
-		m.pod.Annotations = map[string]string{}
-	}
-	m.pod.Annotations[corev1.MirrorPodAnnotationKey] = "manifest"
+	metav1.SetMetaDataAnnotation(&m.pod.ObjectMeta, corev1.MirrorPodAnnotationKey, "manifest")
 	return m, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
@@ -69,7 +70,7 @@ type KeyValue struct {
 // request.
 func (c *Client) Scan(ctx context.Context, prefix string, page, limit int64, each func(KeyValue) bool) error {
 	kv := pb.NewKVClient(c.raw.ActiveConnection())
-	key, seen, end := []byte(prefix), int64(0), afterPrefix(prefix)
+	key, seen, end := []byte(prefix), int64(0), []byte(clientv3.GetPrefixRangeEnd(prefix))
 	for {
 		r, err := kv.Range(ctx, &pb.RangeRequest{Key: key, RangeEnd: end, Limit: page, Serializable: true})
 		if err != nil {
@@ -86,18 +87,6 @@ func (c *Client) Scan(ctx context.Context, prefix string, page, limit int64, eac
 			return nil
 		}
 	}
-}
-
-// afterPrefix returns the first key after all keys that begin with prefix.
-func afterPrefix(prefix string) []byte {
-	end := []byte(prefix)
-	for i := len(end) - 1; i >= 0; i-- {
-		if end[i] < 0xff {
-			end[i]++
-			return end[:i+1]
-		}
-	}
-	return []byte{0} // for etcd, this means the end of the key space
 }
 
 // PeekCertificate returns the certificate that a TLS server presents. It doesn't verify the

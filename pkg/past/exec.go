@@ -1,6 +1,7 @@
 package past
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -259,23 +260,18 @@ func readWatch(r io.Reader, each func(watchAnswer) bool) error {
 func onlyObjects(r io.Reader) io.ReadCloser {
 	out, in := io.Pipe()
 	go func() {
-		var line []byte
-		buffer := make([]byte, 64<<10)
+		lines := bufio.NewReader(r)
 		for {
-			n, err := r.Read(buffer)
-			for _, b := range buffer[:n] {
-				if line = append(line, b); b == '\n' {
-					if line[0] == '{' {
-						if _, err := in.Write(line); err != nil {
-							_, _ = io.Copy(io.Discard, r) // otherwise etcdctl blocks, and doesn't read the next command
-							return
-						}
-					}
-					line = line[:0]
-				}
-			}
+			line, err := lines.ReadBytes('\n')
 			if err != nil {
 				_ = in.CloseWithError(err)
+				return
+			}
+			if line[0] != '{' {
+				continue
+			}
+			if _, err := in.Write(line); err != nil {
+				_, _ = io.Copy(io.Discard, r) // otherwise etcdctl blocks, and doesn't read the next command
 				return
 			}
 		}

@@ -27,6 +27,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/duration"
+	"k8s.io/utils/ptr"
 )
 
 // builtinTable returns the table of a built-in resource ("deployments.apps"). The columns are those of
@@ -41,25 +42,25 @@ func builtinTable(resource string) table {
 			if o.Spec.Template != nil {
 				pod = o.Spec.Template.Spec
 			}
-			return []any{o.Name, or(o.Spec.Replicas, 0), o.Status.Replicas, o.Status.ReadyReplicas, now.since(o.CreationTimestamp),
+			return []any{o.Name, ptr.Deref(o.Spec.Replicas, 0), o.Status.Replicas, o.Status.ReadyReplicas, now.since(o.CreationTimestamp),
 				containers(pod), images(pod), labels.FormatLabels(o.Spec.Selector)}
 		})
 	case "deployments.apps":
 		return typed("Name, Ready, Up-to-date, Available, Age, +Containers, +Images, +Selector", func(o *appsv1.Deployment, now moment) []any {
 			pod := o.Spec.Template.Spec
-			return []any{o.Name, fmt.Sprintf("%d/%d", o.Status.ReadyReplicas, or(o.Spec.Replicas, 0)), o.Status.UpdatedReplicas,
+			return []any{o.Name, fmt.Sprintf("%d/%d", o.Status.ReadyReplicas, ptr.Deref(o.Spec.Replicas, 0)), o.Status.UpdatedReplicas,
 				o.Status.AvailableReplicas, now.since(o.CreationTimestamp), containers(pod), images(pod), selector(o.Spec.Selector)}
 		})
 	case "replicasets.apps":
 		return typed("Name, #Desired, #Current, #Ready, Age, +Containers, +Images, +Selector", func(o *appsv1.ReplicaSet, now moment) []any {
 			pod := o.Spec.Template.Spec
-			return []any{o.Name, or(o.Spec.Replicas, 0), o.Status.Replicas, o.Status.ReadyReplicas, now.since(o.CreationTimestamp),
+			return []any{o.Name, ptr.Deref(o.Spec.Replicas, 0), o.Status.Replicas, o.Status.ReadyReplicas, now.since(o.CreationTimestamp),
 				containers(pod), images(pod), metav1.FormatLabelSelector(o.Spec.Selector)}
 		})
 	case "statefulsets.apps":
 		return typed("Name, Ready, Age, +Containers, +Images", func(o *appsv1.StatefulSet, now moment) []any {
 			pod := o.Spec.Template.Spec
-			return []any{o.Name, fmt.Sprintf("%d/%d", o.Status.ReadyReplicas, or(o.Spec.Replicas, 0)), now.since(o.CreationTimestamp),
+			return []any{o.Name, fmt.Sprintf("%d/%d", o.Status.ReadyReplicas, ptr.Deref(o.Spec.Replicas, 0)), now.since(o.CreationTimestamp),
 				containers(pod), images(pod)}
 		})
 	case "daemonsets.apps":
@@ -82,7 +83,7 @@ func builtinTable(resource string) table {
 				suspend = map[bool]string{true: "True", false: "False"}[*o.Spec.Suspend]
 			}
 			job := o.Spec.JobTemplate.Spec
-			return []any{o.Name, o.Spec.Schedule, or(o.Spec.TimeZone, "<none>"), suspend, len(o.Status.Active), last,
+			return []any{o.Name, o.Spec.Schedule, ptr.Deref(o.Spec.TimeZone, "<none>"), suspend, len(o.Status.Active), last,
 				now.since(o.CreationTimestamp), containers(job.Template.Spec), images(job.Template.Spec), metav1.FormatLabelSelector(job.Selector)}
 		})
 	case "services":
@@ -99,7 +100,7 @@ func builtinTable(resource string) table {
 				case port.Port != nil:
 					ports = append(ports, strconv.Itoa(int(*port.Port)))
 				default:
-					ports = append(ports, or(port.Name, "*"))
+					ports = append(ports, ptr.Deref(port.Name, "*"))
 				}
 			}
 			for _, endpoint := range o.Endpoints {
@@ -137,8 +138,8 @@ func builtinTable(resource string) table {
 			if o.Annotations["storageclass.kubernetes.io/is-default-class"] == "true" {
 				name += " (default)"
 			}
-			return []any{name, o.Provisioner, string(or(o.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete)),
-				string(or(o.VolumeBindingMode, storagev1.VolumeBindingImmediate)), or(o.AllowVolumeExpansion, false), now.since(o.CreationTimestamp)}
+			return []any{name, o.Provisioner, string(ptr.Deref(o.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete)),
+				string(ptr.Deref(o.VolumeBindingMode, storagev1.VolumeBindingImmediate)), ptr.Deref(o.AllowVolumeExpansion, false), now.since(o.CreationTimestamp)}
 		})
 	case "events":
 		return typed("Last Seen, Type, Reason, Object, +Subobject, +Source, Message, +First Seen, +Count, +Name", eventCells)
@@ -186,7 +187,7 @@ func builtinTable(resource string) table {
 		})
 	case "leases.coordination.k8s.io":
 		return typed("Name, Holder, Age", func(o *coordinationv1.Lease, now moment) []any {
-			return []any{o.Name, or(o.Spec.HolderIdentity, ""), now.since(o.CreationTimestamp)}
+			return []any{o.Name, ptr.Deref(o.Spec.HolderIdentity, ""), now.since(o.CreationTimestamp)}
 		})
 	case "customresourcedefinitions.apiextensions.k8s.io":
 		return typed("Name, Scope, Versions, Created At, +Group, +Kind, +ShortNames, +Established", func(d *definition, _ moment) []any {
@@ -213,14 +214,6 @@ func builtinTable(resource string) table {
 	return table{columns("Name, Age"), func(o *unstructured.Unstructured, now moment) []any {
 		return []any{o.GetName(), now.since(o.GetCreationTimestamp())}
 	}}
-}
-
-// or returns what a pointer points to, or other if it is nil.
-func or[T any](value *T, other T) T {
-	if value == nil {
-		return other
-	}
-	return *value
 }
 
 // some joins the first three items, and adds how many more there are.
@@ -260,7 +253,7 @@ func podCells(pod *corev1.Pod, now moment) []any {
 	ready, total, restarts, last := 0, len(pod.Spec.Containers), 0, metav1.Time{}
 	sidecars := map[string]bool{} // init containers that keep running
 	for _, c := range pod.Spec.InitContainers {
-		if or(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways {
+		if ptr.Deref(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways {
 			sidecars[c.Name] = true
 			total++
 		}
@@ -283,7 +276,7 @@ func podCells(pod *corev1.Pod, now moment) []any {
 		switch ended, waiting := c.State.Terminated, c.State.Waiting; {
 		case ended != nil && ended.ExitCode == 0:
 			continue
-		case sidecars[c.Name] && or(c.Started, false):
+		case sidecars[c.Name] && ptr.Deref(c.Started, false):
 			if c.Ready {
 				ready++
 			}
@@ -375,7 +368,7 @@ func endReason(ended *corev1.ContainerStateTerminated) string {
 
 func jobCells(job *batchv1.Job, now moment) []any {
 	wanted := "1"
-	switch parallel := or(job.Spec.Parallelism, 0); {
+	switch parallel := ptr.Deref(job.Spec.Parallelism, 0); {
 	case job.Spec.Completions != nil:
 		wanted = strconv.Itoa(int(*job.Spec.Completions))
 	case parallel > 1:
@@ -383,7 +376,7 @@ func jobCells(job *batchv1.Job, now moment) []any {
 	}
 	took := ""
 	if start := job.Status.StartTime; start != nil {
-		took = duration.HumanDuration(or(job.Status.CompletionTime, metav1.Time{Time: time.Time(now)}).Sub(start.Time))
+		took = duration.HumanDuration(ptr.Deref(job.Status.CompletionTime, metav1.Time{Time: time.Time(now)}).Sub(start.Time))
 	}
 	has := func(kind batchv1.JobConditionType) bool {
 		return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
@@ -477,7 +470,7 @@ func ingressCells(ingress *networkingv1.Ingress, now moment) []any {
 	if len(ingress.Spec.TLS) > 0 {
 		ports = "80, 443"
 	}
-	return []any{ingress.Name, or(ingress.Spec.IngressClassName, "<none>"), cmp.Or(some(hosts), "*"),
+	return []any{ingress.Name, ptr.Deref(ingress.Spec.IngressClassName, "<none>"), cmp.Or(some(hosts), "*"),
 		strings.Join(slices.Sorted(maps.Keys(addresses)), ","), ports, now.since(ingress.CreationTimestamp)}
 }
 
@@ -550,8 +543,8 @@ func volumeCells(volume *corev1.PersistentVolume, now moment) []any {
 		class = volume.Spec.StorageClassName
 	}
 	return []any{volume.Name, volume.Spec.Capacity.Storage().String(), accessModes(volume.Spec.AccessModes), string(volume.Spec.PersistentVolumeReclaimPolicy),
-		statusOrTerminating(volume.ObjectMeta, string(volume.Status.Phase)), claim, class, or(volume.Spec.VolumeAttributesClassName, "<unset>"),
-		volume.Status.Reason, now.since(volume.CreationTimestamp), string(or(volume.Spec.VolumeMode, "<unset>"))}
+		statusOrTerminating(volume.ObjectMeta, string(volume.Status.Phase)), claim, class, ptr.Deref(volume.Spec.VolumeAttributesClassName, "<unset>"),
+		volume.Status.Reason, now.since(volume.CreationTimestamp), string(ptr.Deref(volume.Spec.VolumeMode, "<unset>"))}
 }
 
 func claimCells(claim *corev1.PersistentVolumeClaim, now moment) []any {
@@ -561,10 +554,10 @@ func claimCells(claim *corev1.PersistentVolumeClaim, now moment) []any {
 	}
 	class, old := claim.Annotations[corev1.BetaStorageClassAnnotation]
 	if !old {
-		class = or(claim.Spec.StorageClassName, "")
+		class = ptr.Deref(claim.Spec.StorageClassName, "")
 	}
 	return []any{claim.Name, statusOrTerminating(claim.ObjectMeta, string(claim.Status.Phase)), claim.Spec.VolumeName, capacity, modes, class,
-		or(claim.Spec.VolumeAttributesClassName, "<unset>"), now.since(claim.CreationTimestamp), string(or(claim.Spec.VolumeMode, "<unset>"))}
+		ptr.Deref(claim.Spec.VolumeAttributesClassName, "<unset>"), now.since(claim.CreationTimestamp), string(ptr.Deref(claim.Spec.VolumeMode, "<unset>"))}
 }
 
 func eventCells(event *corev1.Event, now moment) []any {
@@ -652,7 +645,7 @@ func metric(spec autoscalingv2.MetricSpec, status autoscalingv2.MetricStatus) st
 		}
 		return q.String()
 	}
-	now := or(current, autoscalingv2.MetricValueStatus{})
+	now := ptr.Deref(current, autoscalingv2.MetricValueStatus{})
 	switch {
 	case target.AverageValue != nil && (spec.External != nil || spec.Object != nil):
 		return fmt.Sprintf("%s/%s (avg)", quantity(now.AverageValue), target.AverageValue)
