@@ -8,10 +8,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 const (
@@ -128,25 +128,10 @@ func (n *notes) add(records ...segment.Record) {
 }
 
 // leaseOf returns the lease of a put (field 6 of mvccpb.KeyValue); 0 if it has none.
-func leaseOf(event segment.Event) (lease segment.LeaseID) {
-	b := event.Record
-	for len(b) > 0 {
-		field, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return 0
-		}
-		b = b[n:]
-		if field == 6 && kind == protowire.VarintType {
-			v, n := protowire.ConsumeVarint(b)
-			if n < 0 {
-				return 0
-			}
-			return segment.LeaseID(v)
-		}
-		if n = protowire.ConsumeFieldValue(field, kind, b); n < 0 {
-			return 0
-		}
-		b = b[n:]
+func leaseOf(event segment.Event) segment.LeaseID {
+	r, err := snapshot.ParseRecord(segment.AppendBackendKey(nil, 1, 0, false), event.Record) // the lease is the same at any revision
+	if err != nil {
+		return 0
 	}
-	return 0
+	return segment.LeaseID(r.Lease)
 }
