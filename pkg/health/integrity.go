@@ -143,12 +143,8 @@ func judgeHashes(f *Facts, _ Limits, o *outcome) {
 		return
 	}
 	at := map[hashPoint][]Member{}
-	for _, m := range f.voters() {
+	for _, m := range having(f.voters(), o, func(m Member) string { return missing(m, m.Hash, m.Hash.Value.HashRevision == 0) }) {
 		hash := m.Hash.Value
-		if why := missing(m, m.Hash, hash.HashRevision == 0); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
 		point := hashPoint{hash.HashRevision, hash.CompactRevision}
 		at[point] = append(at[point], m)
 	}
@@ -291,12 +287,8 @@ type offset struct {
 // seconds, at some point between our request and its answer, so we know its offset only within bounds.
 func judgeClocks(f *Facts, limits Limits, o *outcome) {
 	var offsets []offset
-	for _, m := range f.Members {
+	for _, m := range having(f.Members, o, func(m Member) string { return missing(m, m.Clock, m.Clock.Value.At.IsZero()) }) {
 		clock := m.Clock.Value
-		if why := missing(m, m.Clock, clock.At.IsZero()); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
 		offsets = append(offsets, offset{m.Name(), clock.At.Sub(clock.Answered), clock.At.Add(time.Second).Sub(clock.Asked)})
 	}
 	if len(offsets) < 2 {
@@ -319,13 +311,8 @@ func judgeClocks(f *Facts, limits Limits, o *outcome) {
 
 func judgeReady(f *Facts, _ Limits, o *outcome) {
 	var found findings
-	asked := 0
-	for _, m := range f.Members {
-		if why := missing(m, m.Ready, len(m.Ready.Value) == 0); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
-		asked++
+	asked := having(f.Members, o, func(m Member) string { return missing(m, m.Ready, len(m.Ready.Value) == 0) })
+	for _, m := range asked {
 		learner := m.View.Member != nil && m.View.Member.Learner || m.View.Status != nil && m.View.Status.Learner
 		for _, name := range sortedKeys(m.Ready.Value) {
 			byRight := learner && name == "non_learner"
@@ -335,7 +322,7 @@ func judgeReady(f *Facts, _ Limits, o *outcome) {
 		}
 	}
 	found.addTo(o)
-	if asked > 0 {
-		o.ok("all checks of %s pass", etcd.Count(asked, "member"))
+	if len(asked) > 0 {
+		o.ok("all checks of %s pass", etcd.Count(len(asked), "member"))
 	}
 }

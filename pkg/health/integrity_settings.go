@@ -14,15 +14,7 @@ import (
 
 // withSettings returns the members whose settings are known. It adds the reason for the others to o.
 func (f *Facts) withSettings(o *outcome) []Member {
-	var known []Member
-	for _, m := range f.Members {
-		if why := missing(m, m.Settings, m.Settings.Value == nil); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
-		known = append(known, m)
-	}
-	return known
+	return having(f.Members, o, func(m Member) string { return missing(m, m.Settings, m.Settings.Value == nil) })
 }
 
 func judgeFlags(f *Facts, _ Limits, o *outcome) {

@@ -2,7 +2,6 @@ package health
 
 import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 func judgeProcess(f *Facts, limits Limits, o *outcome) {
@@ -108,12 +107,6 @@ func judgeServerRequests(l pages, limits Limits, o *outcome) {
 }
 
 func judgeServerErrors(l pages, limits Limits, o *outcome) {
-	count := func(name string) func(*etcd.Metrics) float64 {
-		return func(m *etcd.Metrics) float64 {
-			value, _ := m.Value(name)
-			return value
-		}
-	}
 	const all = "etcd_requests_total"
 	switch _, has := l.now.Value(all); {
 	case l.before == nil:
@@ -123,7 +116,7 @@ func judgeServerErrors(l pages, limits Limits, o *outcome) {
 		o.unknown("errors", noMetric(all)+" (Kubernetes 1.28 and later do)")
 		return
 	}
-	failed := l.share(count("etcd_request_errors_total"), count(all))
+	failed := l.share(counter("etcd_request_errors_total"), counter(all))
 	if !failed.Known() {
 		o.unknown("errors", failed.Reason)
 		return

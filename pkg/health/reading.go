@@ -188,3 +188,15 @@ func (f *Facts) increaseBy(m Member, name, label string) Fact[map[string]float64
 	}
 	return Known(counts)
 }
+
+// having returns the members for which lacks gives no reason, and reports the others as not measured.
+func having(members []Member, o *outcome, lacks func(Member) string) (found []Member) {
+	for _, m := range members {
+		if why := lacks(m); why != "" {
+			o.unknown(m.Name(), why)
+			continue
+		}
+		found = append(found, m)
+	}
+	return found
+}

@@ -33,11 +33,7 @@ type metered struct {
 // metered returns the members whose metrics were read. It adds the reason for the others to o.
 func (f *Facts) metered(o *outcome) []metered {
 	var read []metered
-	for _, m := range f.Members {
-		if why := missing(m, m.Now, m.Now.Value == nil); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
+	for _, m := range having(f.Members, o, func(m Member) string { return missing(m, m.Now, m.Now.Value == nil) }) {
 		read = append(read, metered{m, pages{f.earlier(m.Before, m.Now.Value), m.Now.Value, f.Sample}})
 	}
 	return read
@@ -86,12 +82,8 @@ func missing[T any](m Member, fact Fact[T], isEmpty bool) string {
 // before, the process is new, and growth returns the whole count. ok is false if this version doesn't
 // have the metric.
 func (l pages) growth(name string, labels ...string) (by float64, ok bool) {
-	count := func(m *etcd.Metrics) float64 {
-		value, _ := m.Value(name, labels...) // 0 if there is no series yet
-		return value
-	}
 	_, ok = l.now.Value(name, labels...)
-	return l.grown(count), ok
+	return l.grown(counter(name, labels...)), ok
 }
 
 func (l pages) grown(count func(*etcd.Metrics) float64) float64 {
@@ -215,4 +207,12 @@ func percent(share float64) string {
 		return fmt.Sprintf("%.0f%%", 100*share)
 	}
 	return fmt.Sprintf("%.2g%%", 100*share)
+}
+
+// counter returns a func that reads a counter from a page. A counter that is not there counts as 0.
+func counter(name string, labels ...string) func(*etcd.Metrics) float64 {
+	return func(m *etcd.Metrics) float64 {
+		value, _ := m.Value(name, labels...)
+		return value
+	}
 }

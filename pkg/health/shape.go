@@ -92,17 +92,7 @@ func (f *Facts) voters() []Member {
 }
 
 // answering returns the members that answered. It adds the reason for the others to o.
-func (f *Facts) answering(o *outcome) []Member {
-	var answered []Member
-	for _, m := range f.Members {
-		if why := m.silent(); why != "" {
-			o.unknown(m.Name(), why)
-			continue
-		}
-		answered = append(answered, m)
-	}
-	return answered
-}
+func (f *Facts) answering(o *outcome) []Member { return having(f.Members, o, Member.silent) }
 
 // leader returns the member that says that it is the leader, or nil.
 func (f *Facts) leader() *Member {
