@@ -1,6 +1,7 @@
 package tunnel
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"sync"
@@ -67,17 +68,13 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // refuse returns an error if the connection is closed or the deadline has passed.
 func (c *conn) refuse(expired <-chan struct{}) error {
-	select {
-	case <-c.closed:
+	switch {
+	case isClosed(c.closed):
 		return net.ErrClosed
-	default:
-	}
-	select {
-	case <-expired:
+	case isClosed(expired):
 		return os.ErrDeadlineExceeded
-	default:
-		return nil
 	}
+	return nil
 }
 
 // receive waits for the next buffer of data.
@@ -161,12 +158,7 @@ func (c *conn) LocalAddr() net.Addr  { return c.local }
 func (c *conn) RemoteAddr() net.Addr { return c.remote }
 
 func (c *conn) SetDeadline(t time.Time) error {
-	if isClosed(c.closed) {
-		return net.ErrClosed
-	}
-	c.readDeadline.set(t)
-	c.writeDeadline.set(t)
-	return nil
+	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
 func (c *conn) SetReadDeadline(t time.Time) error {

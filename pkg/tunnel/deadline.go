@@ -27,7 +27,7 @@ func (d *deadline) set(t time.Time) {
 		<-d.passed // the timer has fired: wait until it has closed the channel
 	}
 	d.timer = nil
-	if d.hasPassed() {
+	if isClosed(d.passed) {
 		d.passed = make(chan struct{})
 	}
 	if t.IsZero() {
@@ -53,15 +53,6 @@ func (d *deadline) expired() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.passed
-}
-
-func (d *deadline) hasPassed() bool {
-	select {
-	case <-d.passed:
-		return true
-	default:
-		return false
-	}
 }
 
 // stop stops the timer.
