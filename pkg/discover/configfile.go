@@ -22,18 +22,9 @@ func (d disk) readConfigFile(name string) (Settings, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd's settings are unknown: %w", err)
 	}
-	settings, err := parseConfigFile(data)
-	if err != nil {
-		return nil, fmt.Errorf("etcd's settings are unknown: %s: %w", d.at(name), err)
-	}
-	return settings, nil
-}
-
-// parseConfigFile parses the file of etcd's --config-file, which is YAML with the flags' names as keys.
-func parseConfigFile(data []byte) (Settings, error) {
 	values, err := decodeConfigFile(data)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("etcd's settings are unknown: %s: %w", d.at(name), err)
 	}
 	return configSettings(values, FromFile), nil
 }

@@ -45,12 +45,7 @@ func kopsContainer(pod *corev1.Pod) *corev1.Container {
 	if pod.Namespace != systemNamespace || !strings.HasPrefix(pod.Labels["k8s-app"], kopsAppPrefix) {
 		return nil
 	}
-	for i := range pod.Spec.Containers {
-		if pod.Spec.Containers[i].Name == "etcd-manager" {
-			return &pod.Spec.Containers[i]
-		}
-	}
-	return nil
+	return containerNamed(pod, "etcd-manager")
 }
 
 // kopsSettings returns the settings that etcd-manager passes on to etcd: the ETCD_* variables, and the URLs

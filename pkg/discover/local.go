@@ -160,10 +160,7 @@ func (d disk) localCluster(cluster Cluster, seen []sighting, manifests []manifes
 	return c
 }
 
-func containerOf(s sighting) *corev1.Container {
-	at := slices.IndexFunc(s.object.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.pod.Container })
-	return &s.object.Spec.Containers[at]
-}
+func containerOf(s sighting) *corev1.Container { return containerNamed(s.object, s.pod.Container) }
 
 // ownURL returns the URL at which clients on the node reach its member. serverName is only set for a
 // loopback address, because otherwise the certificate has the address itself.

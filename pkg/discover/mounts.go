@@ -60,9 +60,8 @@ func (r secretReader) somePod(ctx context.Context, cluster Cluster) (*corev1.Pod
 		if err != nil {
 			return nil, nil, fmt.Errorf("get pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
-		at := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == p.Container })
-		if at >= 0 {
-			return pod, &pod.Spec.Containers[at], nil
+		if container := containerNamed(pod, p.Container); container != nil {
+			return pod, container, nil
 		}
 	}
 	return nil, nil, fmt.Errorf("read certificates of cluster %s: %w: no pod is left", cluster.Name, ErrNoCredentials)
@@ -84,7 +83,8 @@ func mountedPairs(pod *corev1.Pod, container *corev1.Container, preferred ...cli
 		if volume == nil {
 			continue
 		}
-		for _, source := range secretSources(volume) {
+		secrets, _ := sourcesOf(volume)
+		for _, source := range secrets {
 			for _, names := range pairNames {
 				pairs = append(pairs, [2]file{{secret: source.secret, key: names[0]}, {secret: source.secret, key: names[1]}})
 			}
@@ -125,7 +125,8 @@ func fileAt(pod *corev1.Pod, container *corev1.Container, name string) (file, bo
 			continue
 		}
 		inside = path.Join(mount.SubPath, inside)
-		for _, source := range append(secretSources(volume), configMapSources(volume)...) {
+		secrets, configMaps := sourcesOf(volume)
+		for _, source := range append(secrets, configMaps...) {
 			if f, ok := source.at(inside); ok {
 				return f, true
 			}
@@ -173,34 +174,25 @@ func (s source) at(name string) (file, bool) {
 	return f, false
 }
 
-func secretSources(volume *corev1.Volume) []source {
-	var sources []source
+// sourcesOf returns the Secrets and the ConfigMaps whose keys are files of a volume.
+func sourcesOf(volume *corev1.Volume) (secrets, configMaps []source) {
 	if volume.Secret != nil {
-		sources = append(sources, source{secret: volume.Secret.SecretName, items: volume.Secret.Items})
+		secrets = append(secrets, source{secret: volume.Secret.SecretName, items: volume.Secret.Items})
+	}
+	if volume.ConfigMap != nil {
+		configMaps = append(configMaps, source{configMap: volume.ConfigMap.Name, items: volume.ConfigMap.Items})
 	}
 	if volume.Projected != nil {
 		for _, p := range volume.Projected.Sources {
 			if p.Secret != nil {
-				sources = append(sources, source{secret: p.Secret.Name, items: p.Secret.Items})
+				secrets = append(secrets, source{secret: p.Secret.Name, items: p.Secret.Items})
 			}
-		}
-	}
-	return sources
-}
-
-func configMapSources(volume *corev1.Volume) []source {
-	var sources []source
-	if volume.ConfigMap != nil {
-		sources = append(sources, source{configMap: volume.ConfigMap.Name, items: volume.ConfigMap.Items})
-	}
-	if volume.Projected != nil {
-		for _, p := range volume.Projected.Sources {
 			if p.ConfigMap != nil {
-				sources = append(sources, source{configMap: p.ConfigMap.Name, items: p.ConfigMap.Items})
+				configMaps = append(configMaps, source{configMap: p.ConfigMap.Name, items: p.ConfigMap.Items})
 			}
 		}
 	}
-	return sources
+	return secrets, configMaps
 }
 
 // isForClients reports whether a certificate is valid for clients. Without extended key usages it is valid

@@ -1,10 +1,6 @@
 package discover
 
-import (
-	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-)
+import corev1 "k8s.io/api/core/v1"
 
 const openshiftNamespace = "openshift-etcd"
 
@@ -42,10 +38,10 @@ func openshift() distro {
 // openshiftExec prefers the container etcdctl, which keeps running while etcd restarts. It has
 // ETCDCTL_CACERT, _CERT and _KEY set.
 func openshiftExec(p process, s Settings) ([]string, string) {
-	at := slices.IndexFunc(p.pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "etcdctl" })
-	if at < 0 {
+	container := containerNamed(p.pod, "etcdctl")
+	if container == nil {
 		return genericExec(p, s)
 	}
-	argv, _ := genericExec(newProcess(p.pod, &p.pod.Spec.Containers[at]), s)
+	argv, _ := genericExec(newProcess(p.pod, container), s)
 	return argv, "etcdctl"
 }
