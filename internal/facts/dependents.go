@@ -2,6 +2,7 @@ package facts
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -14,17 +15,10 @@ import (
 // one of them is the one at host.
 func Dependents(servers []discover.APIServer, pod discover.Pod, host string) (names []string, ours bool) {
 	for _, server := range servers {
-		lists := [][]string{server.EtcdServers}
-		for _, urls := range server.EtcdOverrides {
-			lists = append(lists, urls)
-		}
-		for _, urls := range lists {
-			if len(urls) != 1 || !leadsTo(urls[0], server.Node, pod) {
-				continue
-			}
+		lists := append(slices.Collect(maps.Values(server.EtcdOverrides)), server.EtcdServers)
+		if slices.ContainsFunc(lists, func(urls []string) bool { return len(urls) == 1 && leadsTo(urls[0], server.Node, pod) }) {
 			names = append(names, server.Pod)
 			ours = ours || sameHost(server.URL, host)
-			break
 		}
 	}
 	return names, ours

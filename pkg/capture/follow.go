@@ -83,12 +83,7 @@ func (f *follower) run(ctx context.Context) error {
 
 // final reports whether another member would return the same error.
 func final(err error) bool {
-	for _, one := range []error{ErrFork, ErrCompacted, ErrFarBehind, ErrEventsWithheld} {
-		if errors.Is(err, one) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, ErrFork) || errors.Is(err, ErrCompacted) || errors.Is(err, ErrFarBehind) || errors.Is(err, ErrEventsWithheld)
 }
 
 // followOne follows one member until the connection fails.

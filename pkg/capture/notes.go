@@ -2,6 +2,7 @@ package capture
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -83,11 +84,7 @@ func (n *notes) ask(ctx context.Context, source etcd.Source, ids []segment.Lease
 
 // now returns the records that may follow once all changes are passed on.
 func (n *notes) now(ctx context.Context, source etcd.Source) []segment.Record {
-	var unanswered []segment.LeaseID
-	for id := range n.unanswered {
-		unanswered = append(unanswered, id)
-	}
-	records := n.ask(ctx, source, unanswered)
+	records := n.ask(ctx, source, slices.Collect(maps.Keys(n.unanswered)))
 	if n.options.Now().Sub(n.listed) >= leasesEvery {
 		records = append(records, n.list(ctx, source)...)
 	}

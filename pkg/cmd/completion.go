@@ -205,10 +205,7 @@ func eachTimeline(ctx context.Context, s *cli.Session, c *cobra.Command, do func
 
 // checkWords completes the last ID in a list of checks.
 func checkWords(_ *cobra.Command, _ []string, typed string) (words []string, _ cobra.ShellCompDirective) {
-	before := ""
-	if comma := strings.LastIndexByte(typed, ','); comma >= 0 {
-		before = typed[:comma+1]
-	}
+	before := typed[:strings.LastIndexByte(typed, ',')+1]
 	for _, check := range health.Checks() {
 		words = append(words, before+check.ID+"\t"+check.Title)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -77,10 +78,8 @@ func (c *Cluster) Observe(ctx context.Context, timeout time.Duration) (etcd.Over
 	if err := ctx.Err(); err != nil {
 		return overview, err
 	}
-	for _, m := range overview.Members {
-		if m.Status != nil {
-			return overview, nil
-		}
+	if slices.ContainsFunc(overview.Members, func(m etcd.MemberView) bool { return m.Status != nil }) {
+		return overview, nil
 	}
 	return overview, c.Refused(ctx)
 }

@@ -88,12 +88,7 @@ func (o *opener) podCertificate(ctx context.Context, k *Kubernetes, cluster disc
 // needsCertificate reports whether the cluster uses TLS. Then we need at least its CA, because we never
 // skip verification.
 func needsCertificate(cluster discover.Cluster) bool {
-	for _, pod := range cluster.Pods {
-		if pod.TLS {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(cluster.Pods, func(pod discover.Pod) bool { return pod.TLS })
 }
 
 // Access describes how a node's own certificate would be used to reach a cluster.

@@ -1,6 +1,8 @@
 package discover
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -75,13 +77,11 @@ func distros() []distro {
 // searched.
 func controlPlanePlaces(rows []distro) []place {
 	var places []place
-	seen := map[place]bool{}
 	for _, row := range rows {
 		for _, p := range row.places {
-			if !seen[p] {
+			if !slices.Contains(places, p) {
 				places = append(places, p)
 			}
-			seen[p] = true
 		}
 	}
 	return places

@@ -70,12 +70,9 @@ const (
 // the API server doesn't let a kubelet add them to its own node (kubernetes
 // plugin/pkg/admission/noderestriction/admission.go, getForbiddenLabels).
 func isControlPlane(node *corev1.Node) bool {
-	for _, label := range []string{controlPlaneLabel, masterLabel, etcdLabel} {
-		if _, ok := node.Labels[label]; ok {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{controlPlaneLabel, masterLabel, etcdLabel}, func(label string) bool {
+		return metav1.HasLabel(node.ObjectMeta, label)
+	})
 }
 
 // readNodes reads the named nodes from the API server's cache, which works even if etcd doesn't. If some

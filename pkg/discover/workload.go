@@ -3,6 +3,7 @@ package discover
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -47,11 +48,7 @@ func instanceOf(pod *corev1.Pod) string {
 // isWorkload reports whether kind is one of Kubernetes' own controllers. They replace pods, but don't manage
 // etcd's members.
 func isWorkload(kind string) bool {
-	switch kind {
-	case "StatefulSet", "Deployment", "ReplicaSet", "DaemonSet", "Job":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"StatefulSet", "Deployment", "ReplicaSet", "DaemonSet", "Job"}, kind)
 }
 
 // genericOwner finds the owner through the pods' controller and labels.

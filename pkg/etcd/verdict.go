@@ -114,10 +114,7 @@ func (j *judgement) spare() string {
 // were asked.
 func (j *judgement) count(members []MemberView) {
 	seen := map[ID]bool{}
-	listed := false
-	for _, m := range members {
-		listed = listed || m.Member != nil
-	}
+	listed := slices.ContainsFunc(members, func(m MemberView) bool { return m.Member != nil })
 	for _, m := range members {
 		if m.learner() || (listed && m.Member == nil) || (m.ID() != 0 && seen[m.ID()]) {
 			continue

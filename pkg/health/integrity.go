@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -175,14 +176,9 @@ func largest(at map[hashPoint][]Member) (where hashPoint, members []Member) {
 }
 
 func sortedPoints(at map[hashPoint][]Member) []hashPoint {
-	var points []hashPoint
-	for point := range at {
-		points = append(points, point)
-	}
-	slices.SortFunc(points, func(a, b hashPoint) int {
+	return slices.SortedFunc(maps.Keys(at), func(a, b hashPoint) int {
 		return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.compacted, b.compacted))
 	})
-	return points
 }
 
 func judgeSameHash(members []Member, revision int64, o *outcome) {

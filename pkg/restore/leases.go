@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/maphash"
+	"maps"
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
@@ -126,10 +127,5 @@ func liveLeases(ctx context.Context, records *bolt.Bucket) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ids []int64
-	for _, id := range leased {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids), nil
+	return slices.Compact(slices.Sorted(maps.Values(leased))), nil
 }

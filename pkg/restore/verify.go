@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
@@ -90,17 +91,10 @@ func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o VerifyOp
 // in between are missing.
 func (v *verifier) unreachable() {
 	for _, s := range v.contents.Segments {
-		reached, before := false, false
-		for _, span := range v.out.Spans {
-			reached = reached || span.First <= s.Last && s.Last <= span.Last
-		}
-		for _, b := range v.contents.Bases {
-			before = before || b.Info.Last < s.First
-		}
-		for _, hole := range v.contents.Pruned {
-			reached = reached || hole.First <= s.Last && s.Last <= hole.Last
-		}
-		if before && !reached {
+		before := slices.ContainsFunc(v.contents.Bases, func(b store.Base) bool { return b.Info.Last < s.First })
+		reached := slices.ContainsFunc(v.out.Spans, func(span store.Span) bool { return span.First <= s.Last && s.Last <= span.Last })
+		pruned := slices.ContainsFunc(v.contents.Pruned, func(hole store.Hole) bool { return hole.First <= s.Last && s.Last <= hole.Last })
+		if before && !reached && !pruned {
 			v.out.fault(s.String(), fmt.Errorf("%w: segments before it are missing", store.ErrGap))
 		}
 	}
@@ -197,10 +191,8 @@ func checkPredecessors(e *segment.Envelope, before []*segment.Envelope) error {
 	if e.Before.IsZero() || len(before) == 0 {
 		return nil
 	}
-	for _, b := range before {
-		if b.Digest() == e.Before {
-			return nil
-		}
+	if slices.ContainsFunc(before, func(b *segment.Envelope) bool { return b.Digest() == e.Before }) {
+		return nil
 	}
 	return fmt.Errorf("%w: the segment before it was replaced", store.ErrDamaged)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -114,10 +115,6 @@ var compactKey = []byte("compact_rev_key")
 func isNamespaceKey(key []byte) bool { return bytes.Contains(key, []byte("/namespaces/")) }
 
 func isKubernetesKey(key []byte) bool {
-	for _, prefix := range kubernetesPrefixes {
-		if bytes.HasPrefix(key, prefix) {
-			return true
-		}
-	}
-	return bytes.Equal(key, compactKey) || bytes.HasSuffix(key, []byte("/namespaces/kube-system"))
+	return slices.ContainsFunc(kubernetesPrefixes, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) }) ||
+		bytes.Equal(key, compactKey) || bytes.HasSuffix(key, []byte("/namespaces/kube-system"))
 }

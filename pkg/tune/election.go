@@ -145,12 +145,7 @@ func (a *adviser) diskAlone() bool { return recommend(*a.RTT.Value, 0).Election 
 func (a *adviser) incomplete() []string { return slices.Concat(a.network.unknown, a.fsyncUnknown) }
 
 func uniform(members []MemberTiming) bool {
-	for _, m := range members {
-		if m.Timing != members[0].Timing {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(members, func(m MemberTiming) bool { return m.Timing != members[0].Timing })
 }
 
 // startFault returns why members will not start at their next restart.

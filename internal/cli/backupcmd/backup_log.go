@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -144,9 +145,7 @@ func (l *FollowLog) Line(at time.Time, what, text string, fields map[string]any)
 		return
 	}
 	entry := map[string]any{"time": at.UTC().Format(time.RFC3339Nano), "event": what, "text": text}
-	for name, value := range fields {
-		entry[name] = value
-	}
+	maps.Copy(entry, fields)
 	b, err := json.Marshal(entry)
 	if err == nil {
 		_, _ = l.Out.Write(append(b, '\n'))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -144,11 +145,7 @@ func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (histo
 func gapsOf(spans []store.Span, pruned []store.Hole) (gaps []gap) {
 	for i := 1; i < len(spans); i++ {
 		g := gap{First: spans[i-1].Last + 1, Last: spans[i].First - 1}
-		for _, hole := range pruned {
-			if hole.First <= g.First && g.Last <= hole.Last {
-				g.Pruned = true
-			}
-		}
+		g.Pruned = slices.ContainsFunc(pruned, func(hole store.Hole) bool { return hole.First <= g.First && g.Last <= hole.Last })
 		gaps = append(gaps, g)
 	}
 	return gaps

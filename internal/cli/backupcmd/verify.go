@@ -129,29 +129,16 @@ func lacksKey(v *restore.Verification) bool { return v.OtherKey > 0 && v.OtherKe
 
 // encrypted reports whether any object is encrypted.
 func encrypted(c *store.Contents) bool {
-	for _, b := range c.Bases {
-		if b.Sealed {
-			return true
-		}
-	}
-	for _, s := range c.Segments {
-		if s.Sealed {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Sealed }) ||
+		slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed })
 }
 
 // faulty returns an error if anything is damaged.
 func faulty(list []*restore.Verification) error {
-	count := 0
-	for _, v := range list {
-		count += len(v.Faults)
+	if slices.ContainsFunc(list, func(v *restore.Verification) bool { return len(v.Faults) > 0 }) {
+		return cli.ExitWith(cli.ExitDamaged)
 	}
-	if count == 0 {
-		return nil
-	}
-	return cli.ExitWith(cli.ExitDamaged)
+	return nil
 }
 
 func viewVerification(s *render.Screen, v *restore.Verification) {

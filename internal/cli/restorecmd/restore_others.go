@@ -2,6 +2,7 @@ package restorecmd
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,13 +21,9 @@ func (o *restoreOptions) others(plan *restore.Plan, sourceArgs []string) []other
 	if plan.Complete() || o.token != "" {
 		return nil
 	}
-	made := map[string]bool{}
-	for _, target := range plan.Build {
-		made[target.Name] = true
-	}
 	var others []other
 	for _, target := range plan.Members {
-		if !made[target.Name] {
+		if !slices.ContainsFunc(plan.Build, func(built restore.Target) bool { return built.Name == target.Name }) {
 			others = append(others, other{target.Name, o.commandFor(plan, sourceArgs, target.Name)})
 		}
 	}
