@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,21 +82,15 @@ func (f *ArchiveFlags) AddScratch(flags *pflag.FlagSet) {
 
 // Take fills in unset flags from the environment.
 func (f *ArchiveFlags) Take(getenv func(string) string) {
-	if f.Location == "" {
-		f.Location = getenv(ArchiveEnv)
-	}
-	if f.CAFile == "" {
-		f.CAFile = getenv(CAFileEnv)
-	}
+	f.Location = cmp.Or(f.Location, getenv(ArchiveEnv))
+	f.CAFile = cmp.Or(f.CAFile, getenv(CAFileEnv))
 	if len(f.Recipients) == 0 && !f.NoEncryption {
 		f.Recipients = input.List(getenv(RecipientEnv), ",")
 	}
 	if len(f.Identities) == 0 {
 		f.Identities = input.List(getenv(IdentityEnv), ",")
 	}
-	if f.SignKey == "" {
-		f.SignKey = getenv(SignKeyEnv)
-	}
+	f.SignKey = cmp.Or(f.SignKey, getenv(SignKeyEnv))
 	if len(f.Trusted) == 0 {
 		f.Trusted = input.List(getenv(TrustedEnv), ",")
 	}

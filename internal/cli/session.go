@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -228,10 +229,7 @@ func (s *Session) checkKubeconfig() error {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(raw.Contexts))
-	wanted := *s.Kube.Context
-	if wanted == "" {
-		wanted = raw.CurrentContext
-	}
+	wanted := cmp.Or(*s.Kube.Context, raw.CurrentContext)
 	switch _, known := raw.Contexts[wanted]; {
 	case len(raw.Clusters) == 0 && wanted == "":
 		return noKubeconfig(fmt.Errorf("no kubeconfig: %s contains no cluster", s.kubeconfigPlace()))

@@ -222,10 +222,7 @@ func (t *Target) certificateFiles() connect.Files {
 
 // login returns etcd's user and password. The password may be in an environment variable.
 func (t *Target) login() (user, password string, err error) {
-	text := t.user
-	if text == "" {
-		text = t.Getenv("ETCDCTL_USER")
-	}
+	text := cmp.Or(t.user, t.Getenv("ETCDCTL_USER"))
 	if text == "" {
 		return "", "", nil
 	}

@@ -11,6 +11,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -209,9 +210,7 @@ func isFinal(ctx context.Context, err error) bool {
 }
 
 func (o Options) withDefaults() Options {
-	if o.AbortAtQuota == 0 {
-		o.AbortAtQuota = 0.9
-	}
+	o.AbortAtQuota = cmp.Or(o.AbortAtQuota, 0.9)
 	if o.OnEvent == nil {
 		o.OnEvent = func(Event) {}
 	}

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -171,10 +172,7 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 // namespace returns the namespace to search: Namespace, or else the one in Name. If it is empty, the
 // control plane's namespaces are searched.
 func (o *Options) namespace() string {
-	if o.Namespace != "" {
-		return o.Namespace
-	}
-	return o.Name[:max(0, strings.IndexByte(o.Name, '/'))]
+	return cmp.Or(o.Namespace, o.Name[:max(0, strings.IndexByte(o.Name, '/'))])
 }
 
 // apiError wraps err as tunnel.ErrUnreachable if the API server at host can't be used, and otherwise as

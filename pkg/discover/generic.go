@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -53,14 +54,10 @@ func etcdContainer(pod *corev1.Pod) *corev1.Container {
 
 func genericServing(_ process, s Settings) serving {
 	client := s.clientAddress()
-	found := serving{
-		clientPort: client.port, peerPort: s.peerPort(), metricsPort: s.metricsPort(),
+	return serving{
+		clientPort: cmp.Or(client.port, defaultClientPort), peerPort: s.peerPort(), metricsPort: s.metricsPort(),
 		tls: s.servesTLS(), serverName: s.serverName(),
 	}
-	if found.clientPort == 0 {
-		found.clientPort = defaultClientPort
-	}
-	return found
 }
 
 // genericExec uses the server's certificate as client certificate. That works if the certificate is valid

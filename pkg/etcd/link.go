@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,9 +40,7 @@ func newLink(endpoint Endpoint, u *url.URL, config *tls.Config) *link {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", hostPort(u))
 		}
 	}
-	if l.serverName == "" {
-		l.serverName = u.Hostname()
-	}
+	l.serverName = cmp.Or(l.serverName, u.Hostname())
 	if u.Scheme != "https" {
 		return l
 	}

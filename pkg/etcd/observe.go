@@ -139,9 +139,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	}
 	if r.reading == nil {
 		v.Error = "no pod or endpoint is known for it"
-		if v.Name == "" {
-			v.Name = r.member.ID.String()
-		}
+		v.Name = cmp.Or(v.Name, r.member.ID.String())
 		v.Alarms = v.alarmsIn(alarms)
 		return v
 	}

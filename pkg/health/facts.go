@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -67,12 +68,7 @@ type Member struct {
 }
 
 // Name returns the name to show: the pod's, or else the member's.
-func (m Member) Name() string {
-	if m.View.Pod != "" {
-		return m.View.Pod
-	}
-	return m.View.Name
-}
+func (m Member) Name() string { return cmp.Or(m.View.Pod, m.View.Name) }
 
 // silent returns why the member did not answer, or "" if it did.
 func (m Member) silent() string {

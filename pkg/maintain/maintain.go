@@ -102,12 +102,7 @@ func (m Members) voter(overview etcd.Overview, but etcd.ID) (client *etcd.Client
 }
 
 // nameOf returns the name to show to users: the pod's, if there is one.
-func nameOf(view etcd.MemberView) string {
-	if view.Pod != "" {
-		return view.Pod
-	}
-	return view.Name
-}
+func nameOf(view etcd.MemberView) string { return cmp.Or(view.Pod, view.Name) }
 
 func isLearner(view etcd.MemberView) bool {
 	return view.Member != nil && view.Member.Learner || view.Status != nil && view.Status.Learner

@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -118,12 +119,7 @@ func listed(overview etcd.Overview) (names []string) {
 }
 
 // listName returns the name of a member in the member list, or its ID if it never started.
-func listName(view etcd.MemberView) string {
-	if view.Member.Name != "" {
-		return view.Member.Name
-	}
-	return view.Member.ID.String()
-}
+func listName(view etcd.MemberView) string { return cmp.Or(view.Member.Name, view.Member.ID.String()) }
 
 // fittest returns the best voter to become the leader, ignoring the excluded ones: healthy, in
 // sync, and with the fewest entries to catch up.

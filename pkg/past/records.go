@@ -168,9 +168,7 @@ func (r *Records) Bounds(context.Context) (floor, head int64, err error) { retur
 // Range implements [Source].
 func (r *Records) Range(ctx context.Context, span Span, revision int64) iter.Seq2[KeyValue, error] {
 	return func(yield func(KeyValue, error) bool) {
-		if revision == 0 {
-			revision = r.head
-		}
+		revision = cmp.Or(revision, r.head)
 		if revision < r.floor || revision > r.head {
 			yield(KeyValue{}, fmt.Errorf("%w: %d is not between %d and %d", ErrForgotten, revision, r.floor, r.head))
 			return

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -170,9 +171,7 @@ func describe(pod *corev1.Pod) podState {
 			s.reason = "it ended: " + strings.TrimSpace(status.State.Terminated.Reason+" "+status.State.Terminated.Message)
 		}
 	}
-	if s.reason == "" {
-		s.reason = "it is " + string(pod.Status.Phase)
-	}
+	s.reason = cmp.Or(s.reason, "it is "+string(pod.Status.Phase))
 	return s
 }
 

@@ -1,6 +1,7 @@
 package tune
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -62,9 +63,7 @@ func (r ruling) with(other ruling) ruling {
 		return other
 	}
 	r.level = worse(r.level, other.level)
-	if r.suggested == "" {
-		r.suggested = other.suggested
-	}
+	r.suggested = cmp.Or(r.suggested, other.suggested)
 	r.reason += "; " + other.reason
 	return r
 }

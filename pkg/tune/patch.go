@@ -1,6 +1,7 @@
 package tune
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -52,11 +53,7 @@ func ManifestPatch(m Member, changes []Change) string {
 	if lines == nil {
 		return ""
 	}
-	host := m.Node
-	if host == "" {
-		host = m.Name
-	}
-	host = oneLine(host)
+	host := oneLine(cmp.Or(m.Node, m.Name))
 	return fmt.Sprintf("--- %s (%s)\n+++ %s (%s)\n%s\n", where, host, where, host, strings.Join(lines, "\n"))
 }
 

@@ -1,6 +1,7 @@
 package agentcmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -47,15 +48,11 @@ func (o *installOptions) keepSettings(installed agent.Installed, pod corev1.PodS
 		}
 	}
 	was := installed.Options()
-	if o.Location == "" {
-		o.Location = agent.Flag(pod, "--archive")
-	}
+	o.Location = cmp.Or(o.Location, agent.Flag(pod, "--archive"))
 	if o.envFrom == "" && o.serviceAccount == "" && !o.copyCredentials && strings.Contains(o.Location, "://") {
 		o.envFrom, o.serviceAccount = was.EnvFrom, was.ServiceAccount
 	}
-	if o.signFrom == "" {
-		o.signFrom = was.SignKey
-	}
+	o.signFrom = cmp.Or(o.signFrom, was.SignKey)
 	if o.node == "" && was.Folder == "" { // for a folder, it is checked again whether the nodes share it
 		o.node = was.Node
 	}

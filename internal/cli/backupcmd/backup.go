@@ -220,10 +220,7 @@ func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.S
 	if o.toStdout() {
 		return backup.WriteTo(ctx, sources, o.Out, options)
 	}
-	options.Path = o.file
-	if options.Path == "" {
-		options.Path = defaultBackupName(c.Name, o.Now())
-	}
+	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now()))
 	path, err := filepath.Abs(options.Path)
 	if err != nil {
 		return nil, fmt.Errorf("resolve %s: %w", options.Path, err)

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -213,10 +214,7 @@ func kubeClusterName(s *cli.Session) string {
 }
 
 func archiveFolder(cluster, uid string) string {
-	safe := strings.Trim(SafeName(cluster), "-._")
-	if safe == "" {
-		safe = "cluster"
-	}
+	safe := cmp.Or(strings.Trim(SafeName(cluster), "-._"), "cluster")
 	return safe[:min(len(safe), 100)] + "-" + uid[:min(len(uid), 8)]
 }
 

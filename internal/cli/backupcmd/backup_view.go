@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
@@ -11,10 +12,7 @@ import (
 
 // viewBackup shows the result, what the file contains, and the command that restores it.
 func viewBackup(s *render.Screen, r *backup.Report, next command.Command) {
-	where := r.Path
-	if where == "" {
-		where = "standard output"
-	}
+	where := cmp.Or(r.Path, "standard output")
 	viewSaved(s, "snapshot in "+where, r.Warnings)
 	views.Fact(s, "size", "%s (%d bytes)", render.Bytes(r.Size), r.Size)
 	if c := r.Contents; c != nil {

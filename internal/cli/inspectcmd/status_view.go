@@ -1,6 +1,7 @@
 package inspectcmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -94,10 +95,7 @@ func statusNotes(c clusterStatus, hidden []string, wide bool) []string {
 // memberRow returns a cell for each of statusColumns.
 func memberRow(s *render.Screen, m etcd.MemberView) []render.Cell {
 	plain := func(text string) render.Cell { return render.Cell{Text: views.Dash(text)} }
-	name := m.Pod
-	if name == "" {
-		name = m.Name
-	}
+	name := cmp.Or(m.Pod, m.Name)
 	row := []render.Cell{plain(name), plain(m.Node), memberRole(s, m)}
 	row = append(row, statusCells(m)...)
 	row = append(row, render.Cell{Text: views.Dash(strings.Join(m.Alarms, ",")), Tone: render.Bad})

@@ -1,6 +1,7 @@
 package inspectcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,9 +80,7 @@ func (o *tuneOptions) completeApply() error {
 			return cli.RunThis(cli.Usagef("--set %.80q: %w", text, err), rerun.Set("--set", rerun.Flag).Without(strayValue(text, o.Name)...))
 		}
 	}
-	if o.Name == "" {
-		o.Name = "main"
-	}
+	o.Name = cmp.Or(o.Name, "main")
 	return nil
 }
 

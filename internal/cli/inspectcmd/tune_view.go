@@ -233,12 +233,8 @@ func viewItems(s *render.Screen, items []tune.Item) (unjudged []string) {
 
 // itemRow returns a cell for each of tuneColumns.
 func itemRow(s *render.Screen, item tune.Item) []render.Cell {
-	suggested := item.Suggested
-	if suggested == "" {
-		suggested = "-"
-	}
 	return []render.Cell{
-		{Text: item.Flag}, {Text: currentText(item.Current)}, {Text: suggested},
+		{Text: item.Flag}, {Text: currentText(item.Current)}, {Text: views.Dash(item.Suggested)},
 		s.State(string(item.Level), adviceTone(item.Level)),
 		{Text: views.Dash(item.Default)}, {Text: item.Source}, {Text: item.Reason},
 	}

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -91,12 +92,7 @@ func SayHidden(s *render.Screen, hidden []string) {
 }
 
 // Dash returns text, or "-" for an empty cell.
-func Dash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func Dash(text string) string { return cmp.Or(text, "-") }
 
 // TimeText returns a time in milliseconds, the precision of changes.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
