@@ -66,8 +66,18 @@ func TestRecoverInterrupted(t *testing.T) {
 		w.in(t).want(original)
 		return got
 	}
-	// endure lets a fault last for five seconds, but not beyond the next step, which gets its own.
-	endure := func(t *testing.T) { awaitPhase(t, victim, reached+1, 5*time.Second) }
+	// endure lets a fault last for five seconds, but not beyond the next step, which gets its own. The node's process is
+	// paused while the fault begins and ends, because that takes longer than some steps.
+	endure := func(t *testing.T, begin, end func()) {
+		paused := func(do func()) {
+			shell(t, victim, "pkill -STOP -f "+nodeProcess+" || true") // the last step may just have ended it
+			defer shell(t, victim, "pkill -CONT -f "+nodeProcess+" || true")
+			do()
+		}
+		paused(begin)
+		awaitPhase(t, victim, reached+1, 5*time.Second)
+		paused(end)
+	}
 	type kind struct {
 		name string
 		test func(*testing.T)
@@ -92,10 +102,10 @@ func TestRecoverInterrupted(t *testing.T) {
 	})
 	fault("the network between two nodes is cut", func(t *testing.T) {
 		interrupt(t, recover.Joined, func() {
-			must(t, victim.Cut(t.Context(), other))
-			shell(t, victim, "! timeout 0.2 bash -c ': </dev/tcp/"+other.IP+"/22'")
-			endure(t)
-			must(t, victim.Mend(t.Context()))
+			endure(t, func() {
+				must(t, victim.Cut(t.Context(), other))
+				shell(t, victim, "! timeout 1 bash -c ': </dev/tcp/"+other.IP+"/22'")
+			}, func() { must(t, victim.Mend(t.Context())) })
 		})
 	})
 	fault("the network damages data", func(t *testing.T) {
@@ -105,22 +115,13 @@ func TestRecoverInterrupted(t *testing.T) {
 			}
 		}
 		defer damage(0)
-		interrupt(t, recover.Joined, func() {
-			damage(50)
-			endure(t)
-			damage(0)
-		})
+		interrupt(t, recover.Joined, func() { endure(t, func() { damage(50) }, func() { damage(0) }) })
 		shell(t, victim, "grep -rq 'bad record MAC' /var/log/pods") // the damage got past TCP
 	})
 	fault("a disk fills up", func(t *testing.T) { // before the data is prepared, that is a refusal: TestRecoverGivesUp
 		useSmallDisk(t, victim)
-		frozen := func(script string) { // filling and freeing the disk take longer than some steps
-			shell(t, victim, "pkill -STOP -f "+nodeProcess+"; "+script+"; pkill -CONT -f "+nodeProcess)
-		}
 		interrupt(t, recover.Prepared, func() {
-			frozen("cat /dev/zero >/run/disk/ballast || true")
-			endure(t) // etcd frees some space when it stops
-			frozen("rm /run/disk/ballast")
+			endure(t, func() { shell(t, victim, "cat /dev/zero >/run/disk/ballast || true") }, func() { shell(t, victim, "rm /run/disk/ballast") })
 		}).wantStderr(t, "no space left")
 	})
 	fault("a node loses power", func(t *testing.T) {
