@@ -67,6 +67,7 @@ func Start(t testing.TB, n int, options Options) *Cluster {
 	elect(t.Context(), c.Members[rand.IntN(n)].Server.Server) // any, so that no test relies on one
 	for _, m := range c.Members {
 		m.awaitReady()
+		m.Server.Server.Backend().ForceCommit() // for tests that read its files, which lack the members for another 100 ms
 	}
 	c.Leader()
 	return c
