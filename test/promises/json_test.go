@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
 )
 
 // TestPromisedJSON lists each kind that -o json prints, with the fields of the type that the program passes for it.
@@ -17,25 +18,60 @@ func TestPromisedJSON(t *testing.T) {
 	t.Parallel()
 	var lines []string
 	for _, p := range today(t) {
+		makers := listMakers(p)
 		for _, literal := range nodesOf[*ast.CompositeLit](p) {
-			switch types.Unalias(p.TypesInfo.TypeOf(literal)).String() {
-			case module + "/pkg/render.Object", module + "/pkg/render.List":
+			switch of := types.Unalias(p.TypesInfo.TypeOf(literal)); {
+			case slices.ContainsFunc(makers, func(f *ast.FuncDecl) bool { return f.Pos() < literal.Pos() && literal.End() < f.End() }):
+			case of.String() == module+"/pkg/render.Object", of.String() == module+"/pkg/render.List":
 				lines = append(lines, printed(t, p, literal)...)
+			case strings.HasPrefix(of.String(), module+"/internal/cli/maintaincmd.listing["):
+				lines = append(lines, listed(t, p, fieldsOf(literal)["kind"], of.(*types.Named).TypeArgs().At(0))...)
+			}
+		}
+		for _, call := range nodesOf[*ast.CallExpr](p) {
+			if f := typeutil.StaticCallee(p.TypesInfo, call); f != nil && f.FullName() == module+"/internal/cli.ListOf" {
+				lines = append(lines, listed(t, p, call.Args[0], p.TypesInfo.TypeOf(call.Args[1]).Underlying().(*types.Slice).Elem())...)
 			}
 		}
 	}
 	Keep(t, "testdata/json.txt", lines, *update)
 }
 
-// printed returns the kind and the fields of a render.Object or render.List.
-func printed(t *testing.T, p *packages.Package, literal *ast.CompositeLit) []string {
+// listMakers returns those functions of a package that make a list of any kind. The kinds and types of these lists are
+// taken from where the functions are used.
+func listMakers(p *packages.Package) []*ast.FuncDecl {
+	names := []string{module + "/internal/cli.ListOf", "(" + module + "/internal/cli/maintaincmd.listing[T]).run"}
+	return slices.DeleteFunc(nodesOf[*ast.FuncDecl](p), func(f *ast.FuncDecl) bool {
+		return !slices.Contains(names, p.TypesInfo.Defs[f.Name].(*types.Func).FullName())
+	})
+}
+
+// listed returns the lines for a list of items of one kind.
+func listed(t *testing.T, p *packages.Package, kindOfItems ast.Expr, item types.Type) []string {
 	t.Helper()
+	kind, ok := constantText(p, kindOfItems)
+	if !ok || types.IsInterface(item) {
+		t.Errorf("%s: write the kind of a list of %s as a constant, and give its items a concrete type", p.PkgPath, item)
+		return nil
+	}
+	return append(describe(kind, item, nil), kind+"List object")
+}
+
+// fieldsOf returns the values of a struct literal by the names of their fields.
+func fieldsOf(literal *ast.CompositeLit) map[string]ast.Expr {
 	given := map[string]ast.Expr{}
 	for _, element := range literal.Elts {
 		if field, ok := element.(*ast.KeyValueExpr); ok {
 			given[types.ExprString(field.Key)] = field.Value
 		}
 	}
+	return given
+}
+
+// printed returns the kind and the fields of a render.Object or render.List.
+func printed(t *testing.T, p *packages.Package, literal *ast.CompositeLit) []string {
+	t.Helper()
+	given := fieldsOf(literal)
 	kind, ok := constantText(p, given["Kind"])
 	if !ok || given["Value"] != nil && types.IsInterface(p.TypesInfo.TypeOf(given["Value"])) {
 		t.Errorf("%s: write Kind as a constant, and give Value a concrete type, so that its fields can be listed", p.Fset.Position(literal.Pos()))
