@@ -1,10 +1,11 @@
 package maintaincmd
 
 import (
+	"os"
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
@@ -14,13 +15,12 @@ func TestCompactUntilStaysWhileConnecting(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
 	clock, until := clitest.Noon, clitest.Noon.Add(-time.Hour)
 	o := &compactOptions{Target: cli.NewTarget(s), now: func() time.Time { return clock }}
-	flags := pflag.NewFlagSet("compact", pflag.ContinueOnError)
-	o.AddFlags(flags)
-	flags.StringVar(&o.until, "until", "", "")
-	if err := flags.Set("until", until.Format(time.RFC3339)); err != nil {
-		t.Fatal(err)
-	}
-	if err := o.complete(flags, nil); err != nil {
+	c := &cobra.Command{Use: "compact", RunE: func(_ *cobra.Command, args []string) error { return o.complete(args) }}
+	o.AddFlags(c.Flags())
+	c.Flags().StringVar(&o.until, "until", "", "")
+	root := cli.NewRoot(s, c)
+	root.SetArgs([]string{"compact", "--until", until.Format(time.RFC3339), "--kubeconfig", os.DevNull})
+	if err := root.ExecuteContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	clock = clock.Add(10 * time.Minute)
