@@ -100,16 +100,16 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd backups --archive archive":                                                                            {says: "every moment from revision"},
-	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                           {says: "is complete"},
-	"kubectl etcd index --archive archive --identity archive-key.txt":                                                   {says: "is indexed"},
-	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                      {says: "nothing to prune"},
-	"kubectl etcd defrag --dry-run":                                                                                     {says: "3 members"},
-	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                            {exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
-	"kubectl etcd defrag --auto --yes --archive archive":                                                                {env: certificatesInEnv, says: "nothing needs to be defragmented"},
-	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json":                                     {says: `"kind": "Defragmentation"`},
-	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                       {says: "compact", age: 7 * time.Minute},
-	"kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key":                           {says: "compact", age: 7 * time.Minute},
+	"kubectl etcd backups --archive archive":                                                                         {says: "every moment from revision"},
+	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                        {says: "is complete"},
+	"kubectl etcd index --archive archive --identity archive-key.txt":                                                {says: "is indexed"},
+	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                   {says: "nothing to prune"},
+	"kubectl etcd defrag --dry-run":                                                                                  {says: "3 members"},
+	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                         {exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
+	"kubectl etcd defrag --auto --yes --archive archive":                                                             {env: certificatesInEnv, says: "nothing needs to be defragmented"},
+	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json":                                  {says: `"kind": "Defragmentation"`},
+	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                    {says: "compact", age: 7 * time.Minute},
+	"kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key":                        {says: "compact", age: 7 * time.Minute},
 	"kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key": {says: "plan: compact"},
 	"kubectl etcd alarm list":             {says: "no alarm is active"},
 	"kubectl etcd alarm disarm --dry-run": {says: "there is no alarm to disarm"},
@@ -145,13 +145,13 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.
-	"kubectl etcd recover --on-node snapshot.db":                                      {exit: 2},
-	"kubectl etcd recover snapshot.db":                                                {exit: 2},
+	"kubectl etcd recover --on-node snapshot.db":                                 {exit: 2},
+	"kubectl etcd recover snapshot.db":                                           {exit: 2},
 	"kubectl etcd recover --archive archive --identity archive-key.txt --at 15m": {exit: 2},
-	"kubectl etcd recover undo":                                                       {exit: 2},
-	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":                     {exit: 1, says: "works"},
-	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2":              {says: "node2"},
-	"kubectl etcd recover status --on-node":                                           {exit: 1},
+	"kubectl etcd recover undo":                                                  {exit: 2},
+	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":                {exit: 1, says: "works"},
+	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2":         {says: "node2"},
+	"kubectl etcd recover status --on-node":                                      {exit: 1},
 	// There is no such object, nor was one deleted.
 	"kubectl etcd history deployment/web -n shop":                                                   {says: "no change of deployment shop/web"},
 	"kubectl etcd history deployment/web -n shop --status":                                          {says: "no change of deployment shop/web"},
@@ -163,7 +163,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd undelete --manifest app.yaml":                                                     {exit: 2},                       // no such file
 	"kubectl etcd undelete --since 2m":                                                              {exit: 1, age: 4 * time.Minute}, // nothing was deleted
 	"kubectl etcd diff --at 2m":                                                                     {age: 4 * time.Minute},
-	"kubectl etcd tail --since 2m --deletes":                                                         {env: certificatesInEnv, goesOn: true, age: 4 * time.Minute},
+	"kubectl etcd tail --since 2m --deletes":                                                        {env: certificatesInEnv, goesOn: true, age: 4 * time.Minute},
 	"kubectl etcd undelete deployments -l app=web -n shop":                                          {exit: 1},
 	"kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt":             {exit: 1},
 	"kubectl etcd undelete namespace/shop --from-file snapshot.db":                                  {exit: 1},
