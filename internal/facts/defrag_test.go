@@ -48,7 +48,6 @@ grpc_server_started_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch",
 // A real member's metrics show that it is streaming a snapshot, for as long as it does, and how
 // long it took to be defragmented.
 func TestMetricsOfARealMember(t *testing.T) {
-	t.Parallel()
 	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 	c.Fill(640, 32<<10) // more than a connection can buffer
 	i := c.Follower()

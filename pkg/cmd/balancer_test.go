@@ -46,7 +46,6 @@ func roundRobin(t *testing.T, members ...*etcdtest.Member) string {
 }
 
 func TestLoadBalancer(t *testing.T) {
-	t.Parallel()
 	cluster, _ := clitest.StartEtcds(t, etcdtest.Options{})
 	reach := []string{"--endpoints", roundRobin(t, cluster.Members...)}
 	for line, want := range map[string]string{

@@ -79,7 +79,6 @@ func holes(t *testing.T, c *etcdtest.Cluster) {
 }
 
 func TestDefragCommand(t *testing.T) {
-	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	holes(t, c)
 	leader := c.Members[c.Leader()].Name
@@ -144,7 +143,6 @@ type defragmentationJSON struct {
 
 // The progress so far is reported before "interrupted".
 func TestDefragCommandInterrupted(t *testing.T) {
-	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	holes(t, c)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -167,7 +165,6 @@ type writerFunc func(p []byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestDefragCommandRefuses(t *testing.T) {
-	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	c.Members[c.Follower()].Stop()
 	code, out, errOut := upkeep(t.Context(), "defrag --yes --timeout 2s", reach)
