@@ -45,7 +45,7 @@ func (n *Node) health(ctx context.Context, query string) ([]byte, error) {
 func (n *Node) page(ctx context.Context, url string) ([]byte, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // without a proxy: the address may be the node's own
 	if strings.HasPrefix(n.Health, "https:") {
-		config, err := loadTLS(n.etcdAuthority(), n.file(node.APIServer, "etcd-certfile"), n.file(node.APIServer, "etcd-keyfile"))
+		config, err := node.LoadTLS(n.etcdAuthority(), n.file(node.APIServer, "etcd-certfile"), n.file(node.APIServer, "etcd-keyfile"))
 		if err != nil {
 			return nil, err
 		}

@@ -59,7 +59,7 @@ func sharedConfig(path string) (*tls.Config, error) {
 // memberConfig returns the TLS config for nodes that have a certificate for servers from the CA of etcd's peers. One
 // that is only for clients doesn't count, also not at the calling end: etcd's users may have it, with fewer rights.
 func memberConfig(authority, certificate, key string) (*tls.Config, error) {
-	config, err := loadTLS(authority, certificate, key)
+	config, err := node.LoadTLS(authority, certificate, key)
 	if err != nil {
 		return nil, err
 	}
@@ -73,24 +73,6 @@ func memberConfig(authority, certificate, key string) (*tls.Config, error) {
 		return err
 	}
 	return config, nil
-}
-
-// loadTLS returns a config that trusts one CA, and has one certificate.
-func loadTLS(authority, certificate, key string) (*tls.Config, error) {
-	if authority == "" || certificate == "" || key == "" {
-		return nil, errors.New("the manifests name none")
-	}
-	text, err := os.ReadFile(authority)
-	if err != nil {
-		return nil, err
-	}
-	pair, err := tls.LoadX509KeyPair(certificate, key)
-	if err != nil {
-		return nil, err
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(text)
-	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}, nil
 }
 
 // server returns the config for answering other nodes, in the way that each asks for.

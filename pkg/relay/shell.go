@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,7 +28,7 @@ func (noShellError) Error() string { return "the temporary pod did not start" }
 func (noShellError) Unwrap() error { return ErrNotStarted }
 
 // Shell runs scripts as root on a node, through a privileged pod. It starts a pod when it needs one, and another one if
-// that is gone, as it may be after a restore. It is not safe for concurrent use.
+// that is gone, as it may be after a restore. It is safe for concurrent use.
 type Shell struct {
 	Namespace, Node string
 	// Image must contain cat and nsenter. It is only pulled if Pull is set.
@@ -38,6 +39,7 @@ type Shell struct {
 	Exec   func(ctx context.Context, pod string, argv []string, stdin io.Reader, stdout io.Writer) error
 	Logger *slog.Logger // optional
 
+	mu   sync.Mutex
 	pods []*instance // the last one is in use
 }
 
@@ -52,6 +54,8 @@ func (s *Shell) Run(ctx context.Context, script string, stdin io.Reader, stdout 
 
 // start returns a running pod.
 func (s *Shell) start(ctx context.Context) (*instance, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
 	k := newPodClient(s.Client, s.Logger)
@@ -88,6 +92,8 @@ func (s *Shell) start(ctx context.Context) (*instance, error) {
 
 // Close deletes the pods, even if ctx has ended.
 func (s *Shell) Close(ctx context.Context) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, i := range s.pods {
 		err = errors.Join(err, newPodClient(s.Client, s.Logger).remove(ctx, i))
 	}

@@ -48,10 +48,13 @@ func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 func NewRolloutCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: rollout.ServeCommand, Short: "Answer a request of tune --apply, on a node", Hidden: true,
-		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{rollout.WorkArgument},
+		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{rollout.WorkArgument, rollout.TunnelArgument},
 		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) > 0 {
+			switch strings.Join(args, "") {
+			case rollout.WorkArgument:
 				return rollout.Work(c.Context())
+			case rollout.TunnelArgument:
+				return rollout.Tunnel(c.Context(), s.In, s.Out)
 			}
 			return rollout.Serve(c.Context(), s.In, s.Out)
 		},
@@ -157,8 +160,15 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		return err
 	}
 	defer connect.Close(clusters) //nolint:errcheck // the result of the restarts counts
+	members, err := rollout.Members(targets, program)
+	for _, m := range members {
+		defer m.Client.Close() //nolint:errcheck // the result of the restarts counts
+	}
+	if err != nil {
+		return err
+	}
 	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
-	held := &lock.Lock{Members: clusters[0].Sources(), Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
+	held := &lock.Lock{Members: members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
 	defer held.Release(ctx)
 	if nodes.Hold = held.Hold; !o.dryRun {
 		if err := held.Hold(ctx); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
@@ -116,6 +117,21 @@ func (r *Rollout) BelongTo(pods []discover.Pod) error {
 		}
 		return fmt.Errorf("this is a node of another cluster: no member has its address %s", n.Host)
 	})
+}
+
+// Members returns a client for the etcd of each target, which must have the program. The lock needs one: with only a
+// kubeconfig, the caller has nothing but etcdctl, which can't choose the ID of a lease. The caller closes the clients.
+func Members(targets []node.Target, program *nodeprogram.Program) (members []etcd.Source, err error) {
+	script := "exec " + command.Join([]string{program.Path(), ServeCommand, TunnelArgument})
+	for _, t := range targets {
+		dial := func(ctx context.Context) (net.Conn, error) { return t.Shell.Dial(ctx, script) }
+		client, err := etcd.Open(etcd.Endpoint{Name: t.Name, URL: "http://localhost", Dial: dial}, etcd.Options{})
+		if err != nil {
+			return members, err
+		}
+		members = append(members, etcd.Source{Name: t.Name, Client: client})
+	}
+	return members, nil
 }
 
 // through returns a func that runs [Serve] on a node.

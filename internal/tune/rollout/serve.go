@@ -17,10 +17,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
-// ServeCommand is the hidden command that runs [Serve], and with the argument WorkArgument, [Work].
+// ServeCommand is the hidden command that runs [Serve], with WorkArgument [Work], and with TunnelArgument [Tunnel].
 const (
-	ServeCommand = "rollout"
-	WorkArgument = "work"
+	ServeCommand   = "rollout"
+	WorkArgument   = "work"
+	TunnelArgument = "tunnel"
 )
 
 const (
@@ -114,6 +115,11 @@ func serve(ctx context.Context, r request) (s State, err error) {
 		err = startWorker(ctx)
 	}
 	return s, err
+}
+
+// Tunnel connects in and out to this node's etcd.
+func Tunnel(ctx context.Context, in io.Reader, out io.Writer) error {
+	return node.Tunnel(ctx, node.StaticPods{Kubernetes: recover.Kubernetes}, in, out)
 }
 
 // hostOf returns how a node runs etcd. The caller plans changes to a manifest, so only static pods will do.
