@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -100,6 +101,12 @@ func TestLearner(t *testing.T) {
 	if err := n.StartTwin(ctx, members); err != nil {
 		t.Fatal(err)
 	}
+	eventually(t, 2*time.Minute, "the learner has told its name", func() error {
+		if got := runWithCerts(t, "member", "promote", n.TwinName(), "--dry-run"); strings.Contains(got.stderr, "member not found") {
+			return errors.New(got.stderr)
+		}
+		return nil
+	})
 	promoted := runWithCerts(t, "member", "promote", n.TwinName(), "--yes")
 	promoted.wantExit(t, 0)
 	promoted.wantStdout(t, "4 voters")
