@@ -403,7 +403,7 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 		text = strings.Replace(text, old, fmt.Sprint("--until ", statusOf(t).highestRevision()-10), 1)
 	}
 	if how.goesOn {
-		text, how.exit = "timeout --preserve-status -s INT 12 "+text, 130
+		text, how.exit = "timeout --preserve-status -s INT 20 "+text, 130
 	}
 	got := finish(t, b.shell(t, dir, how.env, text), []string{line})
 	got.wantExit(t, how.exit)
