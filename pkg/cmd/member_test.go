@@ -15,7 +15,6 @@ import (
 
 // A member is added, added a second time, and removed; its startup settings are printed.
 func TestMemberAddCommand(t *testing.T) {
-	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	fresh := c.Prepare()
 	line := "member add d --peer-urls " + fresh.PeerURL
@@ -57,7 +56,6 @@ func TestMemberAddCommand(t *testing.T) {
 // If interrupted between removal and addition, the command says how far it got and
 // how to continue.
 func TestMemberReplaceInterrupted(t *testing.T) {
-	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	lost := c.Members[c.Follower()]
 	lost.Stop()

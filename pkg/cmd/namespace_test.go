@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -58,8 +60,9 @@ func TestTailOfANamespace(t *testing.T) {
 		see := func(to *bytes.Buffer) writerFunc {
 			return func(p []byte) (int, error) {
 				if bytes.Contains(p, []byte(begun)) {
-					for _, namespace := range []string{"other", "shop"} {
-						etcdtest.Put(t, client, "/registry/configmaps/"+namespace+"/in-"+namespace, "x")
+					other, shop := clientv3.OpPut("/registry/configmaps/other/in-other", "x"), clientv3.OpPut("/registry/configmaps/shop/in-shop", "x")
+					if _, err := client.Txn(t.Context()).Then(other, shop).Commit(); err != nil { // one revision, so one segment has both
+						t.Error(err)
 					}
 				}
 				if bytes.Contains(p, []byte(end)) {

@@ -133,7 +133,6 @@ func (d nodeDisk) wantRows(name string, want map[string]bool, notes ...string) {
 // From a healthy cluster down to nothing: the member list comes from the disk and from
 // the surviving members.
 func TestOnNodeAsMembersFail(t *testing.T) {
-	t.Parallel()
 	d := newNodeDisk(t, 3)
 	members := d.cluster.Members
 	d.wantRows("all run", map[string]bool{"a": true, "b": true, "c": true})

@@ -24,7 +24,7 @@ func steps() []step {
 func packageSteps() []step {
 	return []step{
 		{name: "unit", about: "all packages; needs only Go", calls: []call{
-			{flags: []string{"-p=4", "-parallel=8"}, packages: []string{"./..."}, cached: true},
+			{flags: []string{"-p=3", "-parallel=8"}, packages: []string{"./..."}, cached: true},
 		}},
 		{name: "race", about: "the product's packages with the race detector", calls: []call{
 			{flags: []string{"-race", "-p=3", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true},
