@@ -33,6 +33,7 @@ type call struct {
 	dir      string // folder of its module; empty for the project's own
 	flags    []string
 	packages []string
+	except   string   // a package that is left out, by its path in the module
 	args     []string // flags of the tests themselves
 	cluster  bool     // it needs the test cluster, or Kubernetes' programs
 	servers  bool     // it needs the programs of buildServers

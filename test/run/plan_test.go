@@ -169,3 +169,12 @@ func TestEveryToolTestRuns(t *testing.T) {
 		t.Errorf("toolPackages are %q, and tests named TestTool… are in %q", toolPackages(), want)
 	}
 }
+
+func TestRecoverRunsApart(t *testing.T) {
+	calls := recoverApart(call{dir: "../..", packages: []string{"./pkg/recover/..."}})
+	for i, want := range []string{module + "pkg/recover/remote", "./pkg/recover"} {
+		if got, err := calls[i].selected(); err != nil || !slices.Equal(got, []string{want}) {
+			t.Errorf("call %d runs %q, want %s: %v", i, got, want, err)
+		}
+	}
+}

@@ -127,15 +127,19 @@ func (r *runner) goTest(c job, lane int) (*output, error) {
 	if !c.cached {
 		args = append(args, "-count=1")
 	}
-	args = slices.Concat(args, c.flags, c.packages, c.args)
 	out := r.results.output(c.step, c.cluster)
+	packages, err := c.selected()
+	if err != nil {
+		return out, err
+	}
+	args = slices.Concat(args, c.flags, packages, c.args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, out, out
 	cmd.Env = append(cmd.Environ(), fmt.Sprintf("E2E_CLUSTER=%s%d", cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), lane))
 	if c.raceDetector() {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}
-	err := cmd.Run()
+	err = cmd.Run()
 	out.end()
 	switch {
 	case err == nil:
@@ -144,4 +148,18 @@ func (r *runner) goTest(c job, lane int) (*output, error) {
 		return out, errTests
 	}
 	return out, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
+}
+
+// selected returns the packages of a call, without the one that it leaves out.
+func (c call) selected() ([]string, error) {
+	if c.except == "" {
+		return c.packages, nil
+	}
+	list := exec.Command("go", append([]string{"list", "-e", "-find"}, c.packages...)...)
+	list.Dir, list.Stderr = c.dir, os.Stderr
+	names, err := list.Output()
+	if err != nil {
+		return nil, fmt.Errorf("list the packages %s: %w", strings.Join(c.packages, " "), err)
+	}
+	return slices.DeleteFunc(strings.Fields(string(names)), func(name string) bool { return name == module+c.except }), nil
 }

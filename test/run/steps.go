@@ -23,16 +23,24 @@ func steps() []step {
 // time than a small machine has cores.
 func packageSteps() []step {
 	return []step{
-		{name: "unit", about: "all packages; needs only Go", calls: []call{
-			{flags: []string{"-p=3", "-parallel=8"}, packages: []string{"./..."}, cached: true},
-		}},
-		{name: "race", about: "the product's packages with the race detector", calls: []call{
-			{flags: []string{"-race", "-p=3", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true},
-		}},
+		{name: "unit", about: "all packages; needs only Go", calls: recoverApart(call{
+			flags: []string{"-p=3", "-parallel=8"}, packages: []string{"./..."}, cached: true,
+		})},
+		{name: "race", about: "the product's packages with the race detector", calls: recoverApart(call{
+			flags: []string{"-race", "-p=3", "-parallel=8"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true,
+		})},
 		{name: "tools", about: "the tests that need helm, kubectl, Prometheus, a storage server or root", calls: []call{
 			{flags: []string{"-tags=tools", "-parallel=8", "-run=^TestTool"}, packages: toolPackages(), cluster: true, servers: true},
 		}},
 	}
+}
+
+// recoverApart runs pkg/recover after the other packages of a call. Its tests start dozens of processes, beside which the
+// etcds of another package miss their time limits.
+func recoverApart(c call) []call {
+	apart := c
+	c.except, apart.packages = "pkg/recover", []string{"./pkg/recover"}
+	return []call{c, apart}
 }
 
 // toolPackages are the packages that have tests with the tag tools.
