@@ -19,13 +19,13 @@ const Restarting Lock = Home + "/rollout.json/work"
 // RestartObstacle is the kind of obstacle that a recovery reports while [Restarting] is held.
 const RestartObstacle = "restart"
 
-// Held reports whether a process has the lock. It takes a free lock for a moment.
+// Held reports whether a process has the lock. It doesn't take it, or two that ask at once would see each other.
 func (l Lock) Held() bool {
-	unlock, err := l.Take(context.Background(), 0)
+	conn, err := (&net.Dialer{}).DialContext(context.Background(), "unix", "@"+string(l))
 	if err == nil {
-		unlock()
+		_ = conn.Close()
 	}
-	return errors.Is(err, syscall.EADDRINUSE)
+	return err == nil || errors.Is(err, syscall.EAGAIN) // the holder accepts no connection, so its queue fills
 }
 
 // Take returns an error if another process has the lock for longer than limit.
