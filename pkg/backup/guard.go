@@ -33,8 +33,12 @@ func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {
 		a.candidate.status = status // newer than when it was chosen
 	}
 	g := &guard{attempt: a, meter: meter, begin: a.candidate.status.DBSize}
-	g.quota = cmp.Or(a.candidate.status.DBSizeQuota, a.candidate.Quota, etcd.DefaultQuota)
-	if a.options.AbortAtQuota < 0 || g.quota < 0 { // a negative quota means none, as in etcd
+	if g.quota = cmp.Or(a.candidate.status.DBSizeQuota, a.candidate.Quota); g.quota == 0 {
+		bounded, cancel := context.WithTimeout(ctx, a.options.Timeout)
+		defer cancel()
+		g.quota = a.candidate.Client.Quota(bounded, a.candidate.status)
+	}
+	if a.options.AbortAtQuota < 0 || g.quota <= 0 { // there is no quota, or it is not known
 		return g
 	}
 	share := float64(g.begin) / float64(g.quota) * 100

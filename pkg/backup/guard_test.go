@@ -138,7 +138,7 @@ func TestUnwatchedQuotaWarns(t *testing.T) {
 		return nil, status.Error(codes.Internal, "not today")
 	}
 	var notes []string
-	_, err := WriteTo(t.Context(), []etcd.Source{{Name: "a", Client: stub.Open(t, "a")}}, blockedWriter{several, warned}, Options{
+	_, err := WriteTo(t.Context(), []etcd.Source{{Name: "a", Client: stub.Open(t, "a"), Quota: etcd.DefaultQuota}}, blockedWriter{several, warned}, Options{
 		PollEvery: 10 * time.Millisecond,
 		OnEvent: func(e Event) {
 			if e.Note != "" {

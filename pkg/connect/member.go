@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -30,11 +31,20 @@ type Member struct {
 
 // newMember returns the member that runs in pod, without connecting to it.
 func newMember(pod discover.Pod) *Member {
-	quota, _ := strconv.ParseInt(pod.Settings["quota-backend-bytes"].Value, 10, 64)
 	return &Member{
-		Source: etcd.Source{Name: pod.Name, Pod: pod.Name, Node: pod.Node, Quota: quota, Peers: pod.PeerURLs, Clients: pod.ClientURLs},
+		Source: etcd.Source{Name: pod.Name, Pod: pod.Name, Node: pod.Node, Quota: quotaOf(pod.Settings), Peers: pod.PeerURLs, Clients: pod.ClientURLs},
 		Pod:    &pod,
 	}
+}
+
+// quotaOf returns the quota in a pod's settings, or 0 if it is not known. A missing one means etcd's default only if all
+// settings can be seen, which is not so for a script or an unread file.
+func quotaOf(settings discover.Settings) int64 {
+	quota, err := strconv.ParseInt(cmp.Or(settings["quota-backend-bytes"].Value, "0"), 0, 64)
+	if from := settings["data-dir"].From; err == nil && quota == 0 && (from == discover.FromFlag || from == discover.FromFile) {
+		return etcd.DefaultQuota
+	}
+	return quota
 }
 
 // open creates the member's gRPC client.

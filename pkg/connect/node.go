@@ -185,7 +185,7 @@ func (n *nodeSearch) open(members []etcd.Member) *Cluster {
 			continue
 		}
 		m := &Member{Source: etcd.Source{
-			Name: cmp.Or(listed.Name, listed.ID.String()), Quota: own.Quota, Peers: listed.PeerURLs, Clients: listed.ClientURLs,
+			Name: cmp.Or(listed.Name, listed.ID.String()), Peers: listed.PeerURLs, Clients: listed.ClientURLs,
 		}}
 		if n.cluster.Distro == "kubeadm" { // kubeadm names a member after its node
 			m.Node = listed.Name

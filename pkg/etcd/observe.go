@@ -40,6 +40,7 @@ type reading struct {
 	health  error // why a linearizable read failed; nil also if none was tried
 	passed  bool  // a linearizable read succeeded
 	proxy   bool  // it is a gRPC proxy
+	quota   int64 // from its metrics; 0 if they were not read
 
 	agreement Agreement
 }
@@ -63,9 +64,14 @@ func read(ctx context.Context, source Source, timeout time.Duration) reading {
 		return r
 	}
 	r.status, r.certs = &status, certificatesOf(source.Reader)
+	var asked sync.WaitGroup
+	if source.Client != nil {
+		asked.Go(func() { r.quota = source.Client.Quota(ctx, status) })
+	}
 	if !status.Learner {
 		r.readRest(ctx)
 	}
+	asked.Wait()
 	return r
 }
 
@@ -148,12 +154,12 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Pod, v.Node = source.Pod, source.Node
 	v.Status, v.Certificates = r.reading.status, r.reading.certs
 	v.Source, v.Agreement, v.proxy = source.Name, r.reading.agreement, r.reading.proxy
-	v.Quota = cmp.Or(quotaOf(v.Status), source.Quota)
+	v.Quota = cmp.Or(quotaOf(v.Status), r.reading.quota, source.Quota)
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err
 	if v.Status != nil {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
-		v.Lag, v.Quota = &lag, cmp.Or(v.Quota, DefaultQuota)
+		v.Lag = &lag
 		v.passed, v.failed = r.reading.passed, r.reading.failed()
 		v.Healthy = r.reading.health == nil && v.Member != nil && !v.unstarted() &&
 			v.Status.Leader != 0 && !v.has("CORRUPT")

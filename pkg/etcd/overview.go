@@ -45,8 +45,8 @@ type MemberView struct {
 	Node   string  `json:"node,omitempty"`
 	Member *Member `json:"member,omitempty"` // nil if it is not in the member list
 	Status *Status `json:"status,omitempty"` // nil if it didn't answer
-	// Quota is in bytes. It comes from Status or the settings. Without either it is etcd's
-	// default, or 0 if the member didn't answer.
+	// Quota is in bytes. It comes from Status, the member's metrics or its settings. It is 0
+	// if it is not known, and negative if there is none.
 	Quota  int64    `json:"quota,omitempty"`
 	Alarms []string `json:"alarms,omitempty"`
 	Lag    *uint64  `json:"lag,omitempty"` // raft entries behind the highest index; nil if it didn't answer

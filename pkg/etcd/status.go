@@ -56,6 +56,24 @@ func (c *Client) status(ctx context.Context) (Status, error) {
 	}, nil
 }
 
+// Quota returns the member's quota in bytes: that in its status, or before etcd 3.6 that in its metrics. It returns 0 if
+// the quota is not known, and a negative number if there is none.
+func (c *Client) Quota(ctx context.Context, status Status) int64 {
+	if status.DBSizeQuota != 0 {
+		return status.DBSizeQuota
+	}
+	page, err := c.Page(ctx, "/metrics")
+	if err != nil {
+		return 0
+	}
+	metrics, err := page.Metrics()
+	if err != nil {
+		return 0
+	}
+	quota, _ := metrics.Value("etcd_server_quota_backend_bytes")
+	return int64(quota)
+}
+
 // Members returns this member's list of the cluster's members. The read is serializable, so it works without
 // quorum. A learner refuses it.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {

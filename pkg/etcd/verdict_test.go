@@ -316,8 +316,8 @@ func TestJSONOmitsUnknownValues(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, key := range []string{`"lag":`, `"quota":`} {
-				if has := strings.Contains(string(row), key); has != (m.Status != nil) {
+			for key, want := range map[string]bool{`"lag":`: m.Status != nil, `"quota":`: false} { // no reading has a quota
+				if has := strings.Contains(string(row), key); has != want {
 					t.Errorf("%s: %s: %s is there: %t", test.name, row, key, has)
 				}
 			}

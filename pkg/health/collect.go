@@ -280,8 +280,7 @@ func arrange(overview etcd.Overview, sources []Source, members []Member) []Membe
 }
 
 // quota sets the member's quota from its metrics if its status doesn't have it, as is the case before
-// 3.6. If the metrics don't have it either, the quota from the pod's settings, or etcd's default, is
-// kept.
+// 3.6. If the metrics don't have it either, the quota from the pod's settings is kept.
 func (m *Member) quota() {
 	if m.View.Status != nil && m.View.Status.DBSizeQuota != 0 {
 		return
