@@ -1,0 +1,136 @@
+// Package fullness finds out why an etcd is full or nearly so, and which one step ends that.
+//
+// [Of] decides, without I/O. The members' sizes show free pages and a leftover alarm. Only a [Survey] of the keys can
+// distinguish history from live data.
+package fullness
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Cause is what fills an etcd. The fix for a later one does more.
+type Cause int
+
+// The causes.
+const (
+	None      Cause = iota // it is not full
+	AlarmOnly              // there is room again, but the alarm NOSPACE is left
+	FreePages              // a defragmentation is enough
+	Unknown                // history or live data, or the quota is not known
+	History                // a compaction and a defragmentation are enough
+	LiveData               // the keys that exist now need the room
+)
+
+// Shares of the quota.
+const (
+	nearlyFull = 0.85 // as in the verdict of package etcd
+	roomy      = 0.8  // a fix must bring the database below this
+)
+
+// largestQuota is the largest quota that etcd doesn't warn about (server/v3 storage.MaxQuotaBytes).
+const largestQuota = 8 << 30
+
+// Of returns the cause that the worst member has. contents may be nil.
+func Of(o etcd.Overview, contents *Contents) Cause {
+	alarm, cause := alarmed(o), None
+	for _, m := range o.Members {
+		if m.Status != nil {
+			cause = max(cause, causeOf(m, alarm, contents))
+		}
+	}
+	return cause
+}
+
+func alarmed(o etcd.Overview) bool {
+	return slices.ContainsFunc(o.Alarms, func(a etcd.Alarm) bool { return a.Type == "NOSPACE" }) ||
+		slices.ContainsFunc(o.Members, func(m etcd.MemberView) bool { return slices.Contains(m.Alarms, "NOSPACE") })
+}
+
+func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
+	inUse, quota := m.Status.DBSizeInUse, float64(m.Quota)
+	full := m.Quota > 0 && float64(m.Status.DBSize) > nearlyFull*quota
+	switch {
+	case !full && !alarm:
+		return None
+	case m.Quota == 0:
+		return Unknown
+	case !full:
+		return AlarmOnly
+	case inUse > 0 && float64(inUse) < roomy*quota:
+		return FreePages
+	case contents == nil:
+		return Unknown
+	case float64(contents.Stored) >= roomy*quota:
+		return LiveData
+	case contents.HasHistory:
+		return History
+	case contents.Exact && 2*contents.Stored < inUse: // etcd counts freed pages as in use until later writes
+		return FreePages
+	}
+	return LiveData
+}
+
+// Describe returns the cause as the end of a sentence, or "" if it is not known.
+func Describe(cause Cause, contents *Contents) string {
+	switch cause {
+	case AlarmOnly:
+		return "there is room again, and only the alarm is left"
+	case FreePages:
+		return "free pages fill it"
+	case History:
+		return "history fills it"
+	case LiveData:
+		if largest := contents.Largest(); largest != "" {
+			return "live data fills it, mostly " + largest
+		}
+		return "live data fills it"
+	}
+	return ""
+}
+
+// Fix returns the step that ends cause. nodes are the flags with which tune reaches the nodes, such as "--on-node".
+// Without them, the quota has to be raised by hand.
+func Fix(cause Cause, o etcd.Overview, nodes ...string) command.Text {
+	switch cause {
+	case None:
+		return command.Text{}
+	case AlarmOnly:
+		return command.Textf("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm"))
+	case FreePages:
+		return command.Textf("%s", command.New(command.Cluster, "defrag"))
+	case LiveData:
+		return raiseQuota(o, nodes)
+	}
+	return command.Textf("delete the history, and free its space: %s", command.New(command.Cluster, "defrag", "--compact"))
+}
+
+// raiseQuota comes before deleting objects, which a full etcd 3.5 refuses.
+func raiseQuota(o etcd.Overview, nodes []string) command.Text {
+	const MiB, GiB = 1 << 20, 1 << 30
+	var size int64
+	for _, m := range o.Members {
+		if m.Status != nil {
+			size = max(size, m.Status.DBSize, m.Quota)
+		}
+	}
+	quota := int64(MiB)
+	for quota < size+size/2 {
+		quota *= 2
+	}
+	if float64(size) < roomy*largestQuota {
+		quota = min(quota, largestQuota)
+	}
+	if len(nodes) == 0 {
+		return command.Textf("raise the quota: restart one member after the other with --quota-backend-bytes=%d; then clear the alarm: %s",
+			quota, command.New(command.Cluster, "alarm", "disarm"))
+	}
+	setting := fmt.Sprintf("quota-backend-bytes=%dMiB", quota/MiB)
+	if quota >= GiB {
+		setting = fmt.Sprintf("quota-backend-bytes=%dGiB", quota/GiB)
+	}
+	return command.Textf("raise the quota: %s", command.New(command.Kubernetes, append([]string{"tune", "--apply", "--set", setting}, nodes...)...))
+}

@@ -1,0 +1,43 @@
+package facts
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Contents measures the live data of a full etcd, within twice the timeout. It returns nil if the sizes already show the
+// cause, or if the keys can't be read.
+func Contents(ctx context.Context, c *connect.Cluster, overview etcd.Overview, timeout time.Duration) *fullness.Contents {
+	if fullness.Of(overview, nil) != fullness.Unknown {
+		return nil
+	}
+	read, status := keyReader(c, overview)
+	if read == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	defer cancel()
+	contents, _ := fullness.Survey(ctx, read, status.Revision) // the cause then stays unknown, which has a fix too
+	return contents
+}
+
+// keyReader returns a way to read a healthy voter, a follower if there is one, and its status. It returns nil if there is none.
+func keyReader(c *connect.Cluster, overview etcd.Overview) (read fullness.Reader, status *etcd.Status) {
+	for _, view := range overview.Members {
+		at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == view.Source })
+		if at < 0 || !view.Healthy || view.Status.Learner || view.Agreement != etcd.Agrees || read != nil && view.Leads() {
+			continue
+		}
+		if m := c.Members[at]; m.Client != nil {
+			read, status = fullness.GRPC(m.Client), view.Status
+		} else if m.Etcdctl != nil {
+			read, status = fullness.Etcdctl(m.Etcdctl), view.Status
+		}
+	}
+	return read, status
+}
