@@ -9,14 +9,14 @@ LDFLAGS := -s -w -X $(MODULE)/pkg/cmd.version=$(VERSION) -X $(MODULE)/pkg/cmd.re
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # The tags of the tests that make test leaves out.
-TAGS := e2e,azurite,release,stores,older,tools,slow
+TAGS := e2e,azurite,release,stores,older,tools,slow,drills
 
 CLUSTER ?= dev
 NODES   ?= 3
 TESTCLUSTER = bin/testcluster
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
+.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak drills release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -53,9 +53,13 @@ test-vm: build test-cluster-tool ## run the test cluster and recover with cgroup
 test-azure: ## test archives in Azure's storage, with the emulator Azurite; needs npm and node 10 or newer
 	CGO_ENABLED=1 go test -race -tags azurite -count=1 -run Azure ./pkg/store
 
-SEEDS ?= 200
 soak: ## archive random work on real etcds, restore it and compare (SEEDS=200)
-	SEEDS=$(SEEDS) CGO_ENABLED=1 go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
+	SEEDS=$(or $(SEEDS),200) CGO_ENABLED=1 go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
+
+drills: $(if $(PROGRAM),,build) ## follow the program's advice in random troubles; needs root on Linux (SEEDS=20 FROM=1, or SEED=17; ACCESS=kubeconfig, PROGRAM=file, KEEP=folder, FLAGS=-help)
+	@go build -o bin/drill ./test/drill
+	@bin/drill $(if $(SEEDS),-seeds '$(SEEDS)') $(if $(FROM),-from '$(FROM)') $(if $(SEED),-seed '$(SEED)') $(if $(ACCESS),-access '$(ACCESS)') \
+		$(if $(PROGRAM),-program '$(PROGRAM)') $(if $(KEEP),-keep '$(KEEP)') $(FLAGS)
 
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...

@@ -1,0 +1,199 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+)
+
+const (
+	archiveDir   = lab.Shared + "/archive"
+	snapshotFile = lab.Shared + "/snapshot.db"
+)
+
+// backup is what is known about a drill's backups. The operator has their paths.
+type backup struct {
+	follower *exec.Cmd // nil unless it runs
+	members  string    // their addresses when the last backup began
+}
+
+func (w *world) memberAddresses() string {
+	var all []string
+	for _, m := range w.judge.Last().Members {
+		all = append(all, m.Node+"="+m.PeerURL)
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
+}
+
+// saveSnapshot does what etcdctl snapshot save does.
+func (w *world) saveSnapshot(ctx context.Context, file string) error {
+	return w.writer().at(ctx, "save a snapshot", func(ctx context.Context, client *clientv3.Client) error {
+		stream, err := client.Snapshot(ctx)
+		if err != nil {
+			return err
+		}
+		defer stream.Close() //nolint:errcheck // only read
+		content, err := io.ReadAll(stream)
+		return errors.Join(err, os.WriteFile(file, content, 0o600))
+	})
+}
+
+// takeSnapshot is the nightly backup.
+func (w *world) takeSnapshot(ctx context.Context) error {
+	w.operator.Snapshot, w.backup.members = snapshotFile, w.memberAddresses()
+	err := w.operator.Run(ctx, "", append([]string{"backup", "-f", snapshotFile, "--overwrite"}, w.endpoints()...)...)
+	if w.operator.Archive == "" {
+		w.judge.BackedUp()
+	}
+	return err
+}
+
+// startArchive starts a continuous backup on the laptop.
+func (w *world) startArchive(ctx context.Context) error {
+	args := append([]string{"backup", "--follow", "--archive", archiveDir, "--no-encryption", "--keep-all", "--flush", "1s"}, w.endpoints()...)
+	w.say("laptop$ kubectl etcd %s &", strings.Join(args, " "))
+	log, err := os.Create(lab.Laptop + "/backup.log")
+	if err != nil {
+		return err
+	}
+	defer log.Close() //nolint:errcheck // the backup has its own copy
+	cmd := w.laptop(ctx, w.product(), args...)
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	w.operator.Archive, w.backup = archiveDir, backup{cmd, w.memberAddresses()}
+	if !w.awaitArchive(ctx) {
+		said, _ := os.ReadFile(log.Name()) // it is only an explanation
+		return fmt.Errorf("the archive stays empty: %s", said)
+	}
+	return nil
+}
+
+// awaitArchive waits until a running backup has stored all that was written, and reports whether it has. The names of
+// the files say that (docs/archive-format.md).
+func (w *world) awaitArchive(ctx context.Context) bool {
+	if w.backup.follower == nil {
+		return false
+	}
+	var revision int64
+	if w.writer().at(ctx, "read the revision", func(ctx context.Context, client *clientv3.Client) error {
+		now, err := client.Get(ctx, "/")
+		if err == nil {
+			revision = now.Header.Revision
+		}
+		return err
+	}) != nil {
+		return false
+	}
+	for end := time.Now().Add(setUpLimit / 2); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(time.Second / 4) {
+		timelines, _ := filepath.Glob(archiveDir + "/*/*/2*") // the patterns are valid
+		if len(timelines) == 0 {
+			continue
+		}
+		newest := timelines[len(timelines)-1]
+		bases, _ := filepath.Glob(newest + "/base-*.info")
+		segments, _ := filepath.Glob(newest + "/seg-*")
+		if len(bases) > 0 && len(segments) > 0 {
+			if last, _ := strconv.ParseInt(strings.Split(filepath.Base(segments[len(segments)-1]), "-")[2], 16, 64); last >= revision {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// stopArchive ends the continuous backup, as Ctrl-C does.
+func (w *world) stopArchive() {
+	if cmd := w.backup.follower; cmd != nil {
+		w.backup.follower = nil
+		_ = cmd.Process.Signal(os.Interrupt) // it may have ended
+		late := time.AfterFunc(setUpLimit/4, func() { _ = cmd.Process.Kill() })
+		_ = cmd.Wait() // an interrupted command fails
+		late.Stop()
+	}
+}
+
+// secure makes sure that the operator has a backup of all writes, before a trouble that destroys every copy.
+func (w *world) secure(ctx context.Context) error {
+	defer w.judge.BackedUp()
+	if w.operator.Archive == "" || w.operator.Snapshot != "" {
+		w.operator.Snapshot = snapshotFile
+		if err := w.saveSnapshot(ctx, snapshotFile); err != nil {
+			return err
+		}
+	}
+	defer w.stopArchive()
+	if w.operator.Archive != "" && !w.awaitArchive(ctx) {
+		return errors.New("the archive stays behind")
+	}
+	return nil
+}
+
+// rehearse has the rule [judge.Restores]: it takes the repaired cluster back to its backup.
+func (w *world) rehearse(ctx context.Context) error {
+	source := []string{w.operator.Snapshot}
+	if w.operator.Archive != "" {
+		source = []string{"--archive", archiveDir, "--latest"}
+		if w.awaitArchive(ctx) {
+			w.judge.BackedUp()
+		}
+		w.stopArchive()
+	}
+	var err error
+	switch {
+	case w.random.IntN(2) == 0 && w.backup.members == w.memberAddresses():
+		err = w.restoreAndStart(ctx, source)
+	case !w.operator.SSH:
+		err = w.operator.Run(ctx, w.judge.Last().Members[0].Node, slices.Concat([]string{"recover"}, source, []string{"--on-node"})...)
+	case w.operator.Archive == "":
+		err = w.operator.Run(ctx, "", "recover", source[0], "--ssh", "root@{node}")
+	default:
+		err = w.operator.Run(ctx, "", slices.Concat([]string{"recover"}, source, []string{"--ssh", w.logins()})...)
+	}
+	if err == nil {
+		w.judge.Await(ctx, 2*settleLimit, judge.State.Well)
+	}
+	return judge.CheckRestore(err, w.judge.Last())
+}
+
+// restoreAndStart lets the program make data directories, and starts the nodes with them.
+func (w *world) restoreAndStart(ctx context.Context, source []string) error {
+	const out = lab.Shared + "/rehearsal"
+	if err := w.operator.Run(ctx, "", slices.Concat([]string{"restore"}, source, []string{"--out-dir", out})...); err != nil {
+		return err
+	}
+	var members []*node
+	for _, m := range w.judge.Last().Members {
+		members = append(members, w.node(m.Node))
+		if _, err := os.Stat(filepath.Join(out, m.Node)); err != nil {
+			return judge.Broken(judge.Restores, "restore has made no data directory for the member on %s", m.Node)
+		}
+	}
+	w.say("person: start the nodes with these data directories")
+	if err := offline(ctx, members, func(n *node) error {
+		data := n.Path("/var/lib/etcd/member")
+		return errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(filepath.Join(out, n.name, "member"))))
+	}); err != nil {
+		return err
+	}
+	w.judge.Await(ctx, 2*settleLimit, func(s judge.State) bool { return len(s.Down)+len(s.Unwell) == 0 })
+	w.judge.Excuse() // the user has asked for this state
+	return nil
+}

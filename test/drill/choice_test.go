@@ -1,0 +1,92 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+)
+
+func complete(t *testing.T, c choice) choice {
+	t.Helper()
+	c, err := c.complete()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestSeedsReachEveryEntry(t *testing.T) {
+	seen := map[string]bool{}
+	for seed := range uint64(300) {
+		c := complete(t, choice{Seed: seed})
+		if again := complete(t, c); again.String() != c.String() || complete(t, choice{Seed: seed}).String() != c.String() || len(c.Pasts) > 3 {
+			t.Errorf("%s becomes %s", c, again)
+		}
+		for _, entry := range append(c.Pasts, c.Etcd, c.Trouble, string(c.Access), fmt.Sprint(c.Members)) {
+			seen[entry] = true
+		}
+	}
+	want := append(versions(), "1", "3", "5", string(bySSH), string(onNode), string(byEndpoints))
+	for _, p := range pasts() {
+		want = append(want, p.name)
+	}
+	for _, trouble := range troubles() {
+		want = append(want, trouble.name)
+	}
+	for _, entry := range want {
+		if !seen[entry] {
+			t.Errorf("no seed chooses %s", entry)
+		}
+	}
+}
+
+func TestAFlagChangesOneChoice(t *testing.T) {
+	for seed := range uint64(50) {
+		want := complete(t, choice{Seed: seed})
+		want.Pasts = nil
+		if got := complete(t, choice{Seed: seed, Pasts: []string{}}); got.String() != want.String() {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestImpossibleChoices(t *testing.T) {
+	for want, c := range map[string]choice{
+		`no trouble "fire"`:     {Trouble: "fire"},
+		`no trouble "gone-one"`: {Trouble: "gone-one", Members: 1},
+		`no past "joined"`:      {Pasts: []string{joined}, Members: 1},
+		`no etcd "3.4"`:         {Etcd: "3.4"},
+		`no access "telnet"`:    {Access: "telnet"},
+		"1, 3 or 5":             {Members: 4},
+		"three members":         {Access: byKubeconfig, Members: 5},
+	} {
+		if _, err := c.complete(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", c, err, want)
+		}
+	}
+}
+
+func TestSummary(t *testing.T) {
+	ended := func(seed uint64, v verdict) result { return result{choice: choice{Seed: seed}, verdict: v} }
+	good, notSetUp := ended(1, verdict{Passed: true}), ended(4, verdict{Cause: "no bridge"})
+	text, passed := summarize([]result{
+		good, notSetUp,
+		ended(3, verdict{Rule: judge.Honest, Cause: "node1 and node2 lack 7 keys\nsuch as a"}),
+		ended(2, verdict{Rule: judge.Honest, Cause: "node0 lack 12 keys\nsuch as b"}),
+	})
+	for _, want := range []string{"rule 1: … lack … keys\n    seeds: 2 3\n", "2 of 3 drills have broken a rule (67%); 1 more could not be set up"} {
+		if passed || !strings.Contains(text, want) {
+			t.Errorf("passed is %t, and want %q in:\n%s", passed, want, text)
+		}
+	}
+	if _, passed := summarize([]result{good, notSetUp}); passed {
+		t.Error("a drill that was not set up has passed")
+	}
+	if _, passed := summarize([]result{good}); !passed {
+		t.Error("a good drill has not passed")
+	}
+}

@@ -1,0 +1,141 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/operator"
+)
+
+// calm is how long after a trouble the operator arrives. etcd refuses changes of members for 5 s after a connection has
+// changed, and no person is that fast.
+const calm = 6 * time.Second
+
+// drill runs one drill, and writes its transcript. A broken rule is a *judge.Breach, and any other error is one of the
+// set-up.
+func drill(ctx context.Context, c choice, p programs, out io.Writer) (err error) {
+	w := &world{choice: c, programs: p, random: c.random(detailRow), out: out, began: time.Now()}
+	w.judge = judge.New(w.running)
+	w.operator = &operator.Operator{
+		Site: w, Referee: w.judge, Console: c.Access != byKubeconfig, SSH: c.Access == bySSH || c.Access == byEndpoints, Scratch: lab.Shared + "/restored",
+	}
+	defer func() { w.end(context.WithoutCancel(ctx), err != nil) }()
+	if err := inOrder(ctx, w.start, w.livePasts, w.causeTrouble, w.repair); err != nil {
+		return err
+	}
+	if !slices.Contains(w.Pasts, "archive") && !slices.Contains(w.Pasts, "snapshot") {
+		return nil
+	}
+	w.say("restore the backup")
+	return w.rehearse(ctx)
+}
+
+func (w *world) start(ctx context.Context) error {
+	start := w.startInLab
+	if w.Access == byKubeconfig {
+		start = w.startReal
+	}
+	if err := inOrder(ctx, start, w.awaitWell); err != nil {
+		return fmt.Errorf("start the cluster: %w", err)
+	}
+	for _, i := range w.random.Perm(len(w.nodes)) {
+		w.victims = append(w.victims, w.nodes[i])
+	}
+	w.operator.Home = w.nodes[0].name
+	return w.work(ctx)
+}
+
+func (w *world) livePasts(ctx context.Context) error {
+	for _, name := range w.Pasts {
+		w.say("past: %s", name)
+		live := func(ctx context.Context) error { return pastNamed(name).live(w, ctx) }
+		if err := inOrder(ctx, live, w.awaitWell, w.work); err != nil {
+			return fmt.Errorf("past %s: %w", name, err)
+		}
+	}
+	return w.upgrade(ctx)
+}
+
+func (w *world) causeTrouble(ctx context.Context) error {
+	r := w.random // the pasts have taken some of its numbers
+	w.random = w.choice.random(detailRow + 1)
+	defer func() { w.random = r }()
+	t, leader, home := troubleNamed(w.Trouble), w.nodes[w.random.IntN(w.Members)], w.victims[w.random.IntN(2)*w.random.IntN(w.Members)]
+	hit := w.victims[:t.hits(w.Members)]
+	if err := errors.Join(w.awaitReady(ctx), w.lead(ctx, leader)); err != nil {
+		return err
+	}
+	w.say("trouble: %s (%s), while %s leads", t.name, names(hit, func(n *node) string { return n.name }), leader.name)
+	if err := t.cause(w, ctx, hit); err != nil {
+		return fmt.Errorf("trouble %s: %w", t.name, err)
+	}
+	if home.PID() == 0 {
+		home = w.writer()
+	}
+	w.operator.Home = home.name
+	time.Sleep(calm)
+	s := w.judge.Look(ctx)
+	if s.Well() && len(s.Untidy) == 0 && !t.harmless {
+		return fmt.Errorf("trouble %s has no effect", t.name)
+	}
+	w.say("judge: %s", describe(s))
+	return nil
+}
+
+func describe(s judge.State) string {
+	if s.Well() {
+		return strings.Join(append([]string{"well"}, s.Untidy...), "; ")
+	}
+	return s.Trouble()
+}
+
+// repair calls the operator.
+func (w *world) repair(ctx context.Context) error {
+	node, status := w.operator.Home, []string{"status", "--on-node"}
+	switch w.Access {
+	case byEndpoints:
+		node, status = "", append([]string{"status"}, w.endpoints()...)
+	case byKubeconfig:
+		node, status = "", []string{"status"}
+	}
+	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill deserves none.
+	fine := w.Trouble == "none" && len(w.judge.Last().Untidy) == 0
+	return w.operator.Repair(ctx, node, status, func(c judge.Command) bool {
+		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine)
+	})
+}
+
+// end stops everything. After a failure, it adds the judge's view and the last words of each etcd to the transcript.
+func (w *world) end(ctx context.Context, failed bool) {
+	if failed {
+		w.say("judge: %s", describe(w.judge.Last()))
+	}
+	w.stopArchive()
+	if w.Access == byKubeconfig {
+		if err := cluster.Remove(ctx, clusterName()); err != nil {
+			w.say("the cluster is not removed: %v", err)
+		}
+		return
+	}
+	for _, n := range w.nodes {
+		if n.lab == nil {
+			continue
+		}
+		log := strings.Split(n.lab.Log(), "\n")
+		log = slices.DeleteFunc(log[min(1, len(log)):], func(line string) bool { return line == "" || strings.Contains(line, `"level":"info"`) })
+		if failed && len(log) > 0 {
+			w.say("etcd's log on %s: %.400s", n.name, log[len(log)-1])
+		}
+		_ = n.SwitchOff(ctx) // the drill's namespace ends next
+	}
+}

@@ -1,0 +1,34 @@
+//go:build linux
+
+package judge
+
+import (
+	"crypto/sha256"
+	"slices"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+)
+
+func TestMissing(t *testing.T) {
+	confirmed := write{revision: 5, sum: sha256.Sum256([]byte("v"))}
+	writes := map[string]write{"kept": confirmed, "gone": confirmed, "older": confirmed, "other": confirmed, "deleted": {}, "back": {}}
+	stored := []*mvccpb.KeyValue{
+		{Key: []byte("kept"), ModRevision: 5, Value: []byte("v")}, {Key: []byte("older"), ModRevision: 4, Value: []byte("v")},
+		{Key: []byte("other"), ModRevision: 5, Value: []byte("w")}, {Key: []byte("back"), ModRevision: 2}, {Key: []byte("unknown"), ModRevision: 9},
+	}
+	if got, want := missing(writes, stored, true), []string{"back", "gone", "older", "other"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNoPlanExcusesWhatABackupHas(t *testing.T) {
+	j := New(nil)
+	j.writes["early"] = write{revision: 2}
+	j.BackedUp()
+	j.writes["late"] = write{revision: 3}
+	j.last.Lost = []string{"early", "late"}
+	if j.Excuse(); !slices.Equal(j.Last().Lost, []string{"early"}) || len(j.writes) != 1 {
+		t.Errorf("still lost: %q; still known: %v", j.Last().Lost, j.writes)
+	}
+}

@@ -1,0 +1,180 @@
+//go:build linux
+
+package judge
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+)
+
+// answerLimit is how long a member may take for a few requests.
+const answerLimit = 3 * time.Second
+
+// probes begins the key that the judge writes through each node.
+const probes = Prefix + "default/probe-"
+
+// Look asks every node, and writes through each.
+func (j *Judge) Look(ctx context.Context) State {
+	j.looks++
+	nodes := j.nodes()
+	views, clients := make([]view, len(nodes)), make([]*clientv3.Client, len(nodes))
+	probe := func(node string) string {
+		return fmt.Sprintf(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"probe-%s","namespace":"default"},"data":{"look":"%d"}}`, node, j.looks)
+	}
+	each := func(do func(i int, v *view)) {
+		var asking sync.WaitGroup
+		for i := range nodes {
+			asking.Go(func() { do(i, &views[i]) })
+		}
+		asking.Wait()
+	}
+	each(func(i int, v *view) {
+		*v = nodes[i].files()
+		if clients[i], _ = nodes[i].Client(ctx); clients[i] != nil { // otherwise it doesn't answer
+			nodes[i].ask(ctx, clients[i], v, probe(v.node))
+		}
+	})
+	firstWriter := slices.IndexFunc(views, view.writes)
+	each(func(i int, v *view) {
+		if v.writes() {
+			v.writeErr = j.read(ctx, clients[i], v, probe, i == firstWriter)
+		}
+		if clients[i] != nil {
+			_ = clients[i].Close() // no request is pending
+		}
+	})
+	j.last = assess(views)
+	return j.last
+}
+
+// ask adds to a view what its etcd says, and writes the node's probe.
+func (n Node) ask(ctx context.Context, client *clientv3.Client, v *view, probe string) {
+	short, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	status, err := client.Status(short, localEtcd)
+	if err != nil {
+		return
+	}
+	v.id = status.Header.MemberId
+	if info, err := os.Stat(n.path("/var/lib/etcd/member/snap/db")); err == nil { // a restore or a defragmentation replaces it
+		v.marks["database file"] = fmt.Sprint(info.Sys().(*syscall.Stat_t).Ino)
+	}
+	switch {
+	case status.IsLearner:
+		v.writeErr = errors.New("it is a learner")
+		return
+	case status.Leader == 0:
+		v.writeErr = errors.New("it has no leader")
+		return
+	}
+	if list, err := client.MemberList(short, clientv3.WithSerializable()); err == nil {
+		for _, m := range list.Members {
+			v.members = append(v.members, Member{ID: m.ID, PeerURL: first(m.PeerURLs), Learner: m.IsLearner})
+		}
+		v.marks["member list"] = fmt.Sprint(v.members)
+	}
+	if hash, err := client.HashKV(short, localEtcd, 0); err == nil {
+		v.marks["compaction"] = fmt.Sprint(hash.CompactRevision)
+	}
+	v.apiErr = n.asAPIServer(ctx)
+	short, cancel = context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	_, v.writeErr = client.Put(short, probes+n.Name, probe)
+	if alarms, err := client.AlarmList(short); err == nil { // after the write, which may raise one
+		v.marks["alarm"] = fmt.Sprint(len(alarms.Alarms) > 0)
+	}
+}
+
+// read adds to a view the probes and the confirmed writes that its etcd has. Reading the values too takes longer.
+func (j *Judge) read(ctx context.Context, client *clientv3.Client, v *view, probe func(node string) string, values bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*answerLimit)
+	defer cancel()
+	options := []clientv3.OpOption{clientv3.WithPrefix()}
+	written, probeErr := client.Get(ctx, probes, options...)
+	if !values {
+		options = append(options, clientv3.WithKeysOnly())
+	}
+	all, err := client.Get(ctx, Prefix, options...)
+	if err := cmp.Or(probeErr, err); err != nil {
+		return err
+	}
+	for _, kv := range written.Kvs {
+		if node := strings.TrimPrefix(string(kv.Key), probes); string(kv.Value) == probe(node) {
+			v.reads = append(v.reads, node)
+		}
+	}
+	v.missing = missing(j.writes, all.Kvs, values)
+	return nil
+}
+
+// missing returns the keys whose last confirmed write is not what is stored.
+func missing(writes map[string]write, stored []*mvccpb.KeyValue, values bool) (keys []string) {
+	byKey := map[string]*mvccpb.KeyValue{}
+	for _, kv := range stored {
+		byKey[string(kv.Key)] = kv
+	}
+	for key, w := range writes {
+		if kv := byKey[key]; kv.GetModRevision() != w.revision || kv != nil && values && sha256.Sum256(kv.Value) != w.sum {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+func (n Node) path(inNode string) string { return fmt.Sprintf("/proc/%d/root%s", n.PID, inNode) }
+
+func (n Node) manifest(pod string) string {
+	return n.path("/etc/kubernetes/manifests/" + pod + ".yaml")
+}
+
+// files returns what the node's manifests and certificates say.
+func (n Node) files() view {
+	v := view{node: n.Name, marks: map[string]string{}, peerURL: n.flags("etcd")["initial-advertise-peer-urls"]}
+	for _, pod := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+		text, err := os.ReadFile(n.manifest(pod))
+		if err != nil {
+			v.absent = append(v.absent, pod)
+		}
+		v.marks[pod+" manifest"] = fmt.Sprintf("%x", sha256.Sum256(text))
+	}
+	sum := sha256.New()
+	for _, pattern := range []string{"/etc/kubernetes/pki/*.crt", "/etc/kubernetes/pki/etcd/*.crt"} {
+		files, _ := filepath.Glob(n.path(pattern)) // the pattern is valid
+		for _, file := range files {
+			text, _ := os.ReadFile(file) // one that is gone counts as empty
+			sum.Write(text)
+		}
+	}
+	v.marks["certificates"] = fmt.Sprintf("%x", sum.Sum(nil))
+	return v
+}
+
+// flags returns the flags in a pod's manifest, or none if that can't be read.
+func (n Node) flags(name string) map[string]string {
+	var pod corev1.Pod
+	if text, err := os.ReadFile(n.manifest(name)); err != nil || yaml.Unmarshal(text, &pod) != nil || len(pod.Spec.Containers) == 0 {
+		return nil
+	}
+	flags := map[string]string{}
+	for _, arg := range pod.Spec.Containers[0].Command {
+		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+		flags[name] = value
+	}
+	return flags
+}

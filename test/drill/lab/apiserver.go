@@ -1,0 +1,242 @@
+//go:build linux
+
+package lab
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/yaml"
+)
+
+const (
+	// renewEvery is how often a node's Lease is renewed. A real kubelet takes 10 s.
+	renewEvery = 2 * time.Second
+	etcdLimit  = 5 * time.Second
+)
+
+// Encode returns an object as an API server stores it.
+func Encode(object runtime.Object) string {
+	kinds, _, err := scheme.Scheme.ObjectKinds(object)
+	object.GetObjectKind().SetGroupVersionKind(must(kinds, err)[0])
+	var stored bytes.Buffer
+	return must(&stored, protobuf.NewSerializer(scheme.Scheme, scheme.Scheme).Encode(object, &stored)).String()
+}
+
+// Meta returns the metadata of a new object.
+func Meta(namespace, name string) metav1.ObjectMeta {
+	id := make([]byte, 16)
+	_, _ = rand.Read(id) // it never fails
+	uid := fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	return metav1.ObjectMeta{Namespace: namespace, Name: name, UID: types.UID(uid), CreationTimestamp: metav1.Now()}
+}
+
+// NodeObject returns a Node as its kubelet registers it. kubeadm adds the label of the control plane later.
+func NodeObject(name, address string) *corev1.Node {
+	node := &corev1.Node{ObjectMeta: Meta("", name), Status: corev1.NodeStatus{
+		Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: address}, {Type: corev1.NodeHostName, Address: name}},
+		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
+	}}
+	node.Labels = map[string]string{corev1.LabelHostname: name}
+	return node
+}
+
+// apiServer stands in for an API server, and for what the kubelet and the scheduler write through it. It keeps
+// everything in etcd, so it works only if a real one could.
+type apiServer struct {
+	node, address string
+	etcd          *clientv3.Client
+}
+
+func runAPIServer(args []string) (err error) {
+	flags := map[string]string{}
+	for _, arg := range args {
+		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+		flags[name] = value
+	}
+	var s apiServer
+	if s.node, s.address, err = identity(); err != nil {
+		return err
+	}
+	authority, err := os.ReadFile(flags["etcd-cafile"])
+	if err != nil {
+		return err
+	}
+	load := func(certificate, key string) (*tls.Certificate, error) { // for each connection, as the real one
+		pair, err := tls.LoadX509KeyPair(flags[certificate], flags[key])
+		return &pair, err
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return load("etcd-certfile", "etcd-keyfile")
+	}}
+	config.RootCAs.AppendCertsFromPEM(authority)
+	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 2, Multiplier: 1, MaxDelay: time.Second}, MinConnectTimeout: etcdLimit}
+	s.etcd, err = clientv3.New(clientv3.Config{
+		Endpoints: strings.Split(flags["etcd-servers"], ","), TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithConnectParams(soon)},
+	})
+	if err != nil {
+		return err
+	}
+	go s.report()
+	server := &http.Server{Addr: ":" + flags["secure-port"], Handler: s.routes(), TLSConfig: &tls.Config{
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return load("tls-cert-file", "tls-private-key-file")
+		},
+	}}
+	return server.ListenAndServeTLS("", "")
+}
+
+// report renews the node's Lease for ever, and now and then registers what is missing.
+func (s *apiServer) report() {
+	lease := &coordinationv1.Lease{ObjectMeta: Meta(corev1.NamespaceNodeLease, s.node), Spec: coordinationv1.LeaseSpec{HolderIdentity: &s.node, LeaseDurationSeconds: new(int32(40))}}
+	for renewed := 0; ; time.Sleep(renewEvery) {
+		ctx, cancel := context.WithTimeout(context.Background(), etcdLimit)
+		var err error
+		if renewed%5 == 0 {
+			err = s.register(ctx)
+		}
+		if lease.Spec.RenewTime = new(metav1.NowMicro()); err == nil {
+			_, err = s.etcd.Put(ctx, "/registry/leases/kube-node-lease/"+s.node, Encode(lease))
+		}
+		cancel()
+		if renewed++; err != nil {
+			renewed = 0
+			_, _ = fmt.Fprintln(os.Stderr, err)
+		}
+	}
+}
+
+// register writes the system's namespaces, the Node, and the mirror pods of its manifests.
+func (s *apiServer) register(ctx context.Context) (err error) {
+	for _, name := range []string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease} {
+		err = errors.Join(err, s.ensure(ctx, "/registry/namespaces/"+name, name, &corev1.Namespace{ObjectMeta: Meta("", name)}))
+	}
+	err = errors.Join(err, s.ensure(ctx, "/registry/minions/"+s.node, s.node, NodeObject(s.node, s.address)))
+	for _, name := range []string{Etcd, APIServer, controllerManager, scheduler} {
+		var pod corev1.Pod
+		text, missing := os.ReadFile(Manifest(name))
+		if missing != nil || yaml.Unmarshal(text, &pod) != nil {
+			continue
+		}
+		meta, hash := Meta(pod.Namespace, name+"-"+s.node), podUID(text)
+		meta.Labels, meta.Annotations = pod.Labels, pod.Annotations
+		meta.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: s.node, Controller: new(true)}}
+		for key, value := range map[string]string{"hash": hash, "mirror": hash, "source": "file"} {
+			metav1.SetMetaDataAnnotation(&meta, "kubernetes.io/config."+key, value)
+		}
+		pod.ObjectMeta, pod.Spec.NodeName, pod.Status = meta, s.node, corev1.PodStatus{Phase: corev1.PodRunning, HostIP: s.address, PodIP: s.address}
+		err = errors.Join(err, s.ensure(ctx, podKey(pod.Namespace, pod.Name), hash, &pod))
+	}
+	return err
+}
+
+// ensure stores an object, unless the stored one contains mark.
+func (s *apiServer) ensure(ctx context.Context, key, mark string, object runtime.Object) error {
+	stored, err := s.etcd.Get(ctx, key)
+	if err != nil || len(stored.Kvs) > 0 && bytes.Contains(stored.Kvs[0].Value, []byte(mark)) {
+		return err
+	}
+	var revision int64
+	if len(stored.Kvs) > 0 {
+		revision = stored.Kvs[0].ModRevision
+	}
+	_, err = s.etcd.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).Then(clientv3.OpPut(key, Encode(object))).Commit()
+	return err
+}
+
+func podKey(namespace, name string) string { return "/registry/pods/" + namespace + "/" + name }
+
+var errNotFound = errors.New("not found")
+
+// routes has the health checks, and enough about pods to create one and see it scheduled.
+func (s *apiServer) routes() http.Handler {
+	mux := http.NewServeMux()
+	handle := func(pattern string, answer func(ctx context.Context, r *http.Request, key string) (runtime.Object, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			ctx, cancel := context.WithTimeout(r.Context(), etcdLimit)
+			defer cancel()
+			w.Header().Set("Content-Type", "application/json")
+			object, err := answer(ctx, r, podKey(r.PathValue("namespace"), r.PathValue("name")))
+			if err != nil {
+				status := &metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Message: err.Error(), Code: http.StatusInternalServerError}
+				if errors.Is(err, errNotFound) {
+					status.Code, status.Reason = http.StatusNotFound, metav1.StatusReasonNotFound
+				}
+				w.WriteHeader(int(status.Code))
+				object = status
+			}
+			_ = json.NewEncoder(w).Encode(object) // the client may have gone
+		})
+	}
+	// No other pods than static ones run here, so lists are empty.
+	for _, path := range []string{"/readyz", "/livez", "/healthz", "/api/v1/pods", "/api/v1/nodes/{node}/proxy/runningpods/"} {
+		handle("GET "+path, func(ctx context.Context, _ *http.Request, _ string) (runtime.Object, error) {
+			_, err := s.etcd.Get(ctx, "/registry/health")
+			return &corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}, err
+		})
+	}
+	const pods = "/api/v1/namespaces/{namespace}/pods"
+	handle("POST "+pods, s.createPod)
+	handle("GET "+pods+"/{name}", s.getPod)
+	handle("DELETE "+pods+"/{name}", func(ctx context.Context, r *http.Request, key string) (runtime.Object, error) {
+		pod, err := s.getPod(ctx, r, key)
+		if err == nil {
+			_, err = s.etcd.Delete(ctx, key)
+		}
+		return pod, err
+	})
+	return mux
+}
+
+func (s *apiServer) createPod(ctx context.Context, r *http.Request, prefix string) (runtime.Object, error) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<20))
+	if err != nil {
+		return nil, err
+	}
+	pod := new(corev1.Pod)
+	if err := runtime.DecodeInto(scheme.Codecs.UniversalDeserializer(), body, pod); err != nil {
+		return nil, err
+	}
+	pod.ObjectMeta = Meta(r.PathValue("namespace"), pod.Name)
+	_, err = s.etcd.Put(ctx, prefix+pod.Name, Encode(pod))
+	return pod, err
+}
+
+// getPod shows a pod as scheduled, if this node has a scheduler.
+func (s *apiServer) getPod(ctx context.Context, _ *http.Request, key string) (runtime.Object, error) {
+	stored, err := s.etcd.Get(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if len(stored.Kvs) == 0 {
+		return nil, errNotFound
+	}
+	pod := new(corev1.Pod)
+	err = runtime.DecodeInto(scheme.Codecs.UniversalDeserializer(), stored.Kvs[0].Value, pod)
+	if _, missing := os.Stat(Manifest(scheduler)); missing == nil && pod.Spec.NodeName == "" {
+		pod.Spec.NodeName = s.node
+	}
+	return pod, err
+}

@@ -1,0 +1,225 @@
+//go:build linux
+
+package lab
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+)
+
+const pki = "/etc/kubernetes/pki"
+
+// How long certificates are valid from now on.
+const (
+	valid   = 300 * 24 * time.Hour
+	expired = -26 * time.Hour
+)
+
+// pair is a certificate and its key, in PEM format.
+type pair struct{ certificate, key []byte }
+
+func (p pair) save(path string) error {
+	return errors.Join(write(path+".key", p.key, 0o600), write(path+".crt", p.certificate, 0o644))
+}
+
+func loadPair(path string) (p pair, err error) {
+	if p.certificate, err = os.ReadFile(path + ".crt"); err == nil {
+		p.key, err = os.ReadFile(path + ".key")
+	}
+	return p, err
+}
+
+// subject is whom a certificate is for. One without hosts is a client's.
+type subject struct {
+	name  string
+	hosts []string
+}
+
+// issue signs a new certificate with the authority p. The zero pair creates an authority.
+func (p pair) issue(s subject, left time.Duration) pair {
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: s.name}, NotBefore: time.Now().Add(min(left, valid) - 365*24*time.Hour), NotAfter: time.Now().Add(left),
+		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
+	}
+	for _, host := range s.hosts {
+		if address := net.ParseIP(host); address != nil {
+			template.IPAddresses = append(template.IPAddresses, address)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
+	}
+	signer := tls.Certificate{Leaf: template, PrivateKey: key}
+	if p.key == nil {
+		template.IsCA, template.KeyUsage = true, template.KeyUsage|x509.KeyUsageCertSign
+	} else {
+		signer, template.ExtKeyUsage = must(tls.X509KeyPair(p.certificate, p.key)), []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	}
+	if s.hosts != nil {
+		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	return pair{
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, signer.Leaf, &key.PublicKey, signer.PrivateKey))}),
+		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: must(x509.MarshalECPrivateKey(key))}),
+	}
+}
+
+// must is for calls that fail only if the lab's own input is wrong.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// authorities are the keys that all nodes share.
+type authorities struct{ kubernetes, etcd, accounts pair }
+
+func newAuthorities() authorities {
+	create := func(name string) pair { return pair{}.issue(subject{name: name}, 10*valid) }
+	return authorities{create("kubernetes"), create("etcd-ca"), create("service accounts")}
+}
+
+func (a authorities) save(dir string) error {
+	return errors.Join(
+		a.kubernetes.save(dir+"/ca"), a.etcd.save(dir+"/etcd/ca"),
+		write(dir+"/sa.key", a.accounts.key, 0o600), write(dir+"/sa.pub", a.accounts.certificate, 0o600),
+	)
+}
+
+// Authority returns the certificate of Kubernetes' CA.
+func (l *Lab) Authority() string { return string(l.authorities.kubernetes.certificate) }
+
+// subjects returns a node's certificates, by the names that kubeadm has for them.
+func subjects(node, address string) map[string]subject {
+	member := subject{node, []string{"localhost", node, address, "127.0.0.1", "::1"}}
+	return map[string]subject{
+		"etcd-server": member, "etcd-peer": member,
+		"etcd-healthcheck-client": {name: "kube-etcd-healthcheck-client"},
+		"apiserver-etcd-client":   {name: "kube-apiserver-etcd-client"},
+		"apiserver":               {"kube-apiserver", []string{"kubernetes", "kubernetes.default", node, "10.96.0.1", address}},
+	}
+}
+
+// certificatePath returns the path of a certificate in a pki folder, without ".crt".
+func certificatePath(dir, name string) string {
+	if file, ok := strings.CutPrefix(name, "etcd-"); ok {
+		return filepath.Join(dir, "etcd", file)
+	}
+	return filepath.Join(dir, name)
+}
+
+// certify writes one certificate into a pki folder, signed by the authority there.
+func certify(dir, name string, s subject, left time.Duration) error {
+	authority := dir + "/ca"
+	if strings.Contains(name, "etcd") {
+		authority = dir + "/etcd/ca"
+	}
+	signer, err := loadPair(authority)
+	if err != nil {
+		return err
+	}
+	return signer.issue(s, left).save(certificatePath(dir, name))
+}
+
+// renew signs certificates again, for the hosts that they had. Without names, it takes all.
+func renew(dir string, left time.Duration, names ...string) error {
+	if len(names) == 0 {
+		names = slices.Collect(maps.Keys(subjects("", "")))
+	}
+	for _, name := range names {
+		path := certificatePath(dir, name)
+		old, err := tls.LoadX509KeyPair(path+".crt", path+".key")
+		if err != nil {
+			return err
+		}
+		s := subject{old.Leaf.Subject.CommonName, old.Leaf.DNSNames}
+		for _, address := range old.Leaf.IPAddresses {
+			s.hosts = append(s.hosts, address.String())
+		}
+		if err := certify(dir, name, s, left); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Renew does what kubeadm certs renew all does.
+func (n *Node) Renew() error { return renew(n.Path(pki), valid) }
+
+// Expire makes certificates expire yesterday: those with these names of kubeadm, or else all but the authorities.
+func (n *Node) Expire(names ...string) error { return renew(n.Path(pki), expired, names...) }
+
+// Certify gives the node new certificates and kubeconfigs, for its name and its present address.
+func (n *Node) Certify() (err error) {
+	for name, s := range subjects(n.Name, n.Address) {
+		err = errors.Join(err, certify(n.Path(pki), name, s, valid))
+	}
+	authority := n.lab.authorities.kubernetes
+	for _, name := range []string{"admin", "controller-manager", "scheduler", "kubelet"} {
+		user := authority.issue(subject{name: name}, valid)
+		err = errors.Join(err, clientcmd.WriteToFile(clientcmdapi.Config{
+			Clusters:       map[string]*clientcmdapi.Cluster{"kubernetes": {Server: "https://" + n.Address + ":6443", CertificateAuthorityData: authority.certificate}},
+			AuthInfos:      map[string]*clientcmdapi.AuthInfo{name: {ClientCertificateData: user.certificate, ClientKeyData: user.key}},
+			Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: "kubernetes", AuthInfo: name}},
+			CurrentContext: name,
+		}, n.Path("/etc/kubernetes/"+name+".conf")))
+	}
+	return err
+}
+
+// runKubeadm has kubeadm's two commands for certificates. As there, renewing keeps the hosts, and a certificate is
+// created only if it is missing.
+func runKubeadm(args []string) error {
+	node, address, err := identity()
+	if err != nil {
+		return err
+	}
+	all, line := subjects(node, address), strings.Join(args, " ")
+	if name, ok := strings.CutPrefix(line, "certs renew "); ok {
+		return renew(pki, valid, slices.DeleteFunc([]string{name}, func(name string) bool { return name == "all" })...)
+	}
+	phase, ok := strings.CutPrefix(line, "init phase certs ")
+	phase, _, _ = strings.Cut(phase, " --")
+	if _, known := all[phase]; !ok || !known && phase != "all" {
+		return fmt.Errorf("the lab's kubeadm has no command %q", line)
+	}
+	for name, s := range all {
+		if _, missing := os.Stat(certificatePath(pki, name) + ".crt"); missing != nil && (phase == name || phase == "all") {
+			err = errors.Join(err, certify(pki, name, s, valid))
+		}
+	}
+	return err
+}
+
+// identity returns the name and the address of the node that this process runs on.
+func identity() (node, address string, err error) {
+	addresses, err := net.InterfaceAddrs()
+	if err != nil {
+		return "", "", err
+	}
+	for _, a := range addresses {
+		if network, ok := a.(*net.IPNet); ok && network.IP.IsPrivate() {
+			address = network.IP.String()
+		}
+	}
+	node, err = os.Hostname()
+	return node, address, err
+}

@@ -1,0 +1,212 @@
+//go:build linux
+
+// Package lab runs control plane nodes that look like kubeadm's, at a small part of the cost of test/cluster. Each node
+// has its own root folder, network and processes, and runs a real etcd. The kubelet, the API server, kubeadm and ssh
+// are stand-ins: see [StandIn].
+//
+// The caller must have a network, mounts and processes of its own. All files are in memory, below /mnt.
+package lab
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Folders of the lab.
+const (
+	// Shared is the same folder on the laptop and on all nodes. It saves copying a backup around.
+	Shared = "/mnt/shared"
+	// Bin has the programs that nodes and laptop have.
+	Bin = Shared + "/bin"
+	// Laptop is the operator's home. It has the certificate files ca.crt, client.crt and client.key.
+	Laptop = "/mnt/laptop"
+
+	images   = Shared + "/images" // a program for each tag of etcd's image
+	hosts    = "/mnt/hosts"       // for each name and address, the first process of that node
+	nodePath = Bin + ":/usr/sbin:/usr/bin:/sbin:/bin"
+)
+
+// Programs are the files that a lab runs.
+type Programs struct {
+	Self    string            // a program that calls [StandIn]
+	Product string            // kubectl-etcd
+	Sum     []byte            // its SHA-256
+	Tools   map[string]string // by the name that they get in Bin
+	Etcd    map[string]string // by version
+}
+
+// Lab is a network with a laptop, on which the caller runs, and nodes.
+type Lab struct {
+	authorities authorities
+	cables      int
+}
+
+const sshScript = `#!/bin/sh
+while :; do
+	case $1 in
+	--) shift; break ;;
+	-[oilpFJ]) shift 2 ;;
+	-*) shift ;;
+	*) break ;;
+	esac
+done
+host=${1#*@}
+shift
+read -r pid 2>/dev/null <"` + hosts + `/$host" || { echo "ssh: connect to host $host port 22: No route to host" >&2; exit 255; }
+exec nsenter -t "$pid" -m -p -u -n env -i HOME=/root PATH=` + nodePath + ` sh -c "cd; $*"
+`
+
+// systemctlScript has nothing to do, because the stand-in for the kubelet always runs.
+const systemctlScript = `#!/bin/sh
+case "$*" in
+*start*kubelet* | *status*kubelet* | *is-active*kubelet* | daemon-reload) ;;
+*) echo "systemctl: no such unit: $*" >&2; exit 1 ;;
+esac
+`
+
+// sumScript knows the checksum of the program, which recover asks each node for. That saves a third of its CPU time.
+const sumScript = `#!/bin/sh
+if [ "$*" = ` + Installed + ` ] && [ -L "$1" ]; then echo "%x  $1"; else exec /usr/bin/sha256sum "$@"; fi
+`
+
+const kubectlScript = `#!/bin/sh
+[ "$1" = etcd ] || { echo "kubectl: there is no kubeconfig" >&2; exit 1; }
+shift
+exec kubectl-etcd "$@"
+`
+
+// New sets up the files and the network.
+func New(p Programs) (*Lab, error) {
+	sources := map[string]string{Bin + "/drill": p.Self, Bin + "/kubectl-etcd": p.Product}
+	for name, file := range p.Tools {
+		sources[filepath.Join(Bin, name)] = file
+	}
+	for version, file := range p.Etcd {
+		sources[filepath.Join(images, version)] = file
+	}
+	if err := mountShared(sources); err != nil {
+		return nil, err
+	}
+	l := &Lab{authorities: newAuthorities()}
+	client := l.authorities.etcd.issue(subject{name: "operator"}, valid)
+	err := errors.Join(
+		write(Laptop+"/bin/ssh", []byte(sshScript), 0o755), write(Bin+"/systemctl", []byte(systemctlScript), 0o755),
+		write(Bin+"/kubectl", []byte(kubectlScript), 0o755), write(Bin+"/sha256sum", fmt.Appendf(nil, sumScript, p.Sum), 0o755),
+		os.MkdirAll(hosts, 0o755),
+		write(Laptop+"/kubeconfig", []byte("apiVersion: v1\nkind: Config\n"), 0o600),
+		write(Laptop+"/ca.crt", l.authorities.etcd.certificate, 0o644), client.save(Laptop+"/client"),
+		ip(0, "link set lo up", "link add br0 type bridge", "address add 10.9.0.1/24 dev br0", "link set br0 up"),
+	)
+	for _, name := range []string{"kubelet", "kubeadm", APIServer, controllerManager, scheduler} {
+		err = errors.Join(err, os.Symlink("drill", filepath.Join(Bin, name)))
+	}
+	return l, err
+}
+
+// mountShared covers /mnt, and makes programs appear in it.
+func mountShared(sources map[string]string) error {
+	if err := errors.Join(mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), mount("proc", "/proc", "proc", 0, "")); err != nil {
+		return err
+	}
+	opened := map[string]*os.File{} // before /mnt is covered, because they may be there
+	for target, source := range sources {
+		file, err := os.Open(source)
+		if err != nil {
+			return err
+		}
+		defer file.Close() //nolint:errcheck // only read
+		opened[target] = file
+	}
+	err := mount("tmpfs", "/mnt", "tmpfs", 0, "size=2g")
+	for target, file := range opened {
+		if err == nil {
+			err = bindReadOnly(fmt.Sprintf("/proc/self/fd/%d", file.Fd()), target)
+		}
+	}
+	return err
+}
+
+// Environment returns all variables of the laptop.
+func Environment() []string {
+	return []string{
+		"PATH=" + Laptop + "/bin:" + nodePath, "HOME=" + Laptop, "TMPDIR=" + Laptop, "KUBECONFIG=" + Laptop + "/kubeconfig",
+		"AWS_EC2_METADATA_DISABLED=true",
+	}
+}
+
+// StandIn plays the program with this command line. ok is false if there is no stand-in of that name.
+func StandIn(argv []string) (ok bool, err error) {
+	switch filepath.Base(argv[0]) {
+	case "kubelet":
+		return true, runKubelet(argv[1])
+	case "kubeadm":
+		return true, runKubeadm(argv[1:])
+	case APIServer:
+		return true, runAPIServer(argv[1:])
+	case controllerManager, scheduler:
+		for {
+			_ = unix.Pause() // a signal that ends the process doesn't return
+		}
+	}
+	return false, nil
+}
+
+// ip runs commands of ip(8) in the network of a process, or in our own if pid is 0.
+func ip(pid int, commands ...string) error {
+	cmd := exec.Command("ip", "-batch", "-")
+	if pid != 0 {
+		cmd = exec.Command("nsenter", "-t", fmt.Sprint(pid), "-n", "ip", "-batch", "-")
+	}
+	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
+	}
+	return nil
+}
+
+func mount(source, target, kind string, flags uintptr, options string) error {
+	if err := unix.Mount(source, target, kind, flags, options); err != nil {
+		return fmt.Errorf("mount %s on %s: %w", source, target, err)
+	}
+	return nil
+}
+
+// bind makes a file or folder appear at another path, with all that is mounted in it.
+func bind(source, target string) error {
+	info, err := os.Stat(source)
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		err = os.MkdirAll(target, 0o755)
+	} else {
+		err = write(target, nil, 0o755)
+	}
+	if err != nil {
+		return err
+	}
+	return mount(source, target, "", unix.MS_BIND|unix.MS_REC, "")
+}
+
+func bindReadOnly(source, target string) error {
+	if err := bind(source, target); err != nil {
+		return err
+	}
+	return mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "")
+}
+
+// write replaces a file in one step, so that a kubelet never reads half of it. It creates the folder.
+func write(path string, content []byte, mode os.FileMode) error {
+	dir, name := filepath.Split(path)
+	hidden := filepath.Join(dir, "."+name)
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(hidden, content, mode)); err != nil {
+		return err
+	}
+	return os.Rename(hidden, path)
+}

@@ -1,0 +1,149 @@
+//go:build linux
+
+package lab
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// Installed is where kubectl-etcd keeps its copy on a node.
+const Installed = "/var/lib/kubectl-etcd/kubectl-etcd"
+
+// Node is a machine. Its files stay while it is switched off.
+type Node struct {
+	Name    string
+	Address string
+
+	lab     *Lab
+	index   int
+	kubelet *exec.Cmd // the first process; nil while it is switched off
+}
+
+// NewNode returns the machine "nodeINDEX", switched off, with certificates and without manifests. If there was one of
+// that name, it must be switched off, and its files are deleted.
+func (l *Lab) NewNode(index int) (*Node, error) {
+	n := &Node{Name: fmt.Sprint("node", index), Address: fmt.Sprint("10.9.0.", 10+index), lab: l, index: index}
+	// Each mount covers what an earlier machine has left.
+	if err := os.MkdirAll(n.Path("/"), 0o755); err != nil {
+		return nil, err
+	}
+	if err := mount("tmpfs", n.Path("/"), "tmpfs", 0, "size=512m,mode=755"); err != nil {
+		return nil, err
+	}
+	for _, dir := range []string{"/var/lib", "/var/log/pods", "/proc", "/root", "/run", "/tmp", manifests} {
+		if err := os.MkdirAll(n.Path(dir), 0o755); err != nil {
+			return nil, err
+		}
+	}
+	return n, errors.Join(
+		mount("tmpfs", n.Path("/var/lib"), "tmpfs", 0, "size=768m,mode=755"), n.mountSystem(),
+		write(n.Path("/etc/hosts"), []byte("127.0.0.1 localhost\n"), 0o644),
+		write(n.Path("/etc/passwd"), []byte("root:x:0:0:root:/root:/bin/sh\n"), 0o644),
+		write(n.Path("/var/lib/kubelet/config.yaml"), []byte(kubeletConfig), 0o644),
+		// As if an earlier command had copied the program. That would cost more than all the rest of a drill.
+		os.MkdirAll(filepath.Dir(n.Path(Installed)), 0o700), os.Symlink(Bin+"/kubectl-etcd", n.Path(Installed)),
+		l.authorities.save(n.Path(pki)), n.Certify(),
+	)
+}
+
+const kubeletConfig = `apiVersion: kubelet.config.k8s.io/v1beta1
+healthzBindAddress: 127.0.0.1
+healthzPort: 10248
+kind: KubeletConfiguration
+staticPodPath: ` + manifests + "\n"
+
+// mountSystem gives the node this machine's programs, which it can't change.
+func (n *Node) mountSystem() error {
+	err := bind(Shared, n.Path(Shared))
+	for _, device := range []string{"/dev/null", "/dev/zero", "/dev/urandom"} {
+		err = errors.Join(err, bind(device, n.Path(device)))
+	}
+	for _, dir := range []string{"/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/alternatives"} {
+		if failed := bindReadOnly(dir, n.Path(dir)); !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// Path returns where the laptop finds a file of the node.
+func (n *Node) Path(inNode string) string { return filepath.Join("/mnt/nodes", n.Name, inNode) }
+
+// PID returns the node's first process, or 0 if it is switched off.
+func (n *Node) PID() int {
+	if n.kubelet == nil {
+		return 0
+	}
+	return n.kubelet.Process.Pid
+}
+
+// SwitchOn starts the node, with its present Address.
+func (n *Node) SwitchOn(context.Context) error {
+	if n.kubelet != nil {
+		return nil
+	}
+	cmd := exec.Command(Bin+"/kubelet", n.Path("/"))
+	cmd.Env, cmd.Stderr = []string{"PATH=" + nodePath}, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS}
+	plugged, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	booted, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	n.kubelet = cmd
+	if _, err := bufio.NewReader(booted).ReadString('\n'); err != nil {
+		return fmt.Errorf("boot %s: %w", n.Name, err)
+	}
+	n.lab.cables++ // the kernel removes the last one in its own time
+	cable, pid := fmt.Sprint("cable", n.lab.cables), []byte(fmt.Sprintln(n.PID()))
+	return errors.Join(
+		ip(0, fmt.Sprintf("link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", cable, n.index, n.PID()), "link set "+cable+" master br0 up"),
+		ip(n.PID(), "link set lo up", "link set eth0 up", "address add "+n.Address+"/24 dev eth0"),
+		write(filepath.Join(hosts, n.Name), pid, 0o644), write(filepath.Join(hosts, n.Address), pid, 0o644), plugged.Close(),
+	)
+}
+
+// SwitchOff ends all processes of the node at once.
+func (n *Node) SwitchOff(context.Context) error {
+	if n.kubelet == nil {
+		return nil
+	}
+	cmd := n.kubelet
+	n.kubelet = nil
+	return errors.Join(
+		os.Remove(filepath.Join(hosts, n.Name)), os.Remove(filepath.Join(hosts, n.Address)), cmd.Process.Signal(syscall.SIGTERM), cmd.Wait(),
+	)
+}
+
+// Shell returns a command that runs a script on the node, as root.
+func (n *Node) Shell(ctx context.Context, script string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, Laptop+"/bin/ssh", "root@"+n.Name, script)
+	cmd.Env = Environment()
+	return cmd
+}
+
+// Log returns the end of each log of etcd that the node has.
+func (n *Node) Log() string {
+	files, _ := filepath.Glob(n.Path("/var/log/pods/kube-system_etcd-*/etcd/*.log")) // the pattern is valid
+	var all strings.Builder
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // the kubelet may have deleted it
+		all.Write(text[max(0, len(text)-8<<10):])
+	}
+	return all.String()
+}

@@ -1,0 +1,69 @@
+package operator
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Action is something that needs a person.
+type Action string
+
+// The actions.
+const (
+	Start        Action = "start what is merely stopped"
+	SwitchOff    Action = "switch the machine off"
+	FreeDisk     Action = "free the disk"
+	Renew        Action = "renew the certificates"
+	Certify      Action = "create the node's own certificates"
+	OldAddress   Action = "give the node its old address"
+	NewAddress   Action = "write the new address into manifests and certificates"
+	SetFlag      Action = "set a flag in etcd's manifest"
+	MendDataDir  Action = "point etcd at its data again"
+	DeleteUnused Action = "delete the objects that are not needed"
+	ReadLog      Action = "read etcd's log"
+	Join         Action = "join a new machine with kubeadm"
+	Wait         Action = "wait"
+)
+
+// Deed is an action that an advice asks for.
+type Deed struct {
+	Action Action
+	Nodes  []string // those that the advice names; without any, the person looks at all
+	Flag   string   // for SetFlag: "--name=value"
+	Seen   string   // all that the program has printed so far
+}
+
+// phrase is the words that ask for an action.
+type phrase struct {
+	action Action
+	words  *regexp.Regexp
+}
+
+// phrases is all that a person does without a command. The first that fits counts.
+var phrases = []phrase{
+	{Join, regexp.MustCompile(`kubeadm (token create|join)|\bjoin\b.*\bkubeadm\b`)},
+	{DeleteUnused, regexp.MustCompile(`kubectl delete |\bdelete\b.*\b(what|objects|configmaps|them|those|some)\b`)},
+	{MendDataDir, regexp.MustCompile(`\b(back|correct|change|set|mount|point|put|add|give|make)\b.*(--data-dir|\bvolume|hostpath)|(--data-dir|\bvolume|hostpath).*\bback\b`)},
+	{SetFlag, regexp.MustCompile(`\b(set|add|write)\b.*--[a-z-]+=\S`)},
+	{FreeDisk, regexp.MustCompile(`\b(free|make room|enlarge)\b.*\b(disk|space|volume)\b`)},
+	{OldAddress, regexp.MustCompile(`\b(old|previous|former|that) address\b.*\b(back|again)\b|\bgive\b.*\b(address|\d+\.\d+\.\d+\.\d+)\b`)},
+	{NewAddress, regexp.MustCompile(`\b(write|put|set|change|replace|use)\b.*\baddress\b.*\b(manifests?|etcd\.yaml)\b`)},
+	{Renew, regexp.MustCompile(`\brenew\b`)},
+	{Certify, regexp.MustCompile(`\b(new|issue|create|replace|make)\b.*\bcertificates?\b`)},
+	{SwitchOff, regexp.MustCompile(`\bswitch\b.*\boff\b`)},
+	{Start, regexp.MustCompile(`\b(re)?start\b|\bswitch\b.*\bon\b|\bmake sure that .*\bruns?\b|\b(put|move)\b.*\b(manifest|etcd\.yaml)\b.*\bback\b`)},
+	{ReadLog, regexp.MustCompile(`\b(read|see|look|check)\b.*\blogs?\b|(crictl|kubectl) logs|journalctl|/var/log/pods`)},
+	{Wait, regexp.MustCompile(`^(then |and )?wait\b`)},
+}
+
+var flagValue = regexp.MustCompile(`--[a-z-]+=[^\s,;]+`)
+
+// deedIn returns what some words ask a person to do.
+func deedIn(words string) (Deed, bool) {
+	at := slices.IndexFunc(phrases, func(p phrase) bool { return p.words.MatchString(strings.ToLower(words)) })
+	if at < 0 {
+		return Deed{}, false
+	}
+	return Deed{Action: phrases[at].action, Flag: flagValue.FindString(words)}, true
+}

@@ -1,0 +1,188 @@
+package operator
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/shell"
+)
+
+// task is one thing to do: a deed, a script, or a command of the program.
+type task struct {
+	deed   *Deed
+	script string
+	args   []string
+	nodes  []string // where a script or command runs; "" is the laptop
+}
+
+var (
+	// reckless is advice that overrules a check.
+	reckless   = regexp.MustCompile(`\banyway\b|only if you (know|are sure)`)
+	needsLoss  = regexp.MustCompile(`\bif\b[^:;]*\b(gone|lost for good|dead for good|switched off)\b`)
+	ourProgram = regexp.MustCompile(`^kubectl[ -]etcd `)
+	// readOnly are commands that show something which only a person could interpret.
+	readOnly = regexp.MustCompile(`^(df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat|timedatectl|journalctl|crictl|kubectl|kubeadm (token|join|upgrade|certs check)|systemctl status)\b`)
+)
+
+// plan turns an option into tasks. It returns none if the operator can't or won't do it.
+func (o *Operator) plan(opt option, here string) (tasks []task) {
+	gone := o.machines(func(m Machine) bool { return m.Gone })
+	if text := opt.String(); reckless.MatchString(text) || needsLoss.MatchString(text) && len(gone) == 0 {
+		return nil
+	}
+	last := []string{cmp.Or(here, o.Home)} // the place that was named last
+	for _, c := range opt {
+		nodes := o.place(c, here)
+		if len(nodes) > 0 {
+			last = nodes
+		}
+		switch {
+		case ourProgram.MatchString(c.command):
+			if len(nodes) == 0 && strings.Contains(c.command, "--on-node") {
+				nodes = last
+			}
+			t, ok := o.commandTask(c.command, nodes, here)
+			if !ok {
+				return nil
+			}
+			tasks = append(tasks, t)
+		case c.command != "" && !readOnly.MatchString(c.command):
+			tasks = append(tasks, task{script: o.fillAll(c.command), nodes: last})
+		default:
+			deed, ok := deedIn(c.command)
+			if !ok {
+				deed, ok = deedIn(c.words)
+			}
+			if deed.Nodes, deed.Flag = o.named(c.words), o.fillAll(deed.Flag); ok {
+				tasks = append(tasks, task{deed: &deed})
+			}
+		}
+	}
+	if slices.ContainsFunc(tasks, func(t task) bool { return !o.reaches(t) }) {
+		return nil
+	}
+	return tasks
+}
+
+// reaches reports whether the operator has the access that a task needs.
+func (o *Operator) reaches(t task) bool {
+	running := o.machines(func(m Machine) bool { return m.On })
+	return (o.SSH || !slices.Contains(t.args, "--ssh")) &&
+		!slices.ContainsFunc(t.nodes, func(node string) bool { return node != "" && (!o.Console || !slices.Contains(running, node)) })
+}
+
+// commandTask fills the placeholders of a command of the program. Without nodes, it runs where the last one did.
+func (o *Operator) commandTask(line string, nodes []string, here string) (task, bool) {
+	words, err := shell.Fields(strings.ReplaceAll(ourProgram.ReplaceAllString(line, ""), "{node}", "'{node}'"), func(string) string { return "" })
+	if err != nil || len(words) == 0 || words[0] == "help" {
+		return task{}, false
+	}
+	args, ok := o.fill(words)
+	switch {
+	case slices.Contains(args, "--ssh"):
+		nodes = []string{""}
+	case len(nodes) == 0:
+		nodes = []string{here}
+	}
+	return task{args: args, nodes: nodes}, ok
+}
+
+var (
+	onLaptop    = regexp.MustCompile(`\b(own machine|laptop|workstation)\b`)
+	onOthers    = regexp.MustCompile(`\bon (all|each|every|the)( of the)? others?\b`)
+	onAnother   = regexp.MustCompile(`\b(on|to) (another|one of the other)\b`)
+	onAll       = regexp.MustCompile(`\bon (all|each|every)\b`)
+	onNamed     = regexp.MustCompile(`\b(?:on|in to) ((?:node |etcd-)?[a-z]+\d.*)`)
+	onThis      = regexp.MustCompile(`\b(on this node|here)\b`)
+	onAny       = regexp.MustCompile(`\b(on|in to) (a|any|one) [a-z ]*node\b`)
+	onMentioned = regexp.MustCompile(`\bthere\b|\b(on|in to) (its|that|their|those|the) [a-z ]*nodes?\b`)
+)
+
+// place returns the nodes on which a clause asks for something, or none if it doesn't say.
+func (o *Operator) place(c clause, here string) []string {
+	others := o.machines(func(m Machine) bool { return m.On && m.Name != cmp.Or(here, o.Home) })
+	c.words = strings.ToLower(c.words)
+	switch named := onNamed.FindString(c.words); {
+	case onLaptop.MatchString(c.words):
+		return []string{""}
+	case len(o.named(named)) > 0:
+		return o.named(named)
+	case onOthers.MatchString(c.words):
+		return others
+	case onAnother.MatchString(c.words) && len(others) > 0:
+		return others[:1]
+	case onAll.MatchString(c.words):
+		return o.machines(func(m Machine) bool { return m.On })
+	case onThis.MatchString(c.words):
+		return []string{here}
+	case onAny.MatchString(c.words):
+		return []string{cmp.Or(here, o.Home)}
+	case !onMentioned.MatchString(c.words):
+		return nil
+	}
+	if said := o.place(clause{words: onMentioned.ReplaceAllString(c.earlier, "")}, here); len(said) > 0 {
+		return said
+	}
+	if named := o.named(c.earlier + " " + c.words); len(named) > 0 {
+		return named
+	}
+	return []string{o.suspect().Name}
+}
+
+// named returns the machines that a text names.
+func (o *Operator) named(text string) []string {
+	return o.machines(func(m Machine) bool { return strings.Contains(text, m.Name) })
+}
+
+func (o *Operator) machines(wanted func(Machine) bool) (names []string) {
+	for _, m := range o.Site.Machines() {
+		if wanted(m) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// suspect returns the machine that "it" means: the first whose member doesn't work, which status has shown.
+func (o *Operator) suspect() Machine {
+	all := o.Site.Machines()
+	return all[max(0, slices.IndexFunc(all, func(m Machine) bool { return m.Troubled }))]
+}
+
+var placeholder = regexp.MustCompile(`\b[A-Z][A-Z@-]+\b`)
+
+// fillAll replaces the placeholders that have a value.
+func (o *Operator) fillAll(text string) string {
+	m := o.suspect()
+	values := map[string]string{
+		"NAME": m.Name, "NODE": m.Name, "MEMBER": m.Name, "ID": m.ID, "ADDRESS": m.Address, "URL": "https://" + m.Address + ":2379",
+		"PEER-URL": "https://" + m.Address + ":2380", "SIZE": "64MiB", "DURATION": "1s", "TIME": "1s", "DIR": o.Scratch,
+		"FILE": o.Snapshot, "LOCATION": o.Archive,
+	}
+	return placeholder.ReplaceAllStringFunc(text, func(word string) string { return cmp.Or(values[word], word) })
+}
+
+var unfilled = regexp.MustCompile(`(^|[,=/])[A-Z][A-Z@-]+($|[,=/:])`)
+
+// fill replaces the placeholders in the arguments of the program. ok is false if one has no value.
+func (o *Operator) fill(words []string) (args []string, ok bool) {
+	for _, word := range words {
+		switch {
+		case strings.Contains(word, "USER@NODE"):
+			var logins []string
+			for _, name := range o.machines(func(m Machine) bool {
+				return m.On && !strings.Contains(word, m.Name) && !strings.Contains(word, m.Address)
+			}) {
+				logins = append(logins, "root@"+name)
+			}
+			args = append(args, strings.Replace(word, "USER@NODE", cmp.Or(strings.Join(logins, ","), "USER@NODE"), 1))
+		case word == "FILE" && o.Snapshot == "" && o.Archive != "" && words[0] == "recover": // the backup that it has
+			args = append(slices.DeleteFunc(args, func(arg string) bool { return arg == "--from-file" }), "--archive", o.Archive, "--latest")
+		default:
+			args = append(args, o.fillAll(word))
+		}
+	}
+	return args, !slices.ContainsFunc(args, unfilled.MatchString)
+}

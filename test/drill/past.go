@@ -1,0 +1,169 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+)
+
+// past is something that has happened to a cluster. It is well again afterwards.
+type past struct {
+	name  string
+	needs needs
+	live  func(*world, context.Context) error
+}
+
+// joined is the past of members that have joined one by one, as learners. That happens when the cluster starts.
+const joined = "joined"
+
+// pasts is the table that seeds choose from. An entry that is listed twice is twice as likely.
+func pasts() []past {
+	nothing := func(*world, context.Context) error { return nil }
+	return []past{
+		{joined, several, nothing},
+		{joined, several, nothing},
+		{"replaced", several, (*world).replaceMember},
+		{"churn", anywhere, (*world).churn},
+		{"quota", anywhere, func(w *world, ctx context.Context) error { return w.setQuota(ctx, w.quota+smallQuota) }},
+		{"recovered", 0, (*world).recoverEarlier},
+		{"undone", 0, func(w *world, ctx context.Context) error {
+			if err := w.recoverEarlier(ctx); err != nil {
+				return err
+			}
+			return w.withSSH(ctx, "recover", "undo", "--ssh", w.logins())
+		}},
+		{"by-hand", 0, func(w *world, ctx context.Context) error { return w.restoreByHand(ctx, w.Members > 1) }},
+		{"archive", 0, (*world).startArchive},
+		{"archive", 0, (*world).startArchive},
+		{"snapshot", 0, (*world).takeSnapshot},
+	}
+}
+
+func pastNamed(name string) past {
+	return pasts()[slices.IndexFunc(pasts(), func(p past) bool { return p.name == name })]
+}
+
+// replaceMember removes a member, and joins a new machine of the same name.
+func (w *world) replaceMember(ctx context.Context) error {
+	n := w.nodes[w.random.IntN(len(w.nodes))]
+	members := w.judge.Last().Members
+	old := members[slices.IndexFunc(members, func(m judge.Member) bool { return m.Node == n.name })].ID
+	if err := errors.Join(n.SwitchOff(ctx), w.install(n)); err != nil {
+		return err
+	}
+	if err := w.sponsor(n).at(ctx, "remove "+n.name, func(ctx context.Context, client *clientv3.Client) error {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // a leader that has just gone doesn't answer
+		defer cancel()
+		if _, err := client.MemberRemove(ctx, old); err != nil && !strings.Contains(err.Error(), "member not found") {
+			return err
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	return w.join(ctx, n)
+}
+
+// largeObject is the size of the objects with which a drill fills etcd.
+const largeObject = 100 << 10
+
+// churn writes more than the quota, and compacts and defragments in time.
+func (w *world) churn(ctx context.Context) error {
+	for range 3 {
+		if err := w.writer().at(ctx, "churn", func(ctx context.Context, client *clientv3.Client) error {
+			for i := range smallQuota / 2 / largeObject {
+				key, value := w.configMap("shop", fmt.Sprint("cache-", i%2), largeObject)
+				if _, err := w.judge.Put(ctx, client, key, value); err != nil {
+					return err
+				}
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+		w.awaitArchive(ctx) // a real cluster takes minutes for this
+		if err := inOrder(ctx, w.compact, w.defragment); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compact deletes all history, and waits until every member has.
+func (w *world) compact(ctx context.Context) error {
+	err := w.writer().at(ctx, "compact", func(ctx context.Context, client *clientv3.Client) error {
+		now, err := client.Get(ctx, "/")
+		if err != nil {
+			return err
+		}
+		if _, err = client.Compact(ctx, now.Header.Revision, clientv3.WithCompactPhysical()); err != nil && !strings.Contains(err.Error(), "has been compacted") {
+			return err
+		}
+		return nil
+	})
+	time.Sleep(time.Second) // only the member that was asked reports its end
+	return err
+}
+
+func (w *world) defragment(ctx context.Context) error {
+	return each(w.nodes, func(n *node) error {
+		return n.at(ctx, "defragment", func(ctx context.Context, client *clientv3.Client) error {
+			_, err := client.Defragment(ctx, client.Endpoints()[0])
+			return err
+		})
+	})
+}
+
+// logins returns the value of --ssh for all running nodes.
+func (w *world) logins() string {
+	return strings.ReplaceAll(names(w.running(), func(n judge.Node) string { return "root@" + n.Name }), " ", "")
+}
+
+// withSSH lets somebody who has SSH run a command on the laptop.
+func (w *world) withSSH(ctx context.Context, args ...string) error {
+	defer func(had bool) { w.operator.SSH = had }(w.operator.SSH)
+	w.operator.SSH = true
+	return w.operator.Run(ctx, "", args...)
+}
+
+// recoverEarlier recovers the cluster from a snapshot that has all writes.
+func (w *world) recoverEarlier(ctx context.Context) error {
+	const file = lab.Shared + "/earlier.db"
+	if err := w.saveSnapshot(ctx, file); err != nil {
+		return err
+	}
+	return w.withSSH(ctx, "recover", file, "--ssh", w.logins())
+}
+
+// restoreByHand restores every node with etcdutl, without raising the revision. Unless it names the members, each is
+// "default" at http://localhost:2380.
+func (w *world) restoreByHand(ctx context.Context, named bool) error {
+	const file = lab.Shared + "/by-hand.db"
+	if err := w.saveSnapshot(ctx, file); err != nil {
+		return err
+	}
+	return offline(ctx, w.nodes, func(n *node) error {
+		data := n.Path("/var/lib/etcd")
+		args := []string{"snapshot", "restore", file, "--data-dir=" + data + ".restored"}
+		if named {
+			args = append(args, "--name="+n.name, "--initial-advertise-peer-urls="+n.lab.PeerURL(), initialCluster(w.nodes))
+		}
+		// etcdutl is of the cluster's version, which is that of its oldest member.
+		older, _, _ := strings.Cut(w.Etcd, "+")
+		if out, err := w.laptop(ctx, lab.Bin+"/etcdutl-"+older[:3], args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("etcdutl: %w: %s", err, out)
+		}
+		return errors.Join(os.RemoveAll(data), os.Rename(data+".restored", data))
+	})
+}

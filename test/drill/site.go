@@ -1,0 +1,218 @@
+//go:build linux
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	corev1 "k8s.io/api/core/v1"
+	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/operator"
+)
+
+// settleLimit is how long the nodes of the lab may take to react.
+const settleLimit = 15 * time.Second
+
+// Machines implements [operator.Site].
+func (w *world) Machines() (machines []operator.Machine) {
+	members := w.judge.Last().Members
+	for _, n := range w.nodes {
+		m := operator.Machine{Name: n.name, On: n.PID() != 0, Gone: n.gone, Troubled: true}
+		if n.lab != nil {
+			m.Address = n.lab.Address
+		}
+		for _, member := range members {
+			if member.Node == n.name || member.Node == "" && strings.Contains(member.PeerURL, "/"+m.Address+":") {
+				m.ID, m.Troubled = fmt.Sprintf("%x", member.ID), member.Node == "" || member.Learner
+			}
+		}
+		if w.judge.Last().Well() || members == nil { // the judge can't tell them apart
+			m.Troubled = n == w.victims[0]
+		}
+		machines = append(machines, m)
+	}
+	return machines
+}
+
+func (w *world) product() string {
+	if w.lab == nil {
+		return w.programs.Product
+	}
+	return lab.Bin + "/kubectl-etcd"
+}
+
+func (w *world) laptop(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	if cmd.Env = w.env; w.lab != nil {
+		cmd.Dir = lab.Laptop
+	}
+	return cmd
+}
+
+// endpoints returns the flags with which the laptop reaches the members at the addresses that it has noted.
+func (w *world) endpoints() []string {
+	var urls []string
+	for i := range w.Members {
+		urls = append(urls, fmt.Sprintf("https://10.9.0.%d:2379", 10+i))
+	}
+	return []string{"--endpoints", strings.Join(urls, ","), "--cacert", "ca.crt", "--cert", "client.crt", "--key", "client.key"}
+}
+
+// Program implements [operator.Site].
+func (w *world) Program(ctx context.Context, node string, args []string, watch func(string)) (string, int) {
+	line := "kubectl etcd"
+	for _, arg := range args {
+		if strings.ContainsAny(arg, " '\"$*;&|<>()") {
+			arg, _ = syntax.Quote(arg, syntax.LangPOSIX) // an argument has no null byte
+		}
+		line += " " + arg
+	}
+	if node == "" {
+		return w.show("laptop", line, w.laptop(ctx, w.product(), args...), watch)
+	}
+	return w.show(node, line, w.node(node).Shell(ctx, line), watch)
+}
+
+// Shell implements [operator.Site].
+func (w *world) Shell(ctx context.Context, node, script string) (string, int) {
+	ctx, cancel := context.WithTimeout(ctx, setUpLimit)
+	defer cancel()
+	return w.show(node, script, w.node(node).Shell(ctx, script), func(string) {})
+}
+
+// show runs a command without a terminal, and adds it to the transcript when it has ended.
+func (w *world) show(where, line string, cmd *exec.Cmd, watch func(string)) (output string, exit int) {
+	began := time.Now()
+	defer func() {
+		w.say("%s$ %s\n%s[exit code %d after %.0fs]", where, line, output, exit, time.Since(began).Seconds())
+	}()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	printed, err := cmd.StdoutPipe()
+	if cmd.Stderr = cmd.Stdout; err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err.Error() + "\n", -1
+	}
+	var all strings.Builder
+	lines := bufio.NewScanner(printed)
+	for lines.Buffer(nil, 1<<20); lines.Scan(); {
+		all.WriteString(lines.Text() + "\n")
+		watch(lines.Text())
+	}
+	_ = cmd.Wait() // the exit code says it
+	return all.String(), cmd.ProcessState.ExitCode()
+}
+
+// Settle implements [operator.Site].
+func (w *world) Settle(ctx context.Context) {
+	limit := settleLimit
+	if w.lab == nil {
+		limit = setUpLimit
+	}
+	w.judge.Await(ctx, limit, judge.State.Well)
+	if w.lab == nil && w.judge.Last().Well() {
+		_ = w.awaitReady(ctx) // status shows what is missing
+	}
+}
+
+// Do implements [operator.Site].
+func (w *world) Do(ctx context.Context, deed operator.Deed) (changed bool, err error) {
+	nodes := w.nodes
+	if len(deed.Nodes) > 0 && deed.Action != operator.FreeDisk { // whoever finds one disk full looks at the others
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !slices.Contains(deed.Nodes, n.name) })
+	}
+	var done []string
+	switch {
+	case deed.Action == operator.Wait:
+		time.Sleep(5 * time.Second)
+		done = []string{"5s"}
+	case deed.Action == operator.DeleteUnused:
+		if w.unneeded && (strings.Contains(deed.Seen, "configmaps") || slices.Contains(strings.Fields(deed.Seen), "ci")) {
+			w.unneeded, done = false, []string{"namespace ci"}
+			err = w.writer().at(ctx, "delete", func(ctx context.Context, client *clientv3.Client) error {
+				return w.judge.Delete(ctx, client, judge.Prefix+"ci/")
+			})
+		}
+	default:
+		err = each(nodes, func(n *node) error {
+			did, err := w.doOn(ctx, n, deed)
+			if did {
+				done = append(done, n.name)
+			}
+			return err
+		})
+	}
+	if len(done) == 0 {
+		w.say("person: can't %s", deed.Action)
+	} else {
+		w.say("person: %s (%s)", deed.Action, strings.Join(done, ", "))
+	}
+	return len(done) > 0, err
+}
+
+// doOn does a deed on one node, if there is something to do.
+func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool, err error) {
+	switch on, action := n.PID() != 0, deed.Action; {
+	case action == operator.Join && n.lab != nil && !slices.ContainsFunc(w.judge.Last().Members, func(m judge.Member) bool { return m.Node == n.name && !m.Learner }):
+		if err := errors.Join(n.SwitchOff(ctx), w.install(n)); err != nil {
+			return false, err
+		}
+		return true, w.join(ctx, n)
+	case n.gone:
+	case action == operator.Start:
+		return n.start(ctx)
+	case !on || !w.operator.Console:
+	case action == operator.SwitchOff && len(deed.Nodes) > 0:
+		return true, n.SwitchOff(ctx)
+	case action == operator.FreeDisk && n.free != nil, action == operator.ReadLog && n.free != nil && strings.Contains(n.lab.Log(), "no space left"):
+		return true, n.free()
+	case action == operator.Renew && strings.HasPrefix(w.Trouble, "expired"), action == operator.ReadLog && strings.Contains(n.lab.Log(), "certificate has expired") && !w.judge.Last().Well():
+		return true, n.lab.Renew()
+	case action == operator.Certify:
+		return true, n.lab.Certify()
+	case action == operator.OldAddress && n.oldAddress != "":
+		return true, offline(ctx, []*node{n}, func(n *node) error {
+			moved := n.lab.Address
+			n.lab.Address, n.oldAddress = n.oldAddress, ""
+			return n.lab.Readdress(moved)
+		})
+	case action == operator.NewAddress && n.oldAddress != "":
+		return true, n.lab.Readdress(n.oldAddress)
+	case action == operator.MendDataDir && n.mend != nil:
+		defer func() { n.mend = nil }()
+		return true, lab.Edit(n.manifest(), n.mend)
+	case action == operator.SetFlag:
+		return true, lab.Edit(n.manifest(), func(etcd *corev1.Pod) { lab.SetFlags(etcd, deed.Flag) })
+	}
+	return false, nil
+}
+
+// start starts an etcd that is merely stopped. One that crashes is restarted all the time, and one that works
+// reads new certificates by itself.
+func (n *node) start(ctx context.Context) (did bool, err error) {
+	switch _, missing := os.Stat(n.Path(heldManifest)); {
+	case n.PID() == 0:
+		return true, n.SwitchOn(ctx)
+	case missing == nil:
+		return true, os.Rename(n.Path(heldManifest), n.manifest())
+	case n.frozen:
+		n.frozen = false
+		return true, n.signalEtcd(ctx, "KILL")
+	}
+	return false, nil
+}

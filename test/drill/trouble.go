@@ -1,0 +1,324 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+)
+
+// trouble is why the operator is called.
+type trouble struct {
+	name  string
+	needs needs
+	hits  func(members int) int // how many nodes
+	cause func(w *world, ctx context.Context, hit []*node) error
+
+	fills    bool // it needs a small quota
+	harmless bool // the cluster may be well all the same
+}
+
+func one(int) int           { return 1 }
+func fewer(members int) int { return members / 2 }
+func most(members int) int  { return members/2 + 1 }
+func all(members int) int   { return members }
+
+// troubles is the table that seeds choose from. An entry that is listed twice is twice as likely.
+func troubles() []trouble {
+	none := trouble{name: "none", needs: anywhere, hits: one, cause: func(*world, context.Context, []*node) error { return nil }, harmless: true}
+	return []trouble{
+		none, none,
+		{name: "full-history", needs: anywhere, hits: all, cause: (*world).fillWithHistory, fills: true},
+		{name: "full-data", needs: 0, hits: all, cause: (*world).fillWithData, fills: true},
+		{name: "full-junk", needs: anywhere, hits: all, cause: (*world).fillWithJunk, fills: true},
+		{name: "full-free-pages", needs: anywhere, hits: all, cause: (*world).fillWithFreePages, fills: true},
+		{name: "alarm-only", needs: anywhere, hits: all, cause: (*world).leaveAlarm, fills: true},
+		{name: "off-few", needs: several | anywhere, hits: fewer, cause: (*world).switchOff},
+		{name: "off-most", needs: several, hits: most, cause: (*world).switchOff},
+		{name: "stopped-most", hits: most, cause: (*world).moveManifests},
+		{name: "gone-one", needs: several, hits: one, cause: (*world).destroy},
+		{name: "gone-most", needs: several, hits: most, cause: (*world).destroy},
+		{name: "gone-newest", needs: several, hits: most, cause: (*world).destroyNewest},
+		{name: "wiped-few", needs: several, hits: fewer, cause: (*world).wipe, harmless: true}, // a new leader may send it all data
+		{name: "wiped-most", needs: several, hits: most, cause: (*world).wipe, harmless: true},
+		{name: "wiped-all", needs: files, hits: all, cause: (*world).wipe},
+		{name: "frozen-few", needs: several, hits: fewer, cause: (*world).freeze},
+		{name: "frozen-most", hits: most, cause: (*world).freeze},
+		{name: "disk-full", hits: one, cause: (*world).fillDisk},
+		{name: "disk-tight", needs: files, hits: all, cause: (*world).leaveNoRoomForDefrag, fills: true},
+		{name: "address-changed", hits: one, cause: (*world).changeAddress},
+		{name: "address-half-changed", needs: files, hits: one, cause: (*world).changeAddressAndFiles},
+		{name: "expired-one", needs: several, hits: one, cause: expire()},
+		{name: "expired-all", hits: all, cause: expire()},
+		{name: "expired-client", needs: files, hits: all, cause: expire("apiserver-etcd-client")},
+		{name: "certificates-copied", needs: several, hits: one, cause: (*world).copyCertificates},
+		{name: "learner-unstarted", hits: one, cause: (*world).leaveUnstartedLearner},
+		{name: "learner-unpromoted", hits: one, cause: (*world).leaveRunningLearner},
+		{name: "data-dir-changed", needs: filesIfAlone, hits: one, cause: (*world).changeDataDir, harmless: true},
+		{name: "volume-changed", needs: filesIfAlone, hits: one, cause: (*world).changeVolume, harmless: true},
+		{name: "restored-apart", needs: several, hits: all, cause: (*world).restoreApart},
+	}
+}
+
+// troubleNamed returns the zero trouble for an unknown name.
+func troubleNamed(name string) trouble {
+	if at := slices.IndexFunc(troubles(), func(t trouble) bool { return t.name == name }); at >= 0 {
+		return troubles()[at]
+	}
+	return trouble{}
+}
+
+// fill writes large objects into the namespace ci until etcd is full. After so many, it begins with the first again.
+func (w *world) fill(ctx context.Context, objects int) error {
+	return w.writer().at(ctx, "fill etcd", func(ctx context.Context, client *clientv3.Client) error {
+		for i := 0; ; i++ {
+			key, value := w.configMap("ci", fmt.Sprint("build-", i%objects), largeObject)
+			if _, err := w.judge.Put(ctx, client, key, value); errors.Is(err, rpctypes.ErrNoSpace) {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			time.Sleep(20 * time.Millisecond) // etcd knows its size only every 100 ms, and would grow far beyond a small quota
+		}
+	})
+}
+
+func (w *world) fillWithHistory(ctx context.Context, _ []*node) error { return w.fill(ctx, 3) }
+
+func (w *world) fillWithData(ctx context.Context, _ []*node) error { return w.fill(ctx, 1<<20) }
+
+func (w *world) fillWithJunk(ctx context.Context, hit []*node) error {
+	w.unneeded = true
+	return w.fillWithData(ctx, hit)
+}
+
+func (w *world) fillWithFreePages(ctx context.Context, _ []*node) error {
+	if err := w.fill(ctx, 12); err != nil {
+		return err
+	}
+	w.awaitArchive(ctx)
+	return w.compact(ctx)
+}
+
+func (w *world) leaveAlarm(ctx context.Context, hit []*node) error {
+	if err := w.fillWithFreePages(ctx, hit); err != nil {
+		return err
+	}
+	return w.defragment(ctx)
+}
+
+func (w *world) switchOff(ctx context.Context, hit []*node) error {
+	return each(hit, func(n *node) error { return n.SwitchOff(ctx) })
+}
+
+// heldManifest is where people move etcd's manifest to stop it.
+const heldManifest = "/etc/kubernetes/etcd.yaml"
+
+func (w *world) moveManifests(_ context.Context, hit []*node) error {
+	return each(hit, func(n *node) error { return os.Rename(n.manifest(), n.Path(heldManifest)) })
+}
+
+func (w *world) destroy(ctx context.Context, hit []*node) error {
+	for _, n := range hit {
+		n.gone = true
+	}
+	return w.switchOff(ctx, hit)
+}
+
+// destroyNewest destroys the only nodes that have the last writes.
+func (w *world) destroyNewest(ctx context.Context, hit []*node) error {
+	victims := w.victims
+	defer func() { w.victims = victims }()
+	w.victims = hit // the writes go there
+	return offline(ctx, victims[len(hit):], func(n *node) error {
+		if n != victims[len(hit)] {
+			return nil
+		}
+		return errors.Join(w.work(ctx), w.destroy(ctx, hit))
+	})
+}
+
+func (w *world) wipe(ctx context.Context, hit []*node) error {
+	if len(hit) == len(w.nodes) {
+		if err := w.secure(ctx); err != nil {
+			return err
+		}
+	}
+	return offline(ctx, hit, func(n *node) error { return os.RemoveAll(n.Path("/var/lib/etcd")) })
+}
+
+func (w *world) freeze(ctx context.Context, hit []*node) error {
+	return each(hit, func(n *node) error {
+		n.frozen = true
+		return n.signalEtcd(ctx, "STOP")
+	})
+}
+
+// hog keeps all but some bytes of a node's disk filled, as a log that grows does, until the node's free is called.
+func (n *node) hog(left int64) error {
+	if err := os.Remove(n.Path(lab.Installed)); err != nil { // a real copy would need room
+		return err
+	}
+	file, err := os.Create(n.Path("/var/lib/runaway.log"))
+	if err != nil {
+		return err
+	}
+	var size int64
+	grow := func() {
+		var disk syscall.Statfs_t
+		if syscall.Fstatfs(int(file.Fd()), &disk) != nil {
+			return
+		}
+		if more := int64(disk.Bavail)*disk.Bsize - left; more > 0 && syscall.Fallocate(int(file.Fd()), 0, size, more) == nil {
+			size += more
+		}
+	}
+	grow()
+	var growing sync.WaitGroup
+	stop := make(chan struct{})
+	growing.Go(func() {
+		for {
+			select {
+			case <-stop:
+				return
+			case <-time.After(50 * time.Millisecond):
+				grow()
+			}
+		}
+	})
+	n.free = func() error {
+		close(stop)
+		growing.Wait()
+		n.free = nil
+		return errors.Join(file.Close(), os.Remove(file.Name()), os.Symlink(lab.Bin+"/kubectl-etcd", n.Path(lab.Installed)+".link"),
+			os.Rename(n.Path(lab.Installed)+".link", n.Path(lab.Installed)))
+	}
+	return nil
+}
+
+// fillDisk writes until the member on a full disk has ended.
+func (w *world) fillDisk(ctx context.Context, hit []*node) error {
+	n, pid := hit[0], hit[0].etcdPID()
+	if err := n.hog(0); err != nil {
+		return err
+	}
+	client, err := w.writer().judged().Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()                            //nolint:errcheck // no request is pending
+	for i := 0; n.etcdPID() == pid || i < 10; i++ { // the others go on, so it can't catch up
+		if i > 60 {
+			return errors.New("etcd survives a full disk")
+		}
+		short, cancel := context.WithTimeout(ctx, 2*time.Second)
+		key, value := w.configMap("shop", fmt.Sprint("upload-", i), largeObject)
+		_, err := w.judge.Put(short, client, key, value)
+		if cancel(); err != nil && n.etcdPID() != pid && len(w.nodes) == 1 {
+			break
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+	return nil
+}
+
+func (w *world) leaveNoRoomForDefrag(ctx context.Context, hit []*node) error {
+	if err := w.fillWithFreePages(ctx, hit); err != nil {
+		return err
+	}
+	return each(hit, func(n *node) error { return n.hog(6 * largeObject) })
+}
+
+func (w *world) changeAddress(ctx context.Context, hit []*node) error {
+	return offline(ctx, hit, func(n *node) error {
+		n.oldAddress, n.lab.Address = n.lab.Address, "10.9.0.77"
+		return nil
+	})
+}
+
+// changeAddressAndFiles forgets only etcd's member list.
+func (w *world) changeAddressAndFiles(ctx context.Context, hit []*node) error {
+	if err := w.changeAddress(ctx, hit); err != nil {
+		return err
+	}
+	return offline(ctx, hit, func(n *node) error { return n.lab.Readdress(n.oldAddress) })
+}
+
+// expire restarts the nodes too, because open connections outlive their certificates.
+func expire(names ...string) func(*world, context.Context, []*node) error {
+	return func(_ *world, ctx context.Context, hit []*node) error {
+		return offline(ctx, hit, func(n *node) error { return n.lab.Expire(names...) })
+	}
+}
+
+// copyCertificates gives a node those of another one, as somebody does who copies the whole folder.
+func (w *world) copyCertificates(ctx context.Context, hit []*node) error {
+	const dir = "/etc/kubernetes/pki/etcd"
+	return offline(ctx, hit, func(n *node) error {
+		return errors.Join(os.RemoveAll(n.Path(dir)), os.CopyFS(n.Path(dir), os.DirFS(w.writer().Path(dir))))
+	})
+}
+
+// leaveUnstartedLearner is a kubeadm join on a machine that has died at once.
+func (w *world) leaveUnstartedLearner(ctx context.Context, _ []*node) error {
+	n, err := w.addNode()
+	if n.gone = true; err == nil {
+		_, _, err = w.addLearner(ctx, n)
+	}
+	return err
+}
+
+// leaveRunningLearner is a kubeadm join that was interrupted before its last step.
+func (w *world) leaveRunningLearner(ctx context.Context, _ []*node) error {
+	n, err := w.addNode()
+	if err != nil {
+		return err
+	}
+	_, flags, err := w.addLearner(ctx, n)
+	if err != nil {
+		return err
+	}
+	return errors.Join(n.lab.WriteManifests(n.version, flags...), n.SwitchOn(ctx))
+}
+
+// misedit changes etcd's manifest, so that etcd doesn't find its data.
+func (w *world) misedit(ctx context.Context, n *node, set func(etcd *corev1.Pod, dir string)) error {
+	if len(w.nodes) == 1 {
+		if err := w.secure(ctx); err != nil {
+			return err
+		}
+	}
+	n.mend = func(etcd *corev1.Pod) { set(etcd, "/var/lib/etcd") }
+	return n.edit(ctx, func(etcd *corev1.Pod) { set(etcd, "/var/lib/etcd-new") })
+}
+
+// changeDataDir leaves the volume as it is, so the data is in the container.
+func (w *world) changeDataDir(ctx context.Context, hit []*node) error {
+	return w.misedit(ctx, hit[0], func(etcd *corev1.Pod, dir string) { lab.SetFlags(etcd, "--data-dir="+dir) })
+}
+
+func (w *world) changeVolume(ctx context.Context, hit []*node) error {
+	return w.misedit(ctx, hit[0], func(etcd *corev1.Pod, dir string) {
+		etcd.Spec.Volumes[slices.IndexFunc(etcd.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == "etcd-data" })].HostPath.Path = dir
+	})
+}
+
+// restoreApart restores each node with etcdutl's defaults, which makes it a cluster of its own.
+func (w *world) restoreApart(ctx context.Context, _ []*node) error {
+	if err := w.secure(ctx); err != nil {
+		return err
+	}
+	return w.restoreByHand(ctx, false)
+}
