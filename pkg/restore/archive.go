@@ -45,7 +45,7 @@ func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID,
 
 // CheckBaseSpace returns ErrNoSpace if the size in a base's .info exceeds the free space in dir.
 func CheckBaseSpace(b store.Base, dir string) error {
-	return checkFree(ErrNoScratchSpace, fmt.Sprint("base of revision ", b.Revision), b.Info.Size, dir)
+	return checkFree(ErrNoScratchSpace, fmt.Sprintf("base of revision %d", b.Revision), b.Info.Size, dir)
 }
 
 // CheckFree returns ErrNoSpace if dir has less than size bytes free.
