@@ -109,31 +109,34 @@ func edit(path string, plan *Plan, id identity) error {
 	if err != nil {
 		return err
 	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		if err := setIdentity(tx, id, plan.TargetVersion); err != nil {
+	err = db.Update(func(tx *bolt.Tx) error { return plan.change(tx, id) })
+	return errors.Join(err, db.Close())
+}
+
+// change makes a database that of the new cluster.
+func (p *Plan) change(tx *bolt.Tx, id identity) error {
+	if err := setIdentity(tx, id, p.TargetVersion); err != nil {
+		return err
+	}
+	if p.TargetVersion != "" {
+		if err := setVersion(tx, p.TargetVersion); err != nil {
 			return err
 		}
-		if plan.TargetVersion != "" {
-			if err := setVersion(tx, plan.TargetVersion); err != nil {
-				return err
-			}
+	}
+	if p.ClearAlarms {
+		if err := empty(tx, schema.Alarm); err != nil {
+			return err
 		}
-		if plan.ClearAlarms {
-			if err := empty(tx, schema.Alarm); err != nil {
-				return err
-			}
+	}
+	if leases := tx.Bucket(schema.Lease.Name()); leases != nil { // the lock's holder worked on the old cluster
+		if err := leases.Delete(leaseKey(lock.ID)); err != nil {
+			return err
 		}
-		if leases := tx.Bucket(schema.Lease.Name()); leases != nil { // the lock's holder worked on the old cluster
-			if err := leases.Delete(leaseKey(lock.ID)); err != nil {
-				return err
-			}
-		}
-		if plan.Bump == 0 {
-			return nil
-		}
-		return bump(tx, plan.NewRevision)
-	})
-	return errors.Join(err, db.Close())
+	}
+	if p.Bump == 0 {
+		return nil
+	}
+	return bump(tx, p.NewRevision)
 }
 
 // setIdentity replaces the old cluster's members and its position in the log.
@@ -207,7 +210,8 @@ func bump(tx *bolt.Tx, revision int64) error {
 }
 
 // prove reads back what was built. Up to the snapshot's revision the first member must have the snapshot's HashKV, with
-// the record of the bump as the only one above it. The others must have the same bytes. Each log must match its database.
+// the record of the bump as the only one above it, or else pass proveTrimmed.
+// The others must have the same bytes. Each log must match its database.
 func (b *builder) prove(ctx context.Context) error {
 	first := b.works[0]
 	for _, w := range slices.Backward(b.works) { // the first one last, because verifyLog commits to a database
@@ -224,7 +228,7 @@ func (b *builder) prove(ctx context.Context) error {
 			return fmt.Errorf("verify %s: %w", w.target.Name, err)
 		}
 	}
-	if err := proveDatabase(ctx, first.database(), b.plan); err != nil {
+	if err := proveDatabase(ctx, first.database(), b.plan, b.taken); err != nil {
 		return fmt.Errorf("prove %s: %w", first.target.Name, err)
 	}
 	b.proven = true
@@ -241,7 +245,7 @@ func verifyLog(dir string) (err error) {
 	return verify.Verify(verify.Config{DataDir: dir, ExactIndex: true, Logger: zap.NewNop()})
 }
 
-func proveDatabase(ctx context.Context, path string, plan *Plan) error {
+func proveDatabase(ctx context.Context, path string, plan *Plan, taken tally) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -259,6 +263,9 @@ func proveDatabase(ctx context.Context, path string, plan *Plan) error {
 		return fmt.Errorf("its revision is %d, and should be %d", d.Revision, plan.NewRevision)
 	}
 	want := plan.Snapshot.Contents
+	if plan.trims() {
+		return proveTrimmed(ctx, d, want, taken)
+	}
 	hashKV, found, err := d.HashKVAs(ctx, &plan.Snapshot) // as before the bump
 	if err != nil {
 		return err

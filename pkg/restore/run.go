@@ -16,8 +16,8 @@ import (
 type Report struct {
 	Plan     Plan          `json:"plan"`
 	Built    []Built       `json:"built"`
-	HashKV   uint32        `json:"hashKV"` // of the built data, before the bump
-	Proven   bool          `json:"proven"` // HashKV of the result equals the snapshot's
+	HashKV   uint32        `json:"hashKV"` // of the snapshot
+	Proven   bool          `json:"proven"` // the result was read back, and has the snapshot's data
 	Duration time.Duration `json:"duration"`
 }
 
@@ -31,7 +31,8 @@ type Built struct {
 //
 // Each member is built in its own directory next to the target. The database is copied from the
 // snapshot, whose sha256 is checked at the same time. The result is read back, and its HashKV compared with the
-// snapshot's. Further members get the same bytes. Then all directories are renamed into place. onStep is called with
+// snapshot's. It may be smaller than the snapshot, see [DatabaseSize]: then its keys are compared.
+// Further members get the same bytes. Then all directories are renamed into place. onStep is called with
 // the name of each step; it may be nil.
 func Run(ctx context.Context, plan *Plan, onStep func(string)) (report *Report, err error) {
 	started := time.Now()
@@ -63,6 +64,7 @@ type builder struct {
 	works   []work
 	made    []string // directories above the targets that the run created
 	scratch string
+	taken   tally // from the snapshot, if the plan trims
 	proven  bool
 }
 
@@ -131,10 +133,14 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := b.takeSnapshot(ctx, first); err != nil {
+	if b.plan.trims() {
+		b.taken, err = trim(ctx, first, b.plan, identity)
+	} else if err := b.takeSnapshot(ctx, first); err != nil {
 		return err
+	} else {
+		err = edit(first, b.plan, identity)
 	}
-	if err := edit(first, b.plan, identity); err != nil {
+	if err != nil {
 		return fmt.Errorf("prepare the database: %w", err)
 	}
 	for _, w := range b.works {

@@ -367,7 +367,7 @@ func TestProofFindsALostRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(report.Built[0].Dir, "member", "snap", "db")
-	if err := proveDatabase(t.Context(), path, p); err != nil {
+	if err := proveDatabase(t.Context(), path, p, tally{}); err != nil {
 		t.Fatal(err)
 	}
 	db, err := bolt.Open(path, 0o600, nil)
@@ -378,7 +378,7 @@ func TestProofFindsALostRecord(t *testing.T) {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if err := proveDatabase(t.Context(), path, p); err == nil {
+	if err := proveDatabase(t.Context(), path, p, tally{}); err == nil {
 		t.Error("a lost record was not found")
 	}
 }

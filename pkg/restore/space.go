@@ -33,7 +33,7 @@ func checkSpace(plan *Plan) error {
 	}
 	for i, target := range plan.Build {
 		bytes := plan.memberBytes()
-		if i == 0 && plan.consume {
+		if i == 0 && plan.consume && !plan.trims() {
 			bytes -= plan.Snapshot.Size
 		}
 		if err := add(target.Dir, bytes); err != nil {

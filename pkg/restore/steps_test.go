@@ -190,7 +190,7 @@ func TestNextStepsMoveTheFiles(t *testing.T) {
 	if info.Mode().Perm() != 0o710 {
 		t.Errorf("the new data has mode %v, the old had 0710", info.Mode())
 	}
-	if err := proveDatabase(t.Context(), filepath.Join(o.DataDir, "member", "snap", "db"), &report.Plan); err != nil {
+	if err := proveDatabase(t.Context(), filepath.Join(o.DataDir, "member", "snap", "db"), &report.Plan, tally{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -46,6 +46,7 @@ type Database struct {
 	CompactRevision int64
 
 	finished int64 // the last compaction that was completed; -1 if there was none
+	measures bool  // a scan finds what a restore keeps
 	file     *boltFile
 	buckets  map[string]bucket
 	order    []string // names of the buckets in the order of the file

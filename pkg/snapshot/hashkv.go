@@ -16,21 +16,30 @@ import (
 type liveSet struct {
 	at      int64
 	seeds   [2]maphash.Seed
-	live    map[keyID]uint64   // number of the key's latest record
+	live    map[keyID]place    // the key's latest record
 	buried  map[keyID]struct{} // keys deleted exactly at the revision
 	records uint64             // number of records so far, including those after the revision
 }
 
 type keyID [2]uint64
 
+// place is the number of a record, and in the lower bits its size. A size above 16 MiB counts as that.
+type place uint64
+
+const sizeBits = 24
+
+func (p place) ordinal() uint64 { return uint64(p) >> sizeBits }
+
+func (p place) size() int64 { return int64(p & (1<<sizeBits - 1)) }
+
 func newLiveSet(at int64) *liveSet {
 	return &liveSet{
 		at: at, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		live: map[keyID]uint64{}, buried: map[keyID]struct{}{},
+		live: map[keyID]place{}, buried: map[keyID]struct{}{},
 	}
 }
 
-func (s *liveSet) see(r Record) {
+func (s *liveSet) see(r Record, size int64) {
 	ordinal := s.records
 	s.records++
 	if r.Revision > s.at {
@@ -38,7 +47,7 @@ func (s *liveSet) see(r Record) {
 	}
 	id := s.id(r.Key)
 	if !r.Tombstone {
-		s.live[id] = ordinal
+		s.live[id] = place(ordinal<<sizeBits) | place(min(size, 1<<sizeBits-1))
 		return
 	}
 	delete(s.live, id)
@@ -65,9 +74,9 @@ func (s *liveSet) keys() int64 {
 // (keyIndex.keep in mvcc/key_index.go stops at the first generation that ends there).
 func (s *liveSet) kept() (bitmap, int) {
 	kept, n := newBitmap(s.records), 0
-	for id, ordinal := range s.live {
+	for id, latest := range s.live {
 		if _, ok := s.buried[id]; !ok {
-			kept.set(ordinal)
+			kept.set(latest.ordinal())
 			n++
 		}
 	}

@@ -28,7 +28,7 @@ func TestLiveSetMemory(t *testing.T) {
 		key := make([]byte, 200)
 		for i := range n {
 			binary.BigEndian.PutUint64(key, uint64(i))
-			set.see(Record{Revision: int64(i + 2), Key: key})
+			set.see(Record{Revision: int64(i + 2), Key: key}, 0)
 		}
 		perKey := (heap() - before) / int64(n)
 		t.Logf("%d keys: %d bytes each", n, perKey)
@@ -63,7 +63,7 @@ func TestLiveSetKeeps(t *testing.T) {
 	} {
 		set := newLiveSet(10)
 		for _, r := range tc.records {
-			set.see(r)
+			set.see(r, 0)
 		}
 		kept, n := set.kept()
 		for i, want := range tc.kept {

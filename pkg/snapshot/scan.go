@@ -27,6 +27,13 @@ type scan struct {
 	settledRecords uint64
 	settledKeys    int64 // that are alive
 
+	// What a restore keeps. The recent records that these select are added by layout.
+	latest, readable remainder
+	older            *liveSet           // the recent records before the compaction; nil unless the Database measures
+	olderDeleted     map[keyID]struct{} // by them; empty if no record is settled
+	pods             etcdPods           // nil unless the Database measures
+	others           packer             // the other buckets
+
 	all        selection
 	used       bitmap      // pages
 	hash       hash.Hash32 // like etcdutl's, over every bucket's name, keys and values
@@ -49,6 +56,10 @@ func (d *Database) scan(ctx context.Context, revision, compact int64, later Late
 
 func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compact int64, later Later) (_ *scan, err error) {
 	s := &scan{settledBefore: settledBefore, recent: newLiveSet(revision), deleted: map[keyID]struct{}{}, hash: crc32.New(castagnoli), last: d.CompactRevision}
+	if d.measures {
+		s.older, s.olderDeleted = newLiveSet(compact-1), map[keyID]struct{}{}
+		s.older.seeds, s.pods = s.recent.seeds, etcdPods{}
+	}
 	if compact >= 0 {
 		if err := d.preview(ctx, s, later); err != nil {
 			return nil, err
@@ -63,6 +74,7 @@ func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compac
 			if name == keyBucket {
 				return s.record(e)
 			}
+			s.others.add(e.size())
 			return nil
 		}
 	})
@@ -98,7 +110,13 @@ func (s *scan) preview(e entry) error {
 	if err != nil {
 		return err
 	}
-	s.recent.see(r)
+	s.recent.see(r, e.size())
+	if s.older != nil && r.Revision <= s.older.at {
+		s.older.see(r, e.size())
+		if r.Tombstone && s.settledBefore > 0 {
+			s.olderDeleted[s.older.id(r.Key)] = struct{}{}
+		}
+	}
 	if r.Tombstone && r.Revision <= s.recent.at && s.settledBefore > 0 {
 		s.deleted[s.recent.id(r.Key)] = struct{}{}
 	}
@@ -111,19 +129,24 @@ func (s *scan) record(e entry) error {
 	if err != nil {
 		return err
 	}
-	var kept bool
+	var kept, latest bool
+	readable := r.Revision >= s.hashKV.compact
 	switch {
 	case s.hashKV.compact < 0: // without a compaction every record counts, so none was read in advance
-		s.recent.see(r)
+		s.recent.see(r, e.size())
 	case r.Revision < s.settledBefore:
-		kept = s.settle(r)
+		latest, readable = s.settle(r)
+		kept = latest
 	default:
 		if kept, err = s.recentKept.has(s.all.records - s.settledRecords); err != nil {
 			return err
 		}
 	}
 	s.all.add(kept)
+	s.latest.take(e, latest)
+	s.readable.take(e, readable)
 	s.hashKV.add(r, e, kept)
+	s.pods.see(r)
 	s.kubernetes = s.kubernetes || isKubernetesKey(r.Key)
 	s.namespaces = s.namespaces || isNamespaceKey(r.Key)
 	if r.Revision > s.last && s.last > 0 { // each revision after the compaction should have a record
@@ -133,8 +156,8 @@ func (s *scan) record(e entry) error {
 	return nil
 }
 
-// settle takes a settled record, and reports whether it is its key's latest.
-func (s *scan) settle(r Record) (live bool) {
+// settle takes a settled record, and reports whether it is its key's latest, and whether it was so before the compaction.
+func (s *scan) settle(r Record) (live, readable bool) {
 	id := s.recent.id(r.Key)
 	part := &s.settled[byte(id[0])]
 	*part = append(*part, id[1])
@@ -144,7 +167,19 @@ func (s *scan) settle(r Record) (live bool) {
 	if live = !r.Tombstone && !changed && !deleted; live && len(r.Key) > 0 {
 		s.settledKeys++
 	}
-	return live
+	if live || r.Tombstone || s.older == nil {
+		return live, live
+	}
+	_, changed = s.older.live[id]
+	_, deleted = s.olderDeleted[id]
+	return false, !changed && !deleted
+}
+
+// layout returns what a scan that measures has learned.
+func (s *scan) layout(meta boltMeta) *layout {
+	s.latest.addLive(s.recent, s.settledRecords)
+	s.readable.addLive(s.older, s.settledRecords)
+	return &layout{meta: meta, used: s.used, hashed: s.all, latest: s.latest, readable: s.readable, others: s.others, pods: s.pods}
 }
 
 // guessedRight reports whether what the pass had to assume is true: a record is kept, and no key has two settled ones.

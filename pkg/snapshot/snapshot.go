@@ -63,6 +63,10 @@ type layout struct {
 	meta   boltMeta
 	used   bitmap // pages
 	hashed selection
+
+	latest, readable remainder // without and with history
+	others           packer    // all buckets but "key"
+	pods             etcdPods
 }
 
 // Open verifies a snapshot file (its sha256, the structure of the database, and its revisions) and
@@ -160,11 +164,12 @@ func verifyBeside(ctx context.Context, r io.ReaderAt, size int64, check check) (
 
 // verify checks the whole database, and reads everything that a restore needs.
 func (d *Database) verify(ctx context.Context) (*File, error) {
+	d.measures = true
 	found, err := d.scan(ctx, d.Revision, d.CompactRevision, nil)
 	if err != nil {
 		return nil, err
 	}
-	f := &File{Contents: d.contents(found), layout: &layout{meta: d.file.meta, used: found.used, hashed: found.all}}
+	f := &File{Contents: d.contents(found), layout: found.layout(d.file.meta)}
 	if f.Members, err = d.members(ctx); err != nil {
 		return nil, err
 	}

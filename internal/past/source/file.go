@@ -126,10 +126,11 @@ func (f file) findRevision(ctx context.Context, m Moment, data io.ReaderAt, r *R
 	return nil
 }
 
-// snapshot copies a plain snapshot to the target's disk while it verifies it, if the restore can then use that copy.
+// snapshot copies a plain snapshot to the target's disk while it verifies it, if the restore can then use that copy. It
+// may write a smaller database instead, so there must be room for both.
 func (f file) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {
 	info, err := os.Stat(f.path)
-	if err != nil || f.path == "-" || !snapshot.LooksPlain(f.path) || m.CheckPast() != nil || restore.CheckRoom(f.path, info.Size(), dir) != nil {
+	if err != nil || f.path == "-" || !snapshot.LooksPlain(f.path) || m.CheckPast() != nil || restore.CheckRoom(f.path, 2*info.Size(), dir) != nil {
 		return f.inPlace(ctx, m, dir, r) // it or the plan explains what is wrong
 	}
 	if r.scratch, err = tmpfile.CreateLinkable(dir); err != nil {
