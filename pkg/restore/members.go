@@ -18,6 +18,9 @@ import (
 func (p *Plan) setMembers(options Options) error {
 	p.Members = slices.Clone(options.Members)
 	if len(p.Members) == 0 {
+		if err := p.checkNamed(); err != nil {
+			return err
+		}
 		p.Members = p.snapshotMembers()
 	}
 	if len(p.Members) == 0 {
@@ -33,13 +36,28 @@ func (p *Plan) setMembers(options Options) error {
 	return checkMembers(p.Members)
 }
 
-// snapshotMembers returns the snapshot's members that have ever started. Learners become voters
+// checkNamed refuses voters without a name if they may have been working: etcd 3.5.12 stores none for a member that joined
+// later. From 3.6 on, only a member that never started has none.
+func (p *Plan) checkNamed() error {
+	var nameless []string
+	for _, m := range p.Snapshot.Members {
+		if m.Name == "" && !m.Learner {
+			nameless = append(nameless, strings.Join(m.PeerURLs, ","))
+		}
+	}
+	if len(nameless) == 0 || newer(p.Snapshot.Version, "3.5") {
+		return nil
+	}
+	return fmt.Errorf("%w: the backup has no name for %s: etcd 3.5 may store none for a working member", ErrMembers, strings.Join(nameless, " and "))
+}
+
+// snapshotMembers returns the snapshot's members that have a name. Learners become voters
 // too, because all members get the same data.
 func (p *Plan) snapshotMembers() []Target {
 	var members []Target
 	for _, m := range p.Snapshot.Members {
 		if m.Name == "" {
-			p.warn("member %x (%s) is left out: it had been added but never started; nothing to do", uint64(m.ID), strings.Join(m.PeerURLs, ", "))
+			p.warn("member %x (%s) is left out: it has no name, like one that was added but not started; if it runs, name all members with --initial-cluster", uint64(m.ID), strings.Join(m.PeerURLs, ", "))
 			continue
 		}
 		if m.Learner {

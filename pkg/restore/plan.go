@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -199,14 +200,27 @@ func (p *Plan) setRevision(options Options) error {
 }
 
 func (p *Plan) warnAboutAlarms() {
-	if len(p.Snapshot.Alarms) == 0 || p.ClearAlarms {
-		return
-	}
 	var kinds []string
 	for _, alarm := range p.Snapshot.Alarms {
 		kinds = append(kinds, alarm.Type)
+		if alarm.Type == "CORRUPT" && p.ClearAlarms {
+			p.warn("etcd had reported that the data of member %s differs from the others' (alarm CORRUPT): if this backup is from that member, restore another one", p.oldName(alarm.MemberID))
+		}
 	}
-	p.warn("the snapshot was taken under an alarm (%s), and the restored cluster starts with it: it refuses writes until the alarm is cleared; to clear it now, add --clear-alarms", strings.Join(kinds, ", "))
+	if len(kinds) == 0 || p.ClearAlarms {
+		return
+	}
+	p.warn("the snapshot was taken under an alarm (%s), and the restored cluster starts with it: it refuses writes until the alarm is cleared; restore without --clear-alarms=false to leave it out", strings.Join(kinds, ", "))
+}
+
+// oldName returns the name of a member of the snapshot, or else its ID.
+func (p *Plan) oldName(id etcd.ID) string {
+	for _, m := range p.Snapshot.Members {
+		if m.ID == id && m.Name != "" {
+			return m.Name
+		}
+	}
+	return id.String()
 }
 
 const (
@@ -225,4 +239,4 @@ func (p *Plan) diskBytes() int64 {
 
 func (p *Plan) memberBytes() int64 { return p.scratchBytes() + walBytes }
 
-func (p *Plan) scratchBytes() int64 { return p.Snapshot.Size + growthBytes }
+func (p *Plan) scratchBytes() int64 { return p.databaseSize() + growthBytes }

@@ -65,10 +65,11 @@ func TestPlanMembers(t *testing.T) {
 		},
 		{
 			name: "learner and unstarted", options: Options{OutDir: dir},
-			snapshot: func(s *snapshot.File) { s.Members[0].Learner, s.Members[1].Name = true, "" },
+			snapshot: func(s *snapshot.File) { s.Version, s.Members[0].Learner, s.Members[1].Name = "3.6.0", true, "" },
 			members:  []Target{at(b, dir+"/b"), at(c, dir+"/c")}, build: []Target{at(b, dir+"/b"), at(c, dir+"/c")},
-			warning: "member c was a learner: it becomes a voter; nothing to do\nmember 2 (https://10.0.0.2:2380) is left out: it had been added but never started; nothing to do",
+			warning: "member c was a learner: it becomes a voter; nothing to do\nmember 2 (https://10.0.0.2:2380) is left out: it has no name, like one that was added but not started; if it runs, name all members with --initial-cluster",
 		},
+		{name: "a voter of 3.5 without a name", options: Options{OutDir: dir}, snapshot: func(s *snapshot.File) { s.Version, s.Members[1].Name = "3.5.0", "" }, err: ErrMembers, text: "no name for https://10.0.0.2:2380"},
 		{name: "unknown Only", options: Options{OutDir: dir, Only: "z"}, err: ErrMembers, text: `no "z" among a, b, c`},
 		{name: "one directory for three", options: Options{DataDir: dir}, err: ErrMembers, text: "choose one"},
 		{name: "no directory", options: Options{}, text: "no directory"},

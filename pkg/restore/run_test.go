@@ -388,7 +388,7 @@ func TestRestoreWantsSpace(t *testing.T) {
 	source.Put(t, "a", "1")
 	root := t.TempDir()
 	p := plan(t, source.Save(t), Options{OutDir: root})
-	p.Snapshot.Size = 1 << 60
+	p.Snapshot = snapshot.File{Size: 1 << 60}
 	if _, err := Run(t.Context(), p, nil); !errors.Is(err, ErrNoSpace) {
 		t.Errorf("error is %v", err)
 	}

@@ -36,6 +36,8 @@ type StepOptions struct {
 	// RestartKubelet is the command that restarts the kubelet on a node: "systemctl restart
 	// kubelet".
 	RestartKubelet string
+	// Quota is the --quota-backend-bytes that the manifests get; 0 leaves them as they are.
+	Quota int64
 }
 
 func (o StepOptions) withDefaults() StepOptions {
@@ -81,6 +83,9 @@ func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
 	steps := []runbook.Step{w.copy(), w.stop(), w.stopped(), w.swap()}
 	if o.LogDir != "" {
 		steps = append(steps, w.swapLog())
+	}
+	if o.Quota > 0 {
+		steps = append(steps, w.raiseQuota())
 	}
 	steps = append(steps, w.startEtcd(), w.serving(), w.firstAPI(), w.look())
 	if len(w.nodes) > 1 {
@@ -209,11 +214,24 @@ func (w stepBuilder) swapLog() runbook.Step {
 	})
 }
 
+func (w stepBuilder) raiseQuota() runbook.Step {
+	manifest, flag := command.Quote(w.held+"/"+w.Manifest+".yaml"), fmt.Sprint("--quota-backend-bytes=", w.Quota)
+	return w.everywhere(runbook.Step{
+		ID: "quota", Title: "Raise the quota in etcd's manifest",
+		Commands: []string{
+			fmt.Sprintf(`sed -i -e '/^ *- --quota-backend-bytes=/d' -e %s %s`, command.Quote(`s/^\( *- \)etcd$/&\n\1`+flag+"/"), manifest),
+			fmt.Sprintf("grep -i quota.backend %s", manifest),
+		},
+		Why:   "The restored data leaves too little room in the old one.",
+		Check: "The last command prints one line, with " + flag + ". Otherwise edit the file.",
+	})
+}
+
 func (w stepBuilder) startEtcd() runbook.Step {
 	return w.everywhere(runbook.Step{
 		ID: "start-etcd", Title: "Start every member of this etcd",
 		Commands: []string{w.moveBack(w.Manifest)},
-		Why:      "The manifests need no change: etcd reads its members from the data, and ignores its --initial flags.",
+		Why:      "The members in the manifests need no change: etcd reads its members from the data, and ignores its --initial flags.",
 	})
 }
 

@@ -302,3 +302,21 @@ func TestNextStepsReplaceALogApart(t *testing.T) {
 		t.Errorf("the log has %v, and the old data %v", now, kept)
 	}
 }
+
+func TestQuotaStepEditsTheManifest(t *testing.T) {
+	needs.Linux(t, "the commands for a node use its programs")
+	t.Parallel()
+	dir := t.TempDir()
+	manifest := filepath.Join(dir, "manifests.held", "etcd.yaml")
+	if err := os.Mkdir(filepath.Dir(manifest), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	write(t, manifest, []byte("  - command:\n    - etcd\n    - --name=a\n    - --quota-backend-bytes=5\n    name: etcd\n"))
+	commands := strings.Join(stepOf(t, "quota", StepOptions{ManifestDir: dir + "/manifests", Quota: 7}).Commands, "\n")
+	if out, err := exec.Command("sh", "-ec", commands+"\n"+commands).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if got, _ := os.ReadFile(manifest); string(got) != "  - command:\n    - etcd\n    - --quota-backend-bytes=7\n    - --name=a\n    name: etcd\n" {
+		t.Errorf("the manifest is now:\n%s", got)
+	}
+}

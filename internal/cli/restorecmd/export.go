@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 const exportExample = `  # Write the newest captured state as a plain snapshot
@@ -87,7 +88,10 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 		return err
 	}
 	m, err := plan.Write(ctx, database)
-	if err := errors.Join(err, database.Close()); err != nil {
+	if err = errors.Join(err, database.Close()); errors.Is(err, restore.ErrNoSpace) { // --scratch-dir doesn't help
+		return cli.WithHint(err, "nothing was written; choose a file on a disk with more space: %s", rerun.Set("--file", rerun.File))
+	}
+	if err != nil {
 		return err
 	}
 	if err := file.Commit(); err != nil {

@@ -19,6 +19,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -65,7 +67,8 @@ A snapshot may be compressed or packed (gzip, zstd, xz, bzip2, zip, tar), or com
 To bring back a single object or namespace, use kubectl etcd undelete.
 
 Kubernetes' clients cache objects by revision. The restored revisions are therefore raised by
-1,000,000,000, so that no client trusts an old cache; --bump-revision 0 turns that off.`
+1,000,000,000, so that no client trusts an old cache; --bump-revision 0 turns that off.
+Free pages, history that can't be read afterwards, and the old cluster's alarms are left out.`
 
 // restoreOptions are the options of "kubectl etcd restore".
 type restoreOptions struct {
@@ -92,6 +95,7 @@ type restoreOptions struct {
 	moment     source.Moment
 	members    []restore.Target // of --initial-cluster
 	targetFlag string           // a given flag that chooses a cluster
+	quota      fit.Quota        // for the plan of an archive
 	now        func() time.Time
 }
 
@@ -124,7 +128,7 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.initialCluster, "initial-cluster", "", "members of the new cluster: `NAME=PEER-URL,…` (default from the snapshot)")
 	flags.StringVar(&o.token, "initial-cluster-token", "", "`TOKEN` that the first member was created with, if you create members one by one")
 	flags.Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise revisions by (default 1000000000 for Kubernetes, otherwise 0)")
-	flags.BoolVar(&o.clearAlarms, "clear-alarms", false, "remove the alarms that the snapshot contains")
+	flags.BoolVar(&o.clearAlarms, "clear-alarms", true, "remove the alarms that the snapshot contains")
 	flags.StringVar(&o.targetVersion, "target-version", "", "etcd `VERSION` that will run the data: 3.5, 3.6 or 3.7 (default from the snapshot)")
 	flags.BoolVar(&o.live, "live", false, "read the members and the highest revision from the running cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "verify the backup and show the plan, but write nothing")
@@ -214,43 +218,59 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	}
 	began := time.Now()
 	from, err := o.open(ctx)
+	if errors.Is(err, restore.ErrNoScratchSpace) { // the files are on the target's disk
+		return cli.WithHint(err, "nothing was written; choose a folder on a disk with more space: %s", rerun.Set("--out-dir", rerun.Dir).Without("--data-dir"))
+	}
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	if from.File == nil { // an archive's plan
-		return o.printArchivePlan(from)
-	}
-	options := o.planOptions()
-	options.HighestKnown, options.Consume = from.Highest(), from.Temporary()
 	var found running
 	if o.live {
 		if found, err = o.askRunning(ctx); err != nil {
 			return err
 		}
-		if err := found.fits(from.File.Contents); err != nil {
-			return err
-		}
-		options.HighestKnown = max(options.HighestKnown, found.highest)
-		if len(options.Members) == 0 {
-			options.Members = found.members
-		}
 	}
-	plan, err := restore.NewPlan(from.File, options)
+	if from.File == nil { // an archive's plan
+		o.quota = found.quota
+		return o.printArchivePlan(from)
+	}
+	stored := roster.Stored(from.File)
+	plan, err := o.plan(from, found, stored)
 	if err != nil {
 		return err
 	}
+	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
 	name := cmp.Or(from.Label, plan.Snapshot.Path)
 	if o.dryRun {
 		plan.Snapshot.Path = name
-		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan) })
+		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space) })
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
 	if err != nil {
 		return err
 	}
 	report.Plan.Snapshot.Path, report.Duration = name, time.Since(began) // reading the backup is most of the work
-	return o.printReport(report, found, from)
+	for i, built := range report.Built {
+		report.Built[i].Command = withFlags(built.Command, o.ownFlags(built.Target, slices.Concat(found.seats, stored), space))
+	}
+	return o.printReport(report, found, from, space)
+}
+
+// plan takes the members from the user, or else from the running cluster, or else from the backup.
+func (o *restoreOptions) plan(from *source.Restorable, found running, stored []roster.Seat) (*restore.Plan, error) {
+	if err := found.fits(from.File.Contents); err != nil {
+		return nil, err
+	}
+	options := o.planOptions()
+	options.HighestKnown, options.Consume = max(from.Highest(), found.highest), from.Temporary()
+	if len(options.Members) == 0 {
+		options.Members = found.members
+	}
+	if len(options.Members) == 0 {
+		return planForStored(*from.File, stored, options)
+	}
+	return restore.NewPlan(from.File, options)
 }
 
 func (o *restoreOptions) planOptions() restore.Options {
@@ -264,10 +284,11 @@ func (o *restoreOptions) planOptions() restore.Options {
 	return options
 }
 
-func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable) error {
+func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable, space room) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
-		Others: o.others(&report.Plan, o.sourceArgs(from, absolute)), Next: o.steps(&report.Plan, found), OwnersWay: found.cluster.Owner.Restore,
+		Others: o.others(&report.Plan, o.sourceArgs(from, absolute)), Next: o.steps(&report.Plan, found, space), OwnersWay: found.cluster.Owner.Restore,
+		room: space,
 	}
 	if from.Plan != nil {
 		done.Newest = int64(from.Plan.Newest)
@@ -281,7 +302,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 
 // steps returns the commands that replace the running cluster's data. Only the running cluster knows where an
 // additional etcd keeps its data: kubeadm's paths are those of the main etcd.
-func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step {
+func (o *restoreOptions) steps(plan *restore.Plan, found running, space room) []runbook.Step {
 	contents, layout := plan.Snapshot.Contents, facts.Layout(found.cluster)
 	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
 	case owned, !contents.Kubernetes, contents.Partial && layout == nil:
@@ -298,6 +319,9 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running) []runbook.Step
 		way = append(way, "--etcd", o.Name)
 	}
 	layout.Status = command.New(command.Cluster, "status").With(command.Flags{Cluster: way})
+	if space.quota.From != "" { // a quota that is not known may be larger
+		layout.Quota = space.needed
+	}
 	layout.Here = memberHere(plan.Build, ownAddresses())
 	return restore.NextSteps(plan, *layout)
 }
@@ -332,4 +356,6 @@ type restored struct {
 	InPlace   command.Command `json:"-"`                   // does the same as the steps; empty without steps
 	ByHand    string          `json:"-"`                   // the command that prints the steps
 	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
+
+	room room
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -21,6 +23,8 @@ type running struct {
 	members []restore.Target // its voters
 	highest int64            // revision
 	cluster discover.Cluster // as the pods, or the node's disk, show it
+	seats   []roster.Seat    // of its static pods
+	quota   fit.Quota
 }
 
 // askRunning returns the voters of the running cluster, and the highest revision of any member. It returns an
@@ -42,7 +46,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 	if err := ctx.Err(); err != nil {
 		return running{}, err
 	}
-	found = summarize(overview)
+	found = summarize(overview, seatsOf(reached[0].Cluster)...)
 	found.cluster = reached[0].Cluster
 	if err := o.enough(overview, found); err != nil {
 		return running{}, cli.WithHint(fmt.Errorf("read the running cluster: %w", err),
@@ -78,13 +82,35 @@ func (r running) fits(contents etcd.Contents) error {
 		"choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
 }
 
-func summarize(overview etcd.Overview) running {
-	var found running
+func seatsOf(cluster discover.Cluster) (seats []roster.Seat) {
+	for _, pod := range cluster.Pods {
+		seat := roster.Seat{Name: pod.Settings["name"].Value, PeerURLs: pod.PeerURLs, Flags: map[string]string{}}
+		for name, setting := range pod.Settings {
+			if setting.From == discover.FromFlag {
+				seat.Flags[name] = setting.Value
+			}
+		}
+		if pod.Manifest != "" && seat.Name != "" && len(seat.PeerURLs) > 0 {
+			seats = append(seats, seat)
+		}
+	}
+	return seats
+}
+
+func summarize(overview etcd.Overview, seats ...roster.Seat) running {
+	found := running{seats: seats}
+	var listed []etcd.Member
 	for _, view := range overview.Members {
 		if view.Status != nil {
 			found.highest = max(found.highest, view.Status.Revision)
 		}
-		if m := view.Member; m != nil && !m.Learner && m.Name != "" {
+		if view.Member != nil {
+			listed = append(listed, *view.Member)
+		}
+		found.quota = found.quota.Min(view.Quota, "the running "+view.Name)
+	}
+	for _, m := range roster.Complete(listed, seats) {
+		if !m.Learner && m.Name != "" {
 			found.members = append(found.members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
 		}
 	}

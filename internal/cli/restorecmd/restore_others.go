@@ -51,8 +51,8 @@ func (o *restoreOptions) commandFor(plan *restore.Plan, sourceArgs []string, nam
 	if o.targetVersion != "" {
 		argv = append(argv, "--target-version", o.targetVersion)
 	}
-	if o.clearAlarms {
-		argv = append(argv, "--clear-alarms")
+	if !o.clearAlarms && len(plan.Snapshot.Alarms) > 0 {
+		argv = append(argv, "--clear-alarms=false")
 	}
 	return argv
 }

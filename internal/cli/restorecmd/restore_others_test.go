@@ -23,11 +23,11 @@ func TestCommandForAnotherMember(t *testing.T) {
 		o    restoreOptions
 		want string
 	}{
-		{"the snapshot's members", restoreOptions{dataDir: "/d/a", member: "node0"}, "--data-dir /d/a-node1 " + pinned + " --bump-revision 1000000000"},
-		{"in a folder", restoreOptions{outDir: "/my out", member: "node0"}, "--out-dir '/my out' " + pinned + " --bump-revision 1000000000"},
+		{"the snapshot's members", restoreOptions{clearAlarms: true, dataDir: "/d/a", member: "node0"}, "--data-dir /d/a-node1 " + pinned + " --bump-revision 1000000000"},
+		{"in a folder", restoreOptions{clearAlarms: true, outDir: "/my out", member: "node0"}, "--out-dir '/my out' " + pinned + " --bump-revision 1000000000"},
 		{
-			"all that matters", restoreOptions{dataDir: "/d/a", live: true, targetVersion: "3.5", clearAlarms: true},
-			"--data-dir /d/a-node1 " + pinned + " --initial-cluster node0=https://10.0.0.10:2380,node1=https://10.0.0.11:2380 --bump-revision 1000000000 --target-version 3.5 --clear-alarms",
+			"all that matters", restoreOptions{dataDir: "/d/a", live: true, targetVersion: "3.5"},
+			"--data-dir /d/a-node1 " + pinned + " --initial-cluster node0=https://10.0.0.10:2380,node1=https://10.0.0.11:2380 --bump-revision 1000000000 --target-version 3.5 --clear-alarms=false",
 		},
 	} {
 		got := test.o.others(&plan, fromFile(plan))
@@ -40,7 +40,7 @@ func TestCommandForAnotherMember(t *testing.T) {
 		}
 	}
 	plan.Bump, plan.NewRevision = 0, plan.Snapshot.Contents.Revision
-	o := restoreOptions{dataDir: "/d/a"}
+	o := restoreOptions{clearAlarms: true, dataDir: "/d/a"}
 	if got := command.Join(o.commandFor(&plan, fromFile(plan), "a/../b")); !strings.Contains(got, "--data-dir /d/a-a_.._b ") || !strings.HasSuffix(got, " --bump-revision 0") {
 		t.Errorf("got %s", got)
 	}
@@ -53,7 +53,7 @@ func TestCommandForAnotherMember(t *testing.T) {
 func TestOneMemberIsNotTheWholeWay(t *testing.T) {
 	plan := clitest.KubeadmPlan()
 	plan.Build = plan.Build[:1]
-	o := restoreOptions{dataDir: "/d", member: "node0"}
+	o := restoreOptions{clearAlarms: true, dataDir: "/d", member: "node0"}
 	done := restored{Report: restore.Report{Plan: plan, Proven: true, Built: []restore.Built{{Target: plan.Build[0], Command: []string{"etcd"}}}}, Others: o.others(&plan, fromFile(plan))}
 	done.Next = restore.NextSteps(&plan, restore.StepOptions{})
 	got := drawRestore(t, func(s *render.Screen) { viewRestore(s, done) })
@@ -67,11 +67,11 @@ func TestOneMemberIsNotTheWholeWay(t *testing.T) {
 
 func TestCommandForAnotherMemberHoldsValuesAsWords(t *testing.T) {
 	for _, value := range commandtest.Hostile() {
-		plan, o := clitest.KubeadmPlan(), restoreOptions{outDir: value}
+		plan, o := clitest.KubeadmPlan(), restoreOptions{clearAlarms: true, outDir: value}
 		commandtest.Check(t, value, render.Clean(command.Join(o.commandFor(&plan, fromFile(plan), value))))
 	}
 }
 
 func fromFile(plan restore.Plan) []string {
-	return (&restoreOptions{fromFile: plan.Snapshot.Path}).sourceArgs(&source.Restorable{}, absolute)
+	return (&restoreOptions{clearAlarms: true, fromFile: plan.Snapshot.Path}).sourceArgs(&source.Restorable{}, absolute)
 }

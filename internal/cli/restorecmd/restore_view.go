@@ -56,9 +56,10 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 }
 
 // viewPlan shows what would be restored, and where.
-func viewPlan(s *render.Screen, p *restore.Plan) {
+func viewPlan(s *render.Screen, p *restore.Plan, space room) {
 	s.Line(render.Cell{Text: "plan: restore " + p.Snapshot.Path, Tone: render.Strong})
 	viewSource(s, p)
+	views.Fact(s, "size", "%s", space.quota.Describe(space.size))
 	for _, t := range p.Build {
 		views.Fact(s, "make", "%s for %s (%s)", t.Dir, t.Name, strings.Join(t.PeerURLs, ","))
 	}
@@ -84,7 +85,7 @@ func viewSource(s *render.Screen, p *restore.Plan) {
 		views.Fact(s, "for etcd", "%s", p.TargetVersion)
 	}
 	if n := len(p.Snapshot.Alarms); n > 0 {
-		what := "kept; --clear-alarms removes them"
+		what := "kept"
 		if p.ClearAlarms {
 			what = "left out"
 		}
@@ -109,6 +110,7 @@ func viewRestore(s *render.Screen, r restored) {
 		Tone: render.Strong,
 	})
 	viewSource(s, &r.Plan)
+	views.Fact(s, "size", "%s", r.room.quota.Describe(r.room.size))
 	if r.Made != nil {
 		viewMade(s, r.Made)
 	}
@@ -118,9 +120,12 @@ func viewRestore(s *render.Screen, r restored) {
 	if r.Newest > 0 { // restored from an archive
 		viewLoss(s, r.Undone, segment.Revision(r.Made.Moment.Revision), segment.Revision(r.Newest))
 	}
-	if r.Proven {
+	switch {
+	case r.Proven && r.room.size < r.Plan.Snapshot.Size:
+		views.Fact(s, "checked", "all keys are as in the snapshot; %s of free pages and unreadable history are left out", render.Bytes(r.Plan.Snapshot.Size-r.room.size))
+	case r.Proven:
 		views.Fact(s, "checked", "the restored keys hash to %d, as in the snapshot", r.HashKV)
-	} else {
+	default:
 		s.Say(2, s.State("not proven", render.Warn), render.Cell{Text: ": the result's hash was not compared with the snapshot's"})
 	}
 	var dirs []string
