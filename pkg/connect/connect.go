@@ -47,8 +47,8 @@ type Options struct {
 	Secret             string // NAMESPACE/NAME; only Files.CA may be combined with it
 	Username, Password string // for etcd's own authentication
 
-	// ReadOnly means that the caller only reads. If there is no certificate, members are then read with
-	// the etcdctl in their pods.
+	// ReadOnly means that the caller needs no client, for example because it only reads. If there is no
+	// certificate, members are then reached with the etcdctl in their pods.
 	ReadOnly bool
 	// Transport is Relay or Helper to use the certificates on the nodes. If it is empty, Offer is asked.
 	Transport   Transport
@@ -76,7 +76,7 @@ type Transport string
 const (
 	Direct      Transport = "direct"
 	PortForward Transport = "port-forward"
-	Exec        Transport = "exec"    // runs etcdctl in the member's pod: read-only, needs no certificate
+	Exec        Transport = "exec"    // runs etcdctl in the member's pod, which needs no certificate
 	OnNode      Transport = "on-node" // from a control plane node, with the certificates on its disk
 	Relay       Transport = "relay"   // a short-lived pod on the member's node uses the certificate there
 	Helper      Transport = "helper"  // port-forward, with a certificate that was read from a node

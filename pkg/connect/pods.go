@@ -174,7 +174,7 @@ func (m *Member) exec(dialer dialer, refused *refusals) {
 		refused.note(err, "pods/exec", m.Pod.Namespace)
 		return err
 	}
-	m.Reader = &etcd.Ctl{Run: func(ctx context.Context, args ...string) ([]byte, error) {
+	m.Reader = &etcd.Ctl{MetricsPage: m.MetricsPage, Run: func(ctx context.Context, args ...string) ([]byte, error) {
 		argv := append(append([]string{}, m.Pod.Exec...), args...)
 		var out answer
 		err := dialer.Exec(ctx, podID(*m.Pod), m.Pod.ExecContainer, argv, &out)

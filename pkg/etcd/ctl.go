@@ -17,6 +17,8 @@ import (
 // understands the JSON of etcdctl 3.4 to 3.7.
 type Ctl struct {
 	Run func(ctx context.Context, args ...string) ([]byte, error)
+	// MetricsPage reads a page from the member's metrics URL. It may be nil.
+	MetricsPage func(ctx context.Context, path string) (Page, error)
 }
 
 // Status runs `endpoint status -w json`. Latency is 0, because the time that Run takes says nothing about the

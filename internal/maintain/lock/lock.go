@@ -1,7 +1,7 @@
 // Package lock keeps defrag, member, tune --apply and recover from disturbing etcd's members at the same time.
 //
 // The lock is a lease with a fixed ID: etcd grants an ID only once, whatever client asks. It has no key, so nothing is
-// written to the key space.
+// written to the key space. etcdctl can't choose an ID, so its lease has an empty key, by which others find it.
 package lock
 
 import (
@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -44,6 +45,7 @@ type Lock struct {
 	Notice  func(string)  // receives the warning that Hold goes on without the lock
 
 	every   time.Duration // replaces renewal in tests
+	id      int64         // of this command's lease
 	ttl     time.Duration // of this command's lease; 0 until it has one
 	warned  sync.Once
 	stop    context.CancelFunc
@@ -78,8 +80,12 @@ func (l *Lock) Hold(ctx context.Context) error {
 	}
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	l.stop = stop
+	pause := l.pause()
+	if l.id != ID && l.Work == Defrag { // each renewal starts processes in the pods
+		pause *= missable
+	}
 	l.renewer.Go(func() {
-		for wait.Sleep(renewing, l.pause()) == nil {
+		for wait.Sleep(renewing, pause) == nil {
 			if _, err := l.renew(renewing); errors.Is(err, ErrLost) {
 				return
 			}
@@ -104,14 +110,14 @@ func (l *Lock) take(ctx context.Context) error {
 		since  time.Time // when that holder was first seen
 	)
 	for ; ; _ = wait.Sleep(ctx, l.pause()/4) {
-		h, client, err := look(ctx, l.Members, l.Timeout)
+		h, client, err := look(ctx, l.Members, l.Timeout, 0)
 		if err != nil && l.Work == Restart && ctx.Err() == nil { // the only member may just have restarted
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if h.ttl != before.ttl {
+		if h.id != before.id || h.ttl != before.ttl {
 			before, since = h, time.Now()
 		}
 		silence := missable * l.pause()
@@ -122,7 +128,7 @@ func (l *Lock) take(ctx context.Context) error {
 		alive := h.term == before.term && h.Left > before.Left
 		switch {
 		case h.Work == Recovery && l.Work == Recovery: // the nodes of a recovery share the lock
-			l.ttl, l.renewed = h.ttl, time.Now()
+			l.id, l.ttl, l.renewed = h.id, h.ttl, time.Now()
 			return nil
 		case h.Work != 0 && (!mayTakeOver || alive):
 			return l.refuse(ctx, client, h)
@@ -137,7 +143,7 @@ func (l *Lock) take(ctx context.Context) error {
 }
 
 // refuse returns ErrHeld. A leader that has just lost its quorum still renews leases, so a recovery checks that first.
-func (l *Lock) refuse(ctx context.Context, client *etcd.Client, h Holder) error {
+func (l *Lock) refuse(ctx context.Context, client control.Member, h Holder) error {
 	if l.Work == Recovery {
 		ctx, cancel := context.WithTimeout(ctx, l.Timeout)
 		defer cancel()
@@ -149,37 +155,38 @@ func (l *Lock) refuse(ctx context.Context, client *etcd.Client, h Holder) error 
 }
 
 // grant replaces the lease of a killed holder, if there is one, with this command's.
-func (l *Lock) grant(ctx context.Context, client *etcd.Client, killed Holder) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.Timeout) // if this were interrupted, it would be unknown whether the lock is taken
+func (l *Lock) grant(ctx context.Context, client control.Member, killed Holder) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*l.Timeout) // if this were interrupted, it would be unknown whether the lock is taken
 	defer cancel()
 	ttl, asked := (time.Duration(l.Work) + l.Longer).Truncate(time.Second), time.Now()
 	if killed.ttl == ttl { // if it only slept, it sees by the TTL that the lease is no longer its own
 		ttl += time.Second
 	}
 	if killed.Work != 0 {
-		if err := client.RevokeLease(ctx, ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		if err := client.RevokeLease(ctx, killed.id); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			return fmt.Errorf("take the lock over: %w", err)
 		}
 	}
-	if err := client.GrantLease(ctx, ID, ttl); err != nil {
+	id, err := newLease(ctx, client, ttl)
+	if err != nil {
 		return fmt.Errorf("take the lock: %w", err)
 	}
-	l.ttl, l.renewed = ttl, asked
+	l.id, l.ttl, l.renewed = id, ttl, asked
 	return nil
 }
 
 // renew extends the lease to its full TTL, and returns the member that did it. If the lease may already have expired, the
 // lock is lost even if etcd has one: it may be another command's.
-func (l *Lock) renew(ctx context.Context) (*etcd.Client, error) {
+func (l *Lock) renew(ctx context.Context) (control.Member, error) {
 	l.mu.Lock()
 	asked, members := time.Now(), l.Members
 	l.mu.Unlock()
-	h, client, err := look(ctx, members, l.Timeout)
+	h, client, err := look(ctx, members, l.Timeout, l.id)
 	gone := err == nil && h.ttl != l.ttl
 	if err == nil && !l.lost(gone) {
 		bounded, cancel := context.WithTimeout(ctx, l.Timeout)
 		defer cancel()
-		err = client.RenewLease(bounded, ID)
+		err = client.RenewLease(bounded, l.id)
 	}
 	if l.lost(gone || errors.Is(err, rpctypes.ErrLeaseNotFound)) {
 		return nil, ErrLost
@@ -232,7 +239,7 @@ func (l *Lock) Release(ctx context.Context) {
 		client, err = l.renew(ctx) // the connection to a restarted member may not be back yet
 	}
 	if err == nil {
-		_ = client.RevokeLease(ctx, ID) // only once: a second, late request could release the next command's lock
+		_ = client.RevokeLease(ctx, l.id) // only once: a second, late request could release the next command's lock
 		l.Leave()
 		l.ttl = 0
 	}
