@@ -163,6 +163,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
 	values["previous"] = []string{"1"}
+	values["step.ID.String()"], values["raise"] = []string{member.ID().String()}, []string{"tune", "--apply", "--set", "quota-backend-bytes=4GiB", "--dry-run"}
 	values["setting"] = []string{"quota-backend-bytes=8GiB"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}

@@ -132,5 +132,6 @@ func raiseQuota(o etcd.Overview, nodes []string) command.Text {
 	if quota >= GiB {
 		setting = fmt.Sprintf("quota-backend-bytes=%dGiB", quota/GiB)
 	}
-	return command.Textf("raise the quota: %s", command.New(command.Kubernetes, append([]string{"tune", "--apply", "--set", setting}, nodes...)...))
+	raise := append([]string{"tune", "--apply", "--set", setting}, nodes...)
+	return command.Textf("raise the quota: %s", command.New(command.Kubernetes, raise...))
 }
