@@ -80,7 +80,7 @@ var causeRules = rules{
 	keyAsPath,
 	is(rpctypes.ErrUserEmpty, "%s", logIn), // from etcd's own client
 	is(input.ErrTooLarge, "check that you named the right file"),
-	is(errEtcdFull, "etcd is full, so Kubernetes can't create anything; %s", defragOnNode),
+	is(errEtcdFull, "etcd is full, so Kubernetes can't create anything; see how to make room, which needs no pod: %s", command.New(command.Kubernetes, "status")),
 	is(store.ErrIdentity, "a new key can't open an existing archive; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrTrustedWriter, "%s", SignPublicHint),
 	is(store.ErrSigner, "%s", signerHint),
@@ -195,7 +195,7 @@ var PlainRules = rules{
 	is(lock.ErrLost, "run this again: %s", SameAgain),
 	is(maintain.ErrUnready, "find the cause: %s", command.New(command.Cluster, "health")),
 	is(maintain.ErrNoMember, "use a name from this list: %s", SeeMembers),
-	is(maintain.ErrFull, "delete old history first: %s; then free the space: %s", command.New(command.Cluster, "compact", "--keep", "5m"), command.New(command.Cluster, "defrag")),
+	is(maintain.ErrFull, "see what fills it, and how to fix that: %s", SeeStatus),
 	is(past.ErrForgotten, "look for an older state in your backups: %s", SeeBackups),
 	is(past.ErrNotDeleted, "look for an older state in your backups: %s", SeeBackups),
 	is(past.ErrSilent, "a snapshot keeps what etcd is about to forget, and --from-file reads it; take one now: %s", command.New(command.Cluster, "backup")),

@@ -51,14 +51,8 @@ var (
 	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
 )
 
-// defragOnNode is for users without a client certificate: while etcd is full, no pod can be created to get one.
-var defragOnNode = command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "defrag", "--on-node", "--etcd", "main"))
-
 // FixFor returns the fix of a verdict in a form that works with the user's access to c.
-func (t *Target) FixFor(c *connect.Cluster, state etcd.State, fix command.Text) command.Text {
-	if state == etcd.ReadOnly && c.Transport == connect.Exec && OwnEtcd(c) && !c.Owner.Managed {
-		return defragOnNode
-	}
+func (t *Target) FixFor(c *connect.Cluster, _ etcd.State, fix command.Text) command.Text {
 	return fix.With(t.HintFlagsFor(c.Cluster))
 }
 

@@ -307,7 +307,7 @@ func (t *Target) ConnectOne(ctx context.Context) (*connect.Cluster, error) {
 	return connect.OpenOne(ctx, options)
 }
 
-// ConnectToChange opens the one cluster that a command changes; a dry run only reads. It refuses a
+// ConnectToChange opens the one cluster that a command changes. It refuses a
 // cluster that something else manages: the parameter what names the refused change, and advice
 // returns how the owner makes that change.
 func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string, advice func(discover.Owner) string) (*connect.Cluster, error) {
@@ -315,11 +315,10 @@ func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string
 	if err != nil {
 		return nil, err
 	}
-	options.ReadOnly = f.DryRun
 	if !f.overrideOwner {
 		options.Admit = func(c discover.Cluster) error { return errManagedBy(c, what, advice(c.Owner)) }
 	}
-	c, err := connect.OpenOne(ctx, options)
+	c, err := openToChange(ctx, options, f.DryRun)
 	if err != nil {
 		return nil, err
 	}

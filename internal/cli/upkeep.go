@@ -36,6 +36,20 @@ func AddOverrideOwner(flags *pflag.FlagSet, override *bool) {
 	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, RKE2, …)")
 }
 
+// openToChange prefers the etcdctl in the pods to a node's certificate: that needs a new pod, which a full etcd can't
+// store. It asks for one only if etcdctl can't be run.
+func openToChange(ctx context.Context, options connect.Options, dryRun bool) (*connect.Cluster, error) {
+	options.ReadOnly = true
+	c, err := connect.OpenOne(ctx, options)
+	forbidden := has[*connect.MissingRightsError](err) && options.Offer != nil && !dryRun
+	missing := err == nil && c.Transport == connect.Exec && !slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Etcdctl != nil })
+	if !forbidden && !missing {
+		return c, err
+	}
+	options.ReadOnly = false
+	return connect.OpenOne(ctx, options) // c has no connection to close
+}
+
 // UpkeepAdvice returns the owner's own way to free space and disarm alarms.
 func UpkeepAdvice(o discover.Owner) string { return cmp.Or(o.Upkeep, o.Advice) }
 
@@ -63,6 +77,17 @@ func (t *Target) Place(c *connect.Cluster) string {
 		return fmt.Sprintf("etcd %q of this node", c.Name)
 	}
 	return fmt.Sprintf("etcd %q of context %q", c.Name, t.ContextName())
+}
+
+// NodeFlags returns the flags with which tune reaches the nodes of c while etcd is full, or nil if it can't change them.
+func NodeFlags(c *connect.Cluster) []string {
+	switch {
+	case c.Distro != "kubeadm" || c.Name != "main" || c.Owner.Managed:
+		return nil
+	case c.Node != nil:
+		return []string{"--on-node"}
+	}
+	return []string{"--ssh", "root@{node}"}
 }
 
 // ContextName returns the kubeconfig context that is used.

@@ -1,11 +1,13 @@
 package facts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -15,26 +17,27 @@ import (
 // Compact collects the facts for a compaction.
 type Compact struct {
 	Cluster *connect.Cluster
-	Client  *etcd.Client  // of a member that answers
-	Keep    time.Duration // how much history stays; if 0, the facts have no Moment
+	Member  *connect.Member // one that answers
+	Keep    time.Duration   // how much history stays; if 0, the facts have no Moment
 	Now     func() time.Time
 }
 
-// Collect returns the facts, with overview among them. It takes at most a minute.
-func (c Compact) Collect(ctx context.Context, overview etcd.Overview) (maintain.CompactFacts, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+// compactLimit is enough for the fifty runs of etcdctl that finding a time may take.
+const compactLimit = 3 * time.Minute
+
+// Collect returns the facts, with overview among them.
+func (c Compact) Collect(ctx context.Context, overview etcd.Overview) (facts maintain.CompactFacts, err error) {
+	ctx, cancel := context.WithTimeout(ctx, compactLimit)
 	defer cancel()
-	facts := maintain.CompactFacts{Overview: overview}
-	status, err := c.Client.Status(ctx)
-	if err != nil {
+	facts.Overview = overview
+	if facts.Compacted, facts.Head, err = c.bounds(ctx); err != nil {
 		return facts, err
 	}
-	facts.Head = status.Revision
-	if facts.Compacted, err = c.Client.CompactRevision(ctx); err != nil {
-		return facts, err
+	prefix := cmp.Or(KeyPrefix(c.Cluster), "/registry")
+	if client := c.Member.Client; client != nil {
+		prefix = keyPrefix(ctx, c.Cluster, client)
 	}
-	prefix := keyPrefix(ctx, c.Cluster, c.Client)
-	if facts.Kubernetes, err = containsKubernetes(ctx, c.Client, prefix); err != nil {
+	if facts.Kubernetes, err = c.containsKubernetes(ctx, prefix); err != nil {
 		return facts, err
 	}
 	if c.Keep > 0 {
@@ -43,21 +46,51 @@ func (c Compact) Collect(ctx context.Context, overview etcd.Overview) (maintain.
 	return facts, err
 }
 
+func (c Compact) source() past.Source {
+	if c.Member.Client == nil {
+		return past.Exec{Run: c.Member.Etcdctl}
+	}
+	return past.Live{Client: c.Member.Client}
+}
+
+// bounds returns the revision of the last compaction, or 0, and the newest. With a client, that needs no quorum.
+func (c Compact) bounds(ctx context.Context) (compacted, head int64, err error) {
+	client := c.Member.Client
+	if client == nil {
+		if compacted, head, err = c.source().Bounds(ctx); compacted == 1 {
+			compacted = 0
+		}
+		return compacted, head, err
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	compacted, err = client.CompactRevision(ctx)
+	return compacted, status.Revision, err
+}
+
 // containsKubernetes reports whether API servers use this etcd: they record their compactions in it
 // (k8s.io/apiserver storage/etcd3/compact.go), or store their objects there.
-func containsKubernetes(ctx context.Context, client *etcd.Client, prefix string) (found bool, err error) {
-	value, _, err := client.ValueAt(ctx, "compact_rev_key", 0)
+func (c Compact) containsKubernetes(ctx context.Context, prefix string) (found bool, err error) {
+	value, _, err := control.Of(c.Member.Source).ValueAt(ctx, "compact_rev_key", 0)
 	if err != nil || value != nil {
 		return value != nil, err
 	}
-	err = client.Scan(ctx, prefix+"/", 1, 1, func(etcd.KeyValue) bool { found = true; return false })
-	return found, err
+	if client := c.Member.Client; client != nil {
+		err = client.Scan(ctx, prefix+"/", 1, 1, func(etcd.KeyValue) bool { found = true; return false })
+		return found, err
+	}
+	for _, err := range c.source().Range(ctx, past.Span{From: prefix + "/", End: prefix + "0", Limit: 1, KeysOnly: true}, 0) {
+		return err == nil, err
+	}
+	return false, nil
 }
 
 // moment returns the newest revision that is older than Keep. It counts back from the last renewal of a Lease if
 // this machine's clock is later: a wrong clock would delete history that must stay.
 func (c Compact) moment(ctx context.Context, prefix string, facts maintain.CompactFacts) (*maintain.Moment, error) {
-	lease, err := past.FindClock(ctx, past.Live{Client: c.Client}, prefix+"/")
+	lease, err := past.FindClock(ctx, c.source(), prefix+"/")
 	if errors.Is(err, past.ErrNoClock) {
 		return nil, fmt.Errorf("%w: %s", maintain.ErrNoClock, err.Error())
 	}
@@ -72,5 +105,5 @@ func (c Compact) moment(ctx context.Context, prefix string, facts maintain.Compa
 	if facts.Head, _, err = lease.RevisionAgo(ctx, c.Keep); err != nil && !errors.Is(err, past.ErrForgotten) {
 		return nil, err
 	}
-	return maintain.Clock{Key: lease.Key, TimeOf: past.RenewedAt}.RevisionAt(ctx, c.Client, facts, now.Add(-c.Keep))
+	return maintain.Clock{Key: lease.Key, TimeOf: past.RenewedAt}.RevisionThrough(ctx, c.Member.Source, facts, now.Add(-c.Keep))
 }

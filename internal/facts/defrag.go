@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -38,24 +39,25 @@ func (d Defrag) Collect(ctx context.Context) (f maintain.DefragFacts, err error)
 	)
 	for _, view := range f.Overview.Members {
 		at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == view.Source })
-		if at < 0 || view.Status == nil {
+		if at < 0 || view.ID() == 0 {
 			continue
 		}
 		asked.Go(func() {
-			around := d.around(ctx, c.Members[at], *view.Status)
+			around := d.around(ctx, c.Members[at], view.Status)
 			mu.Lock()
 			defer mu.Unlock()
-			f.Around[view.Status.MemberID] = around
+			f.Around[view.ID()] = around
 		})
 	}
 	holder, _ := lock.Look(ctx, c.Sources(), d.Timeout) // without a leader, the plan has a better refusal
 	f.Locked, f.LockedBy = holder.Left, holder.Work.String()
+	f.Contents = Contents(ctx, c, f.Overview, d.Timeout)
 	asked.Wait()
 	f.At = d.Now()
 	return f, ctx.Err()
 }
 
-func (d Defrag) around(ctx context.Context, m *connect.Member, status etcd.Status) maintain.Around {
+func (d Defrag) around(ctx context.Context, m *connect.Member, status *etcd.Status) maintain.Around {
 	c := d.Cluster
 	var around maintain.Around
 	if m.Pod != nil {
@@ -73,7 +75,9 @@ func (d Defrag) around(ctx context.Context, m *connect.Member, status etcd.Statu
 		return around
 	}
 	around.Busy = busyWith(metrics)
-	around.Speed, around.SpeedFrom = earlierSpeed(metrics, status.DBSizeInUse)
+	if status != nil { // a member that is being defragmented has only its metrics
+		around.Speed, around.SpeedFrom = earlierSpeed(metrics, status.DBSizeInUse)
+	}
 	return around
 }
 
@@ -89,11 +93,12 @@ func (d Defrag) metricsOf(ctx context.Context, m *connect.Member) (*etcd.Metrics
 func (d Defrag) Busy(ctx context.Context, id etcd.ID, seen bool) []string {
 	unseen := errors.New("it does not answer")
 	for _, m := range d.Cluster.Members {
-		if m.Client == nil {
+		client := control.Of(m.Source)
+		if client == nil {
 			continue
 		}
 		bounded, cancel := context.WithTimeout(ctx, d.Timeout)
-		status, err := m.Client.Status(bounded)
+		status, err := client.Status(bounded)
 		cancel()
 		if err != nil || status.MemberID != id {
 			continue

@@ -190,7 +190,7 @@ func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 				t.Errorf("%s%s: code %d\n%s", test.line, more, code, stderr)
 			}
 		}
-		if _, _, stderr := upkeep(t.Context(), test.line+" --override-owner", server); strings.Contains(stderr, " manages ") || !strings.Contains(stderr, "needs a client certificate") {
+		if _, _, stderr := upkeep(t.Context(), test.line+" --override-owner", server); strings.Contains(stderr, " manages ") || !strings.Contains(stderr, "exec in ") && !strings.Contains(stderr, "needs a client certificate") {
 			t.Errorf("%s --override-owner: %s", test.line, stderr)
 		}
 	}

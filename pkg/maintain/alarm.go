@@ -7,7 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -44,9 +49,9 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	p.needsRoom = len(noSpace) > 0 && !options.Force
 	if refusal := quotaRefusal(overview); refusal != nil && len(noSpace) > 0 {
 		if options.Force {
-			p.Warnings = append(p.Warnings, command.Textf("%s: etcd raises NOSPACE again with the next writes", refusal.Reason))
+			p.Warnings = append(p.Warnings, command.Textf("%s: without room, etcd raises NOSPACE again with the next writes", refusal.Reason))
 		} else {
-			p.Before = endNoSpace()
+			p.Before = []command.Text{command.Textf("%s", roomCommand(overview))}
 			p.Refusals = append(p.Refusals, *refusal)
 		}
 	}
@@ -74,39 +79,55 @@ func keepCorrupt() Refusal {
 
 // Commands that free space after NOSPACE.
 var (
-	compactCommand = command.New(command.Cluster, "compact", "--keep", "5m")
-	defragCommand  = command.New(command.Cluster, "defrag")
+	defragCommand   = command.New(command.Cluster, "defrag")
+	makeRoomCommand = command.New(command.Cluster, "defrag", "--compact")
 )
 
-// endNoSpace returns the commands that end NOSPACE, in order.
-func endNoSpace() []command.Text {
-	return []command.Text{
-		command.Textf("%s", compactCommand),
-		command.Textf("%s", defragCommand),
-		command.Textf("%s", command.New(command.Cluster, "alarm", "disarm")),
+// isFull reports whether etcd refuses writes for lack of space.
+func isFull(overview etcd.Overview) bool { return len(alarmsOf(overview, NoSpace)) > 0 }
+
+// roomCommand returns the command that ends NOSPACE, as far as the sizes show. If live data is the cause, it says so.
+func roomCommand(overview etcd.Overview) command.Command {
+	if fullness.Of(overview, nil) == fullness.FreePages {
+		return defragCommand
 	}
+	return makeRoomCommand
+}
+
+// tooLarge reports whether NOSPACE must stay if a member's database has a size.
+func tooLarge(view etcd.MemberView, size int64) bool {
+	return view.Quota > 0 && float64(size) >= disarmBelow*float64(view.Quota)
 }
 
 // quotaRefusal returns why NOSPACE must stay, or nil if every database is below disarmBelow of its
 // quota.
 func quotaRefusal(overview etcd.Overview) *Refusal {
-	instead := command.Textf("delete old history first: %s; then free the space: %s", compactCommand, defragCommand)
+	var unknown *Refusal
 	for _, view := range overview.Members {
-		switch {
+		switch name := nameOf(view); {
 		case view.Member == nil || view.Quota < 0: // not in the member list, or without a quota
+		case view.Member.Name == "" && view.Status == nil: // it has never started, so it has no database
+		case view.NotAsked:
+			unknown = &Refusal{name + " was not asked, so the size of its database is unknown", askAll}
 		case view.Status == nil:
-			return &Refusal{nameOf(view) + " does not answer, so the size of its database is unknown", seeHealth}
+			unknown = &Refusal{name + " does not answer, so the size of its database is unknown", command.Textf("%s; or let etcd try without it: %s", seeDown, tryDisarm)}
 		case view.Quota == 0:
-			return &Refusal{"the quota of " + nameOf(view) + " is not known", command.Textf("if you have freed space, disarm anyway: %s", rerun.Add("--force"))}
-		case float64(view.Status.DBSize) >= disarmBelow*float64(view.Quota):
-			return &Refusal{fmt.Sprintf("the database of %s is at %.0f%% of its quota, and must be below %.0f%%",
-				nameOf(view), 100*float64(view.Status.DBSize)/float64(view.Quota), 100*disarmBelow), instead}
+			unknown = &Refusal{"the quota of " + name + " is not known", command.Textf("if you have freed space, let etcd try: %s", tryDisarm)}
+		case tooLarge(view, view.Status.DBSize):
+			return &Refusal{
+				fmt.Sprintf("the database of %s is at %.0f%% of its quota, and must be below %.0f%%", name, 100*float64(view.Status.DBSize)/float64(view.Quota), 100*disarmBelow),
+				command.Textf("make room, which also disarms the alarm: %s", roomCommand(overview)),
+			}
 		}
 	}
-	return nil
+	return unknown
 }
 
-// Disarm runs a plan, and returns the alarms that are gone.
+// tryDisarm is safe where a size or a quota is unknown: if there is no room, etcd raises the alarm again.
+var tryDisarm = command.New(command.Cluster, "alarm", "disarm", "--force")
+
+// Disarm runs a plan, and returns the alarms that are gone. It returns no error only after etcd has taken a write, unless
+// the plan keeps an alarm.
 func Disarm(ctx context.Context, members Members, plan DisarmPlan, timeout time.Duration) ([]etcd.Alarm, error) {
 	if len(plan.Refusals) > 0 {
 		return nil, asError(plan.Refusals)
@@ -121,27 +142,37 @@ func Disarm(ctx context.Context, members Members, plan DisarmPlan, timeout time.
 	return disarmAll(ctx, members, overview, plan.Alarms, timeout)
 }
 
-// disarmAll disarms alarms through any voter that answers, and checks that they are gone.
-func disarmAll(ctx context.Context, members Members, overview etcd.Overview, alarms []etcd.Alarm, timeout time.Duration) (done []etcd.Alarm, err error) {
+// rush is how long the clients that waited for etcd get to write, before an alarm counts as gone.
+const rush = time.Second
+
+// disarmAll disarms alarms through any voter that answers, and checks that they stay gone after a write.
+func disarmAll(ctx context.Context, members Members, overview etcd.Overview, alarms []etcd.Alarm, timeout time.Duration) ([]etcd.Alarm, error) {
 	client := members.anyVoter(overview)
 	if client == nil {
 		return nil, withNext(fmt.Errorf("%w: no voter answers", ErrUnready), seeDown)
 	}
-	ask := func(do func(ctx context.Context) error) error {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		return do(ctx)
+	ctx, cancel := context.WithTimeout(ctx, 5*timeout+rush) // for five requests
+	defer cancel()
+	if err := client.DisarmAll(ctx, alarms); err != nil {
+		return nil, err
 	}
-	for _, alarm := range alarms {
-		if err := ask(func(ctx context.Context) error { return client.Disarm(ctx, alarm) }); err != nil {
-			return done, err
-		}
-		done = append(done, alarm)
+	unwritten := control.TryWrite(ctx, client)
+	_ = wait.Sleep(ctx, rush) // the next request has the error
+	left, err := client.Alarms(ctx)
+	if err != nil {
+		return nil, withNext(fmt.Errorf("it is not known whether the alarm stays gone: %w", err), command.Textf("see whether it does: %s", statusCommand))
 	}
-	var left []etcd.Alarm
-	err = ask(func(ctx context.Context) (err error) { left, err = client.Alarms(ctx); return err })
-	gone, raised := checkGone(done, left)
-	return gone, errors.Join(err, raised)
+	gone, raised := checkGone(alarms, left)
+	full := errors.Is(unwritten, rpctypes.ErrNoSpace) || slices.ContainsFunc(left, func(a etcd.Alarm) bool { return a.Type == NoSpace })
+	switch {
+	case full: // any member may have raised it
+		return nil, withNext(fmt.Errorf("%w: etcd raised it again at once", ErrFull), seeFull)
+	case raised != nil:
+		return gone, withNext(raised, seeCorrupt)
+	case unwritten != nil && len(left) == 0:
+		return gone, withNext(fmt.Errorf("the alarm is gone, but a write failed: %w", unwritten), seeHealth)
+	}
+	return gone, nil
 }
 
 // checkGone returns the disarmed alarms that are not active any more, and an error for the others.
@@ -158,7 +189,7 @@ func checkGone(disarmed, left []etcd.Alarm) (gone []etcd.Alarm, err error) {
 
 // anyVoter returns a client of a voter that answers, healthy or not: with CORRUPT no member counts
 // as healthy.
-func (m Members) anyVoter(overview etcd.Overview) *etcd.Client {
+func (m Members) anyVoter(overview etcd.Overview) control.Member {
 	for _, view := range overview.Members {
 		if client := m.client(view); client != nil && view.Status != nil && view.Status.Leader != 0 && !isLearner(view) {
 			return client

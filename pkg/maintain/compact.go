@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -52,13 +53,18 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	refuse := func(instead command.Text, format string, args ...any) {
 		p.Refusals = append(p.Refusals, Refusal{fmt.Sprintf(format, args...), instead})
 	}
+	full := isFull(facts.Overview)
+	if full {
+		p.Physical = true // a defragmentation follows
+		p.Warnings = append(p.Warnings, command.Textf("etcd stays read-only; this deletes all history, frees its space and disarms the alarm: %s", makeRoomCommand))
+	}
 	if p.Idle = revision <= facts.Compacted; p.Idle {
 		return p
 	}
 	switch {
 	case revision > facts.Head:
 		refuse(keepMinutes, "revision %d is not there yet: the newest is %d", revision, facts.Head)
-	case revision == facts.Head && facts.Kubernetes:
+	case revision == facts.Head && facts.Kubernetes && !full:
 		refuse(keepMinutes, "%d is the newest revision: every running list and watch of Kubernetes would have to start again", revision)
 	}
 	if !hasQuorum(facts.Overview) {
@@ -67,7 +73,7 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	if len(alarmsOf(facts.Overview, Corrupt)) > 0 {
 		refuse(seeCorrupt, "the alarm CORRUPT is active: the history may be needed to find the damaged member")
 	}
-	if facts.Kubernetes {
+	if facts.Kubernetes && !full { // API servers don't compact a full etcd: they write first
 		p.Warnings = append(p.Warnings, command.Textf("the API servers compact every 5 minutes, unless --etcd-compaction-interval is changed, so this is rarely needed"))
 		if facts.Moment == nil {
 			p.Warnings = append(p.Warnings, command.Textf("lists and watches that started before that revision fail with 410 Gone, and start again"))
@@ -76,8 +82,8 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	return p
 }
 
-// Compact runs a plan through any voter that answers. With Physical it returns only when that voter
-// has removed the old revisions from its database; then it waits at least 10 minutes, whatever
+// Compact runs a plan through any voter that answers. With Physical it returns only when all healthy voters
+// have removed the old revisions from their databases; then it waits at least 10 minutes, whatever
 // timeout is.
 func Compact(ctx context.Context, members Members, plan CompactPlan, timeout time.Duration) error {
 	if len(plan.Refusals) > 0 {
@@ -87,20 +93,33 @@ func Compact(ctx context.Context, members Members, plan CompactPlan, timeout tim
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	client := members.anyVoter(overview)
-	if client == nil {
+	return members.compact(ctx, overview, plan.Revision, plan.Physical, timeout)
+}
+
+func (m Members) compact(ctx context.Context, overview etcd.Overview, revision int64, physical bool, timeout time.Duration) error {
+	clients := []control.Member{m.anyVoter(overview)}
+	if clients[0] == nil {
 		return withNext(fmt.Errorf("%w: no voter answers", ErrUnready), seeDown)
 	}
-	if plan.Physical {
+	if physical {
+		// A member waits only for its own database. It also does so before it refuses a revision that is compacted already
+		// (server/v3 mvcc, updateCompactRev).
 		timeout = max(timeout, 10*time.Minute) // it reads all keys
+		for _, view := range overview.Members {
+			if client := m.client(view); client != nil && view.Healthy && !isLearner(view) {
+				clients = append(clients, client)
+			}
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	err := client.Compact(ctx, plan.Revision, plan.Physical)
-	if errors.Is(err, rpctypes.ErrCompacted) { // another client did it first, for example an API server
-		return nil
+	for _, client := range clients {
+		bounded, cancel := context.WithTimeout(ctx, timeout)
+		err := client.Compact(bounded, revision, physical)
+		cancel()
+		if err != nil && !errors.Is(err, rpctypes.ErrCompacted) { // another client may have been first, for example an API server
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // Clock is a key whose value regularly gets the current time, such as a Lease of Kubernetes.
@@ -116,6 +135,12 @@ type Clock struct {
 // If everything before the requested time is compacted, it returns the revision of the compaction,
 // or ErrNoClock if the clock has no value there.
 func (c Clock) RevisionAt(ctx context.Context, client *etcd.Client, facts CompactFacts, at time.Time) (*Moment, error) {
+	return c.RevisionThrough(ctx, etcd.Source{Client: client}, facts, at)
+}
+
+// RevisionThrough is RevisionAt for a member that may have no client.
+func (c Clock) RevisionThrough(ctx context.Context, source etcd.Source, facts CompactFacts, at time.Time) (*Moment, error) {
+	client := control.Of(source)
 	found := &Moment{By: c.Key}
 	for low, high := max(facts.Compacted, 1), facts.Head; low <= high; {
 		middle := low + (high-low)/2

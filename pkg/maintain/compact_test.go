@@ -170,17 +170,17 @@ func TestPlanDisarm(t *testing.T) {
 	}{
 		{name: "none", change: func(*etcd.Overview) {}},
 		{name: "there is room", change: noSpace(1843 * mib), alarms: 1},
-		{name: "there is none", change: noSpace(1844 * mib), alarms: 1, before: 3, refuses: "the database of c is at 90% of its quota"},
+		{name: "there is none", change: noSpace(1844 * mib), alarms: 1, before: 1, refuses: "the database of c is at 90% of its quota"},
 		{name: "by force", change: noSpace(2048 * mib), options: DisarmOptions{Force: true}, alarms: 1, warns: "raises NOSPACE again"},
 		{name: "no quota", alarms: 1, change: func(o *etcd.Overview) {
 			noSpace(1 << 40)(o)
 			o.Members[2].Quota = -1
 		}},
-		{name: "quota not known", alarms: 1, before: 3, refuses: "the quota of c is not known", change: func(o *etcd.Overview) {
+		{name: "quota not known", alarms: 1, before: 1, refuses: "the quota of c is not known", change: func(o *etcd.Overview) {
 			noSpace(1)(o)
 			o.Members[2].Quota = 0
 		}},
-		{name: "one does not answer", alarms: 1, before: 3, refuses: "c does not answer", change: func(o *etcd.Overview) {
+		{name: "one does not answer", alarms: 1, before: 1, refuses: "c does not answer", change: func(o *etcd.Overview) {
 			noSpace(1)(o)
 			o.Members[2].Status = nil
 		}},

@@ -22,7 +22,7 @@ type DefragRun struct {
 	// Busy returns what a member is doing that must not be interrupted. It is called right before
 	// each defragmentation; it may be nil.
 	Busy func(ctx context.Context, id etcd.ID) []string
-	// longest is the minimum time that a member gets for its defragmentation; default 1m.
+	// longest is the minimum time that a member gets for its defragmentation; default 10m.
 	longest time.Duration
 	// OnEvent receives the progress; it may be nil.
 	OnEvent func(DefragEvent)
@@ -41,7 +41,7 @@ const (
 	eachPoll                = 200 * time.Millisecond
 	defaultTimeout          = 5 * time.Second
 	defaultHealthy          = time.Minute
-	defaultLongest          = time.Minute
+	defaultLongest          = 10 * time.Minute
 )
 
 // DefragEvent reports the progress of a plan.
@@ -133,6 +133,8 @@ func describe(step DefragStep) string {
 	switch step.Action {
 	case ActionMove:
 		return "move the leadership from " + step.Member + " to " + step.To
+	case ActionCompact:
+		return "delete the history"
 	case ActionDisarm:
 		return "disarm NOSPACE"
 	}
@@ -142,6 +144,9 @@ func describe(step DefragStep) string {
 // progress says what is done and what is not, when step i failed.
 func (d *defrag) progress(i int) string {
 	text := fmt.Sprintf("%d of %d members are defragmented", len(d.report.Members), count(d.plan.Steps, ActionDefrag))
+	if i > 0 && d.plan.Steps[0].Action == ActionCompact {
+		text = "the history is deleted, " + text
+	}
 	if d.report.Moved {
 		text += ", the leader is " + d.report.Leader
 	}

@@ -3,6 +3,7 @@ package maintain
 import (
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -15,6 +16,10 @@ type DefragFacts struct {
 	Backup   Backup
 	Locked   time.Duration // when the lock of another command expires; 0 if there is none
 	LockedBy string        // what that command does
+	// Contents is the live data; nil if it was not measured.
+	Contents *fullness.Contents
+	// Nodes are the flags with which tune reaches the nodes, for the advice to raise the quota.
+	Nodes []string
 }
 
 // Around is what is known about the surroundings of a member. Zero values mean unknown.
@@ -71,6 +76,8 @@ type DefragOptions struct {
 	Speed float64
 	// MaxPause is the longest allowed pause; 0 means that only the liveness probes limit it.
 	MaxPause time.Duration
+	// Compact deletes the history first.
+	Compact bool
 }
 
 // Action is the kind of a step.
@@ -78,12 +85,13 @@ type Action string
 
 // Actions of a DefragPlan, in its order.
 const (
-	ActionDefrag Action = "defrag"
-	ActionMove   Action = "move-leader"
-	ActionDisarm Action = "disarm"
+	ActionCompact Action = "compact"
+	ActionDefrag  Action = "defrag"
+	ActionMove    Action = "move-leader"
+	ActionDisarm  Action = "disarm"
 )
 
-// DefragStep is one step. All but ActionDisarm concern one member.
+// DefragStep is one step. All but ActionCompact and ActionDisarm concern one member.
 type DefragStep struct {
 	Action Action  `json:"action"`
 	Member string  `json:"member,omitempty"`
@@ -92,6 +100,8 @@ type DefragStep struct {
 	// To is the member that becomes the leader.
 	To   string  `json:"to,omitempty"`
 	ToID etcd.ID `json:"toID,omitzero"`
+	// Revision is the oldest one that ActionCompact keeps.
+	Revision int64 `json:"revision,omitempty"`
 
 	DBSize        int64         `json:"dbSize,omitempty"`      // bytes
 	DBSizeInUse   int64         `json:"dbSizeInUse,omitempty"` // bytes; the disk needs this much free space
@@ -128,6 +138,8 @@ type DefragPlan struct {
 	Leader   etcd.ID         `json:"leader,omitzero"`
 	Members  []etcd.ID       `json:"members"` // the member list when the plan was made, sorted
 	Force    bool            `json:"force,omitempty"`
+
+	moreRoom command.Text // what is left to do if the plan frees too little
 }
 
 // Empty reports whether there is nothing to do.

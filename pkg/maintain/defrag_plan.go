@@ -35,6 +35,8 @@ func PlanDefrag(facts DefragFacts, options DefragOptions) DefragPlan {
 	p.plan.Refusals = unwell(facts.Overview)
 	leader, _ := leaderOf(facts.Overview)
 	p.plan.Leader = leader.ID()
+	p.awaitRunning()
+	p.checkRoom()
 	p.choose()
 	if !p.plan.Empty() {
 		p.locked()
@@ -45,14 +47,29 @@ func PlanDefrag(facts DefragFacts, options DefragOptions) DefragPlan {
 		p.warnOfBackup()
 		p.moveLeader()
 	}
-	p.disarm()
+	p.compact()
+	if isFull(facts.Overview) {
+		p.plan.Steps = append(p.plan.Steps, DefragStep{Action: ActionDisarm})
+	}
 	if p.plan.Empty() && p.allAnswered() {
 		p.plan.Refusals = nil // nothing would be done
 	}
 	return p.plan
 }
 
+// awaitRunning explains a member that doesn't answer because an interrupted run has left its defragmentation going on.
+func (p *planner) awaitRunning() {
+	for _, view := range p.facts.Overview.Members {
+		if busy := p.facts.Around[view.ID()].Busy; view.Status == nil && len(busy) > 0 {
+			p.plan.Refusals = slices.Insert(p.plan.Refusals, 0, Refusal{nameOf(view) + " " + busy[0], waitMinutes})
+		}
+	}
+}
+
 func (p *planner) locked() {
+	if isFull(p.facts.Overview) {
+		p.warn("a full etcd grants no lock, so start no other command that disturbs the members meanwhile")
+	}
 	if left := p.facts.Locked; left > 0 {
 		p.refuse(awaitLock, "%s (if it was killed, the lock ends in %s)", cmp.Or(p.facts.LockedBy, ErrLocked.Error()), left.Round(time.Second))
 	}
@@ -102,7 +119,7 @@ func (p *planner) choose() {
 			p.skip(view, "it does not answer")
 		default:
 			step := p.step(view)
-			good := p.options.Rule.worth(step)
+			good := p.options.Rule.worth(step) || isFull(p.facts.Overview) && (view.Quota == 0 || tooLarge(view, step.DBSize))
 			if good {
 				worth++
 			}
@@ -114,7 +131,7 @@ func (p *planner) choose() {
 			p.plan.Gain += step.Free
 		}
 	}
-	if worth == 0 && !p.plan.Empty() {
+	if worth == 0 && !p.plan.Empty() && !p.options.Compact {
 		p.warn("there is little to gain: etcd reuses free space on its own; --auto skips members like this")
 	}
 	slices.SortStableFunc(p.plan.Steps, func(a, b DefragStep) int {
@@ -130,8 +147,9 @@ func (p *planner) step(view etcd.MemberView) DefragStep {
 	s := view.Status
 	step := DefragStep{
 		Action: ActionDefrag, Member: nameOf(view), ID: s.MemberID, Leader: s.MemberID == p.plan.Leader,
-		DBSize: s.DBSize, DBSizeInUse: s.DBSizeInUse, Free: s.DBSize - min(s.DBSizeInUse, s.DBSize),
+		DBSize: s.DBSize, DBSizeInUse: p.kept(view),
 	}
+	step.Free = s.DBSize - min(step.DBSizeInUse, s.DBSize)
 	if s.DBSize > 0 {
 		step.Fragmentation = float64(step.Free) / float64(s.DBSize)
 	}
@@ -162,6 +180,8 @@ func (p *planner) margin() {
 	voters := p.facts.Overview.Verdict.Voters
 	switch {
 	case p.options.Force || voters > 2:
+	case isFull(p.facts.Overview): // it takes no writes anyway
+		p.warn("etcd doesn't answer reads either for about %s, because it has only %s", humanPause(p.longest()), etcd.Count(voters, "voter"))
 	case voters == 1:
 		p.refuse(acceptOutage, "there is only one member, so etcd doesn't answer for about %s", humanPause(p.longest()))
 	default:
@@ -192,7 +212,7 @@ func (p *planner) judge(step DefragStep) {
 			"%s would pause for about %s (%s), and at most %s is allowed (%s)", step.Member, humanPause(step.Pause), step.PauseFrom, humanPause(step.Limit), limitFrom)
 	}
 	if around.DiskFree != nil && *around.DiskFree < step.DBSizeInUse {
-		p.refuse(command.Textf("free some disk space on its node, then run this again: %s", rerun.Same()), "the disk of %s has %s free, and defragmentation needs %s", step.Member, etcd.Size(*around.DiskFree), etcd.Size(step.DBSizeInUse))
+		p.refuse(freeDisk(step), "the disk of %s has %s free, and defragmentation needs %s", step.Member, etcd.Size(*around.DiskFree), etcd.Size(step.DBSizeInUse))
 	}
 	for _, busy := range around.Busy {
 		p.refuse(command.Textf("wait a minute, then run this again: %s", rerun.Same()), "%s %s", step.Member, busy)
@@ -244,17 +264,6 @@ func (p *planner) moveLeader() {
 // quicker compares members by how many entries they lack, then by latency.
 func quicker(a, b etcd.MemberView) int {
 	return cmp.Or(cmp.Compare(*a.Lag, *b.Lag), cmp.Compare(a.Status.Latency, b.Status.Latency), cmp.Compare(a.Name, b.Name))
-}
-
-// disarm adds a last step that ends NOSPACE, so that etcd accepts writes again.
-func (p *planner) disarm() {
-	switch {
-	case len(alarmsOf(p.facts.Overview, NoSpace)) == 0:
-	case p.plan.Empty():
-		p.warn("etcd is full (NOSPACE), and defragmentation would free nothing; delete old history first: %s; then free the space: %s", compactCommand, defragCommand)
-	default:
-		p.plan.Steps = append(p.plan.Steps, DefragStep{Action: ActionDisarm})
-	}
 }
 
 // memberIDs returns the sorted IDs of the member list.

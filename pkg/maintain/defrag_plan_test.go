@@ -113,8 +113,8 @@ func TestPlanDefrag(t *testing.T) {
 		}},
 		{name: "the successor is who has least to catch up", steps: "b c a>c a", change: func(f *DefragFacts) { f.Overview.Members[1].Lag = new(uint64(9)) }},
 		{name: "then who answers first", steps: "b c a>c a", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Latency = time.Second }},
-		{name: "NOSPACE", steps: "b c a>b a disarm", change: func(f *DefragFacts) { f.Overview.Members[1].Alarms = []string{NoSpace} }},
-		{name: "NOSPACE and nothing to give back", options: byRule, warns: "delete old history first: kubectl etcd compact --keep 5m", change: func(f *DefragFacts) {
+		{name: "NOSPACE", steps: "b c a>b a disarm", warns: "grants no lock", change: func(f *DefragFacts) { f.Overview.Members[1].Alarms = []string{NoSpace} }},
+		{name: "only the alarm is left", options: byRule, steps: "disarm", change: func(f *DefragFacts) {
 			f.Overview.Members[1].Alarms = []string{NoSpace}
 			for _, m := range f.Overview.Members {
 				m.Status.DBSizeInUse = m.Status.DBSize

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -24,6 +26,10 @@ func (d *defrag) turn(ctx context.Context, i int, step DefragStep) error {
 	switch step.Action {
 	case ActionMove:
 		err = d.move(ctx, overview, step)
+	case ActionCompact:
+		if err = d.members.compact(ctx, overview, step.Revision, true, d.Timeout); control.Unanswered(err) {
+			d.note = "the history may be deleted"
+		}
 	case ActionDisarm:
 		err = d.disarm(ctx, overview)
 	default:
@@ -47,6 +53,9 @@ func (d *defrag) asPlanned(overview etcd.Overview) error {
 	return nil
 }
 
+// lookAtMember is the advice after a defragmentation without an answer. Older versions of etcd crash if it fills the disk.
+var lookAtMember = command.Textf("if it has crashed, check its disk for free space and for a leftover member/snap/db.tmp.*; see whether it answers again: %s", statusCommand)
+
 // defragment defragments a member and waits until the cluster is healthy again.
 func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overview etcd.Overview) error {
 	if err := d.checkMember(ctx, step); err != nil {
@@ -61,6 +70,9 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 	if other == nil && overview.Verdict.Voters > 1 {
 		return withNext(fmt.Errorf("%w: no other member can be reached, to check the cluster meanwhile", ErrUnready), seeDown)
 	}
+	if _, slow := other.(control.Etcdctl); slow { // starting etcdctl takes longer than the stalls that are measured
+		other, through = nil, ""
+	}
 	notified := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(notified)
@@ -72,12 +84,12 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 		<-notified
 	}
 	d.report.LongestStall = max(d.report.LongestStall, result.Stall)
-	if etcd.Unanswered(err) {
+	if control.Unanswered(err) {
 		d.note = step.Member + " may be done, or still running"
-		return fmt.Errorf("no answer after %s; it may still be running, and can't be stopped: %w", result.Pause.Round(time.Second), err)
+		return withNext(fmt.Errorf("no answer after %s; it may still be running, and can't be stopped: %w", result.Pause.Round(time.Second), err), lookAtMember)
 	}
 	if err != nil {
-		return err
+		return explainDisk(err, step)
 	}
 	d.notify(PhaseWaits, i, nil)
 	after, err := d.members.await(ctx, d.Timeout, d.Healthy, d.asPlanned, errChanged)
@@ -132,7 +144,7 @@ func (d *defrag) noteSpeed(step DefragStep, pause time.Duration) {
 
 // rewrite defragments a member, and meanwhile measures how etcd responds through another
 // one.
-func (d *defrag) rewrite(ctx context.Context, client, other *etcd.Client, step DefragStep, result *DefragResult) error {
+func (d *defrag) rewrite(ctx context.Context, client, other control.Member, step DefragStep, result *DefragResult) error {
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(d.longest, 3*step.estimate(10<<20), 3*step.Pause))
 	defer cancel()
 	watch := watchThrough(bounded, other, d.Timeout)
@@ -177,7 +189,10 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 
 func (d *defrag) disarm(ctx context.Context, overview etcd.Overview) error {
 	if refusal := quotaRefusal(overview); refusal != nil {
-		return fmt.Errorf("%w: %s", ErrFull, refusal.Reason)
+		if slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Status != nil && tooLarge(v, v.Status.DBSize) }) {
+			return withNext(fmt.Errorf("%w: %s", ErrFull, refusal.Reason), d.plan.moreRoom)
+		}
+		return withNext(fmt.Errorf("the alarm NOSPACE stays, because %s", refusal.Reason), refusal.Instead)
 	}
 	done, err := disarmAll(context.WithoutCancel(ctx), d.members, overview, alarmsOf(overview, NoSpace), d.Timeout)
 	d.report.Disarmed = done

@@ -17,6 +17,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -57,6 +58,8 @@ var (
 	planAgain     = command.Textf("run this again, for a new plan: %s", rerun.Same())
 	awaitElection = command.Textf("the members may be electing one; run this again: %s", rerun.Same())
 	seeDown       = command.Textf("see which members are down, and how to fix that: %s", statusCommand)
+	seeFull       = command.Textf("see what fills it, and how to fix that: %s", statusCommand)
+	askAll        = command.Textf("ask all members: %s", rerun.Add("--all-members"))
 	seeMembers    = command.Textf("see the current members: %s", command.New(command.Cluster, "member", "list"))
 	allowPause    = command.Textf("on its node, double failureThreshold of the livenessProbe in /etc/kubernetes/manifests/etcd.yaml (or raise --max-pause, if you set it); then run this again: %s", rerun.Same())
 )
@@ -72,10 +75,10 @@ type Refusal struct {
 type Members []etcd.Source
 
 // client returns the client of the member in view; nil if there is none.
-func (m Members) client(view etcd.MemberView) *etcd.Client {
+func (m Members) client(view etcd.MemberView) control.Member {
 	for _, source := range m {
 		if source.Name == view.Source {
-			return source.Client
+			return control.Of(source)
 		}
 	}
 	return nil
@@ -88,7 +91,7 @@ func (m Members) without(source string) Members {
 
 // voter returns the client and the name of a healthy voter other than the excluded one, preferring
 // a follower.
-func (m Members) voter(overview etcd.Overview, but etcd.ID) (client *etcd.Client, name string) {
+func (m Members) voter(overview etcd.Overview, but etcd.ID) (client control.Member, name string) {
 	for _, view := range overview.Members {
 		found := m.client(view)
 		if found == nil || view.Status == nil || isLearner(view) || view.ID() == but || !view.Healthy {
@@ -187,7 +190,9 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 		case view.Member == nil: // it is not in the member list, so it has no vote
 		case view.NotAsked:
 			refuse(command.Textf("%s; or ask all members: %s", seenBy(view), rerun.Add("--all-members")), "%s was not asked, so its state is not known", name)
-		case isLearner(view) && (view.Status == nil || !inStep(view)):
+		case isLearner(view) && view.Status == nil:
+			refuse(command.Textf("if it is not just starting, remove it: %s", removeCommand(view)), "learner %s has not caught up with the leader%s", name, because(view))
+		case isLearner(view) && !inStep(view):
 			refuse(waitMinutes, "learner %s has not caught up with the leader%s", name, because(view))
 		case isLearner(view):
 		case !view.Healthy:
@@ -201,6 +206,10 @@ func unwell(overview etcd.Overview) (refusals []Refusal) {
 		refuse(seeHealth, "there is no clear leader among the members that answer")
 	}
 	return refusals
+}
+
+func removeCommand(view etcd.MemberView) command.Command {
+	return command.New(command.Cluster, "member", "remove", view.Argument())
 }
 
 // seenBy returns how to learn more about an unhealthy member. If there is no connection to it, the

@@ -64,7 +64,11 @@ func (p *memberPlanner) collides(member NewMember) {
 			}
 		}
 		if view.Member.Learner && !member.Voter {
-			p.refuse(command.Textf("promote it first: %s", command.New(command.Cluster, "member", "promote", view.Argument())), "%s is a learner: etcd has one at a time (its --max-learners is 1)", listName(view))
+			instead := command.Textf("promote it first: %s", command.New(command.Cluster, "member", "promote", view.Argument()))
+			if !view.Healthy {
+				instead = command.Textf("it isn't seen to run, so remove it first: %s; or start it, and then %s", removeCommand(view), instead)
+			}
+			p.refuse(instead, "%s is a learner: etcd has one at a time (its --max-learners is 1)", listName(view))
 		}
 	}
 }

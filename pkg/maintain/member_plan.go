@@ -80,6 +80,10 @@ var othersFirst = command.Textf("start the members that are down first; see whic
 // replaceAnyway is the advice for a member that is not lost.
 var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", rerun.Add("--force"))
 
+// askItsNode is the advice for a member that doesn't join the others. A new member would fail for the same reasons.
+var askItsNode = command.Textf("check that its peer URL has its machine's address, and that its peer certificate is for that address; or find the cause on its node, as root: %s",
+	command.New(command.Nothing, "status", "--on-node"))
+
 // PlanAdd plans to add a member.
 func PlanAdd(overview etcd.Overview, member NewMember) MemberPlan {
 	p := newMemberPlanner(overview)
@@ -155,9 +159,14 @@ type ReplaceOptions struct {
 func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOptions) MemberPlan {
 	p := newMemberPlanner(overview)
 	p.steady()
-	if view.Status != nil && !options.Force {
-		p.refuse(replaceAnyway,
-			"%s answers: it is not lost", listName(view))
+	switch {
+	case view.Status == nil || options.Force:
+	case view.Agreement != etcd.Agrees:
+		p.refuse(view.Repair(), "%s answers: it is not lost, but it has other data than most members", listName(view))
+	case !view.Healthy:
+		p.refuse(command.Textf("%s; to replace it anyway: %s", askItsNode, rerun.Add("--force")), "%s answers: it is not lost, but it is not healthy%s", listName(view), because(view))
+	default:
+		p.refuse(replaceAnyway, "%s answers: it is not lost", listName(view))
 	}
 	if view.NotAsked && !options.Force {
 		p.refuse(command.Textf("add its address to --endpoints; or, if you know that it is lost: %s", rerun.Add("--force")), "%s was not asked, so it may be running", listName(view))
@@ -225,6 +234,7 @@ func (p *memberPlanner) done() MemberPlan {
 
 // steady refuses if there is no quorum to agree on a change, or if the member list is uncertain.
 func (p *memberPlanner) steady() {
+	leader := namedLeader(p.overview)
 	switch has := p.overview.Verdict.HasQuorum; {
 	case p.overview.Disagree:
 		p.refuse(seeHealth, "the members disagree about the member list")
@@ -236,6 +246,8 @@ func (p *memberPlanner) steady() {
 		p.refuse(seeHealth, "it is unknown whether there is quorum")
 	case !*has:
 		p.refuse(etcd.RegainQuorum(p.overview.Members), "quorum is lost: %s", p.plan.Before)
+	case p.plan.Leader == 0 && leader.Member != nil && leader.Status == nil && leader.Source == "":
+		p.refuse(seenBy(leader), "the leader, %s, was not asked", listName(leader))
 	case p.plan.Leader == 0:
 		p.refuse(awaitElection, "there is no clear leader among the members that answer")
 	}
@@ -247,8 +259,18 @@ func (p *memberPlanner) steady() {
 		p.warn("the leader %s has other data than most members, and a new member copies the leader's; see which is wrong: %s", listName(p.leader), statusCommand)
 	}
 	if len(alarmsOf(p.overview, NoSpace)) > 0 {
-		p.warn("etcd is full (NOSPACE) and accepts no writes; delete old history first: %s; then free the space: %s", compactCommand, defragCommand)
+		p.warn("etcd is full (NOSPACE) and accepts no writes; once all members are healthy, make room: %s", roomCommand(p.overview))
 	}
+}
+
+// namedLeader returns the member that a healthy one follows, or the zero value.
+func namedLeader(overview etcd.Overview) (leader etcd.MemberView) {
+	for _, view := range overview.Members {
+		if view.Healthy {
+			leader, _ = find(overview, view.Status.Leader)
+		}
+	}
+	return leader
 }
 
 // remove plans to remove a member.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -18,7 +19,13 @@ import (
 // etcdserver, readyPercentThreshold).
 const readyShare = 0.9
 
-var waitLonger = command.Textf("make sure that etcd runs on its node, then run this again: %s", rerun.Same())
+// stuck returns the advice for a learner that was not promoted in time.
+func (c *memberChange) stuck(step MemberStep) command.Text {
+	if c.catchesUp {
+		return command.Textf("it is catching up, so give it more time: %s", rerun.Set("--wait", rerun.Duration))
+	}
+	return command.Textf("start it with an empty data directory; if it doesn't join, %s; to give it up: %s", askItsNode, command.New(command.Cluster, "member", "remove", step.ID.String()))
+}
 
 // promote waits until the learner has started and caught up, promotes it, and waits until it is
 // healthy.
@@ -44,7 +51,7 @@ func (c *memberChange) promote(ctx context.Context, i int, step MemberStep) erro
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return withNext(fmt.Errorf("%w: after %s it is still a learner: %s", ErrUnready, c.Wait, waits), waitLonger)
+			return withNext(fmt.Errorf("%w: after %s it is still a learner: %s", ErrUnready, c.Wait, waits), c.stuck(step))
 		}
 	}
 }
@@ -56,7 +63,7 @@ func (c *memberChange) checkVoter(overview etcd.Overview, id etcd.ID) error {
 	case !ok || view.Member == nil:
 		return withNext(fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, id), seeMembers)
 	case view.Member.Learner:
-		return withNext(fmt.Errorf("%w: it is still a learner", ErrUnready), waitLonger)
+		return withNext(fmt.Errorf("%w: it is still a learner", ErrUnready), seeMembers)
 	case view.Source != "" && !view.Healthy:
 		return fmt.Errorf("%w: it is not healthy%s", ErrUnready, because(view))
 	}
@@ -88,14 +95,17 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 	}
 	share, known := c.share(ctx, client, view)
 	text := fmt.Sprintf("it has %.0f%% of the leader's log", 100*share)
-	if known && share < readyShare {
-		return text, nil
+	why := c.whyDown(ctx, client, overview, view)
+	if ctx.Err() == nil {
+		c.catchesUp = why == ""
 	}
-	if known {
-		c.notify(i, false, text)
-	}
-	if why := c.whyDown(ctx, client, overview, view); why != "" {
+	switch {
+	case why != "":
 		return why, nil
+	case known && share < readyShare:
+		return text, nil
+	case known:
+		c.notify(i, false, text)
 	}
 	if c.ran = true; !before { // a learner that has just died may still look alive
 		return "it runs; checking again", nil
@@ -115,7 +125,7 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 
 // share returns how much of the leader's log a learner has, according to the leader, or else to the
 // learner itself.
-func (c *memberChange) share(ctx context.Context, leader *etcd.Client, view etcd.MemberView) (share float64, known bool) {
+func (c *memberChange) share(ctx context.Context, leader control.Member, view etcd.MemberView) (share float64, known bool) {
 	raft := leaderVars(ctx, leader, c.Timeout).Raft
 	if progress, found := raft.Progress[view.Member.ID]; found && raft.Commit > 0 {
 		return float64(progress.Match) / float64(raft.Commit), true
@@ -129,7 +139,7 @@ func (c *memberChange) share(ctx context.Context, leader *etcd.Client, view etcd
 // whyDown returns why a learner seems to be down; empty if it runs. etcd checks only its share of
 // the log, which a learner keeps when it dies: if promoted, it could cost the quorum at once. The
 // leader also knows about learners that we can't connect to (server/v3 rafthttp, peerStatus).
-func (c *memberChange) whyDown(ctx context.Context, client *etcd.Client, overview etcd.Overview, view etcd.MemberView) string {
+func (c *memberChange) whyDown(ctx context.Context, client control.Member, overview etcd.Overview, view etcd.MemberView) string {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if connected := c.connections(ctx, client, c.leaderID(overview)); connected != nil {
@@ -145,7 +155,7 @@ func (c *memberChange) whyDown(ctx context.Context, client *etcd.Client, overvie
 }
 
 // connections returns the number of connections from the leader to each member; nil if unknown.
-func (c *memberChange) connections(ctx context.Context, client *etcd.Client, leader etcd.ID) map[string]float64 {
+func (c *memberChange) connections(ctx context.Context, client control.Member, leader etcd.ID) map[string]float64 {
 	page, err := client.Page(ctx, "/metrics")
 	if err != nil {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -80,8 +81,10 @@ type memberChange struct {
 	known   []etcd.Member // the last observed list, with the changes since
 	asked   bool          // the current step was sent to etcd, and no answer came
 	ran     bool          // the learner was running at the last check
-	lock    *lock.Lock
-	report  MemberReport
+	// catchesUp is like ran, but also if the learner is far behind.
+	catchesUp bool
+	lock      *lock.Lock
+	report    MemberReport
 }
 
 func (c *memberChange) notify(i int, done bool, text string) {
@@ -172,7 +175,7 @@ func (c *memberChange) moves() bool {
 }
 
 // leaderClient returns a client of the leader.
-func (c *memberChange) leaderClient(overview etcd.Overview) (*etcd.Client, error) {
+func (c *memberChange) leaderClient(overview etcd.Overview) (control.Member, error) {
 	leader, ok := leaderOf(overview)
 	if !ok {
 		return nil, withNext(fmt.Errorf("%w: there is no clear leader", ErrUnready), awaitElection)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -32,7 +33,7 @@ func (m Members) await(ctx context.Context, timeout, limit time.Duration, want f
 }
 
 // leaderVars returns how the leader sees the other members. It is empty if the leader doesn't say.
-func leaderVars(ctx context.Context, leader *etcd.Client, timeout time.Duration) etcd.Vars {
+func leaderVars(ctx context.Context, leader control.Member, timeout time.Duration) etcd.Vars {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if page, err := leader.Page(ctx, "/debug/vars"); err == nil {
@@ -44,7 +45,7 @@ func leaderVars(ctx context.Context, leader *etcd.Client, timeout time.Duration)
 }
 
 // checkCaughtUp returns an error if the leader says that a member is not in sync, so that it can't lead.
-func checkCaughtUp(ctx context.Context, leader *etcd.Client, id etcd.ID, name string, timeout time.Duration) error {
+func checkCaughtUp(ctx context.Context, leader control.Member, id etcd.ID, name string, timeout time.Duration) error {
 	if state := leaderVars(ctx, leader, timeout).Raft.Progress[id].State; state != "" && state != "StateReplicate" {
 		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, name, state), waitMinutes)
 	}

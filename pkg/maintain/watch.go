@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 )
 
 // watch measures how etcd answers through one member while another is paused.
 type watch struct {
-	client  *etcd.Client
+	client  control.Member
 	timeout time.Duration
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -24,7 +24,7 @@ type watch struct {
 const between = 50 * time.Millisecond
 
 // watchThrough starts a watch. Without a client it measures nothing.
-func watchThrough(ctx context.Context, client *etcd.Client, timeout time.Duration) *watch {
+func watchThrough(ctx context.Context, client control.Member, timeout time.Duration) *watch {
 	ctx, stop := context.WithCancel(ctx)
 	w := &watch{client: client, timeout: timeout, stop: stop}
 	if client != nil {

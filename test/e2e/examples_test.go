@@ -111,6 +111,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                    {says: "compact", age: 7 * time.Minute},
 	"kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key":                        {says: "compact", age: 7 * time.Minute},
 	"kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key": {says: "plan: compact"},
+	"kubectl etcd defrag --compact --dry-run":                                                                        {says: "delete the history"},
 	"kubectl etcd alarm list":             {says: "no alarm is active"},
 	"kubectl etcd alarm disarm --dry-run": {says: "there is no alarm to disarm"},
 	"kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key": {says: "there is no alarm to disarm"},

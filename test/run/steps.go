@@ -46,7 +46,7 @@ func recoverApart(c call) []call {
 // toolPackages are the packages that have tests with the tag tools.
 func toolPackages() []string {
 	return []string{
-		"./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
+		"./pkg/maintain", "./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
 		"./test/archive", "./test/chart", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
 	}
 }

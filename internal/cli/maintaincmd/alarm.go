@@ -40,7 +40,8 @@ const alarmDisarmExample = `  # Can NOSPACE be disarmed? If not, the output says
 const alarmDisarmLong = `Disarms NOSPACE, so that etcd accepts writes again.
 
 etcd raises NOSPACE when a database reaches its quota, and raises it again at once if there is still no
-room. Every database must therefore be below 90% of its quota first: run compact, then defrag.
+room. Every database must therefore be below 90% of its quota first; defrag --compact makes room, and
+disarms the alarm too. The command succeeds only after etcd has taken a write.
 
 CORRUPT stays active. It means that a member has different data, and disarming it repairs nothing.
 After you have rebuilt that member, use --disarm-corrupt.`
@@ -111,7 +112,7 @@ func newAlarmRow(alarm etcd.Alarm, member string) alarmRow {
 	row := alarmRow{Alarm: alarm, Member: member}
 	switch alarm.Type {
 	case maintain.NoSpace:
-		row.Means = command.Textf("etcd accepts only reads and deletions until there is free space; see how to get it: %s", command.New(command.Cluster, "alarm", "disarm", "--dry-run"))
+		row.Means = command.Textf("etcd accepts only reads and deletions until there is free space; see how to get it: %s", cli.SeeStatus)
 	case maintain.Corrupt:
 		row.Means = command.Textf("a member has different data; find it: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 	}
@@ -174,6 +175,12 @@ func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	done := disarming{Cluster: c.Name, Namespace: c.Namespace, Plan: maintain.PlanDisarm(overview, o.plan)}
+	if c.Transport == connect.Exec && len(done.Plan.Alarms) > 0 && len(done.Plan.Kept) > 0 {
+		done.Plan.Refusals = append(done.Plan.Refusals, maintain.Refusal{
+			Reason:  "the etcdctl in the pods would disarm CORRUPT too",
+			Instead: command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "alarm", "disarm", "--on-node")),
+		})
+	}
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings, done.Plan.Before)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "AlarmDisarming", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewDisarming(s, done) },
@@ -184,6 +191,9 @@ func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	done.Disarmed, err = maintain.Disarm(ctx, c.Sources(), done.Plan, o.Timeout)
+	if err != nil { // the plan was shown, and there is no "ok"
+		p.View = func(*render.Screen) {}
+	}
 	return errors.Join(o.Print(p.Result, p.View), err)
 }
 
@@ -200,7 +210,11 @@ func viewDisarming(s *render.Screen, done disarming) {
 	p := done.Plan
 	switch {
 	case len(done.Disarmed) > 0:
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": disarmed " + alarmTypes(done.Disarmed), Tone: render.Strong})
+		text := ": disarmed " + alarmTypes(done.Disarmed)
+		if len(p.Kept) == 0 {
+			text += ", and etcd takes writes again"
+		}
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: text, Tone: render.Strong})
 		return
 	case len(p.Alarms) > 0:
 		s.Line(render.Cell{Text: fmt.Sprintf("plan: disarm %s of etcd %s", alarmTypes(p.Alarms), done.Cluster), Tone: render.Strong})
@@ -211,10 +225,4 @@ func viewDisarming(s *render.Screen, done disarming) {
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": there is no alarm to disarm in etcd " + done.Cluster, Tone: render.Strong})
 	}
 	views.Refusals(s, p.Refusals, p.Warnings)
-	for i, first := range p.Before {
-		if i == 0 {
-			s.Line(render.Cell{Text: "do this first, in this order:", Tone: render.Strong})
-		}
-		s.Line(render.Cell{Text: "  " + first.String()})
-	}
 }

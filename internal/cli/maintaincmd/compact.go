@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,14 +30,14 @@ const compactExample = `  # Delete all history older than five minutes; show the
 const compactLong = `Deletes etcd's history before a revision or a time. Current objects stay.
 
 This frees space inside the databases; kubectl etcd defrag returns it to the disk. Kubernetes' API
-servers compact etcd every five minutes, so you need this only when the database is full or when they
-don't.
+servers compact etcd every five minutes, so you need this only when they don't. For a full etcd,
+kubectl etcd defrag --compact does all that is needed.
 
 etcd stores no times. --keep 5m finds the revision with the help of Kubernetes' Leases, which contain
 the time of each renewal. Without Leases, pass a revision to --until.
 
-The newest revision is refused when Kubernetes uses this etcd: every running list and watch would have
-to start again.`
+The newest revision is refused when Kubernetes uses this etcd, unless it is full: every running list and
+watch would have to start again.`
 
 // compactOptions are the options of "kubectl etcd compact".
 type compactOptions struct {
@@ -103,9 +104,7 @@ func (o *compactOptions) complete(args []string) error {
 }
 
 func (o *compactOptions) run(ctx context.Context) (err error) {
-	f := o.UpkeepFlags
-	f.DryRun = false // the plan needs more than etcdctl in a pod can read
-	c, err := o.ConnectToChange(ctx, f, "compact", cli.UpkeepAdvice)
+	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "compact", cli.UpkeepAdvice)
 	if err != nil {
 		return err
 	}
@@ -133,11 +132,11 @@ func (o *compactOptions) run(ctx context.Context) (err error) {
 func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compaction, error) {
 	done := compaction{Cluster: c.Name, Namespace: c.Namespace}
 	overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
-	client := c.Reader(ctx, o.Timeout)
-	if client == nil {
+	member := o.reader(ctx, c, overview)
+	if member == nil {
 		return done, cli.Unread(ctx, c, o.Timeout)
 	}
-	found, err := facts.Compact{Cluster: c, Client: client, Keep: o.keep, Now: o.now}.Collect(ctx, overview)
+	found, err := facts.Compact{Cluster: c, Member: member, Keep: o.keep, Now: o.now}.Collect(ctx, overview)
 	if err != nil {
 		return done, err
 	}
@@ -149,6 +148,20 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	return done, nil
 }
 
+// reader returns a member that answers and that most others agree with, or nil.
+func (o *compactOptions) reader(ctx context.Context, c *connect.Cluster, overview etcd.Overview) *connect.Member {
+	client := c.Reader(ctx, o.Timeout)
+	for _, m := range c.Members {
+		healthy := func(v etcd.MemberView) bool {
+			return v.Source == m.Name && v.Healthy && !v.Status.Learner && v.Agreement != etcd.Outvoted
+		}
+		if client != nil && m.Client == client || m.Etcdctl != nil && slices.ContainsFunc(overview.Members, healthy) {
+			return m
+		}
+	}
+	return nil
+}
+
 func viewCompaction(s *render.Screen, done compaction) {
 	p := done.Plan
 	switch {
@@ -158,6 +171,7 @@ func viewCompaction(s *render.Screen, done compaction) {
 		return
 	case p.Idle:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": nothing to compact: revision %d is compacted already, up to %d", p.Revision, p.Compacted), Tone: render.Strong})
+		views.Refusals(s, nil, p.Warnings)
 		return
 	}
 	s.Line(render.Cell{Text: fmt.Sprintf("plan: compact etcd %s to revision %d", done.Cluster, p.Revision), Tone: render.Strong})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,9 @@ const defragExample = `  # Show the order of the members, how much space is free
   # Defragment all members, one at a time, the leader last; asks first
   kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key
 
+  # etcd is full: show how its history would be deleted first, and the alarm disarmed
+  kubectl etcd defrag --compact --dry-run
+
   # On a schedule: only members that need it
   kubectl etcd defrag --auto --yes --archive archive
 
@@ -44,8 +48,10 @@ pause could make the kubelet restart etcd. The pause is estimated from earlier o
 --disk-speed, otherwise from 20 MiB per second.
 
 etcd reuses free space on its own. You need this only when the database is near its quota, or when the
-file is too large for the disk or the backups. --auto skips members that don't need it. Afterwards
-NOSPACE is disarmed if every database is below 90% of its quota.`
+file is too large for the disk or the backups. --auto skips members that don't need it.
+
+If etcd is full, NOSPACE is disarmed at the end, and a write is tried. For that, every database must get
+below 90% of its quota. If history takes the room, add --compact. If live data does, defrag refuses.`
 
 // defragOptions are the options of "kubectl etcd defrag".
 type defragOptions struct {
@@ -82,6 +88,7 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	}
 	rule, flags := maintain.DefaultRule(), c.Flags()
 	flags.BoolVar(&o.plan.ByRule, "auto", false, "skip members that don't need it")
+	flags.BoolVar(&o.plan.Compact, "compact", false, "delete all of etcd's history first, to make room in a full etcd")
 	flags.StringVar(&o.minFree, "min-free", fmt.Sprintf("%dMiB", rule.MinFree>>20), "with --auto: free `SPACE` in the file from which on a member needs it (half of it near the quota)")
 	flags.StringVar(&o.minShare, "min-fragmentation", percent(rule.MinFragmentation), "with --auto: free `SHARE` of the file from which on a member needs it")
 	flags.StringVar(&o.minQuota, "min-quota-usage", percent(rule.MinQuotaUsage), "with --auto: `SHARE` of the quota from which on a database counts as nearly full")
@@ -139,16 +146,20 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	found.Nodes = cli.NodeFlags(c)
 	done := defragmentation{
 		Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes,
 		Plan: maintain.PlanDefrag(found, o.plan),
+	}
+	if includes(done.Plan, maintain.ActionDisarm) && !o.Given("settle") { // no lease can be renewed in a full etcd
+		o.settle = 0
 	}
 	done.Takes, done.Waits = o.estimate(done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "Defragmentation", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewDefragPlan(s, done) },
 		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: "not defragmented",
-		Question: fmt.Sprintf("defragment %s of %s?", strings.Join(defragged(done.Plan), ", "), o.Place(c)),
+		Question: fmt.Sprintf("%s of %s?", headline(done.Plan, strings.Join(defragged(done.Plan), ", ")), o.Place(c)),
 	}
 	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
@@ -160,7 +171,7 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		},
 	})
 	done.Report = &report
-	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), resumeHints(err))
+	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), resumeHints(err, len(report.Members) > 0 && len(report.Members) < len(defragged(done.Plan))))
 }
 
 // estimate returns how long a plan takes, and how much of that is waiting between members.
@@ -176,12 +187,15 @@ func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Du
 	return takes + waits, waits
 }
 
-// resumeHints adds the next steps to the error of a run that ended early.
-func resumeHints(err error) error {
+// resumeHints adds the next steps to the error of a run that ended early. halfway means that some members are done.
+func resumeHints(err error, halfway bool) error {
 	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while waiting for confirmation
 		return err
 	}
 	if stopped, ok := errors.AsType[*maintain.StoppedError](err); ok {
+		if !halfway {
+			return err
+		}
 		return cli.WithHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
 	}
 	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus),
@@ -196,6 +210,10 @@ func defragged(plan maintain.DefragPlan) (names []string) {
 		}
 	}
 	return names
+}
+
+func includes(plan maintain.DefragPlan, action maintain.Action) bool {
+	return slices.ContainsFunc(plan.Steps, func(s maintain.DefragStep) bool { return s.Action == action })
 }
 
 // showEvent reports progress on stderr.

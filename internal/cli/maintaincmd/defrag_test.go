@@ -153,12 +153,12 @@ func TestNextStepAfterADefragmentation(t *testing.T) {
 		{maintain.ErrLocked, "wait until it has finished"},
 		{errors.New("it doesn't answer"), "kubectl etcd defrag --auto"},
 	} {
-		f := s.Explain(resumeHints(fmt.Errorf("step 1 of 3: %w", test.err)), "kubectl etcd defrag")
+		f := s.Explain(resumeHints(fmt.Errorf("step 1 of 3: %w", test.err), true), "kubectl etcd defrag")
 		if !strings.Contains(strings.Join(f.Hints, "\n"), test.want) {
 			t.Errorf("%v: %q, want %q", test.err, f.Hints, test.want)
 		}
 	}
-	if resumeHints(nil) != nil {
+	if resumeHints(nil, false) != nil {
 		t.Error("all is well, and an error")
 	}
 }
@@ -168,7 +168,7 @@ func TestHintsAreComplete(t *testing.T) {
 	for want, err := range map[string]error{
 		"LOCATION is the folder or bucket":      store.ErrNoBase,
 		"agent install or keygen wrote":         store.ErrSealed,
-		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}),
+		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}, false),
 		"a new key can't open an existing arch": store.ErrIdentity,
 	} {
 		s, _, _ := clitest.NewSession(nil)

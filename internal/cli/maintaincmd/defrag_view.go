@@ -27,10 +27,25 @@ func stepText(step maintain.DefragStep) string {
 	switch step.Action {
 	case maintain.ActionMove:
 		return "move the leadership from " + step.Member + " to " + step.To
+	case maintain.ActionCompact:
+		return fmt.Sprintf("delete the history before revision %d, and wait for all members", step.Revision)
 	case maintain.ActionDisarm:
 		return "disarm NOSPACE, if every database is below 90% of its quota"
 	}
 	return fmt.Sprintf("defragment %s: it doesn't answer for about %s", step.Member, render.Duration(step.Pause))
+}
+
+// headline says what a plan does. members stands for those that it defragments.
+func headline(plan maintain.DefragPlan, members string) string {
+	switch compacts, defragments := includes(plan, maintain.ActionCompact), includes(plan, maintain.ActionDefrag); {
+	case compacts && defragments:
+		return "delete the history, and defragment " + members
+	case compacts:
+		return "delete the history"
+	case defragments:
+		return "defragment " + members
+	}
+	return "disarm NOSPACE"
 }
 
 // viewDefragPlan shows the summary, the steps, the skipped members, and what prevents the plan.
@@ -43,7 +58,11 @@ func viewDefragPlan(s *render.Screen, done defragmentation) {
 	case plan.Empty():
 		s.Say(2, s.State("unknown", render.Dim), render.Cell{Text: ": whether anything needs to be defragmented", Tone: render.Strong})
 	default:
-		s.Line(render.Cell{Text: fmt.Sprintf("plan: defragment %s of etcd %s, freeing about %s", etcd.Count(len(names), "member"), done.Cluster, render.Bytes(plan.Gain)), Tone: render.Strong})
+		gain := render.Bytes(plan.Gain)
+		if includes(plan, maintain.ActionCompact) { // the history is measured only if etcd is nearly full
+			gain += " or more"
+		}
+		s.Line(render.Cell{Text: fmt.Sprintf("plan: %s of etcd %s, freeing about %s", headline(plan, etcd.Count(len(names), "member")), done.Cluster, gain), Tone: render.Strong})
 		views.SayHidden(s, s.Table(defragTable(plan)))
 		if done.Waits > 0 {
 			s.Item(fmt.Sprintf("about %s in total, including %s of waiting between members (--settle)", render.Duration(done.Takes), render.Duration(done.Waits)), render.Plain)
@@ -63,12 +82,17 @@ func defragTable(plan maintain.DefragPlan) render.Table {
 		switch step.Action {
 		case maintain.ActionMove:
 			row[2].Text = "hand over to " + step.To
+		case maintain.ActionCompact:
+			row[2].Text = "delete the history"
 		case maintain.ActionDisarm:
 			row[2].Text = "disarm NOSPACE"
 		default:
 			row[2].Text = "defragment"
 			row[3].Text, row[4].Text, row[5].Text = render.Bytes(step.DBSize), render.Bytes(step.Free), render.Percent(step.Free, step.DBSize)
-			row[6].Text, row[7].Text, row[8].Text = fmt.Sprintf("%.1f%%", 100*step.QuotaUsage), render.Duration(step.Pause), step.PauseFrom
+			row[7].Text, row[8].Text = render.Duration(step.Pause), step.PauseFrom
+			if step.QuotaUsage > 0 {
+				row[6].Text = fmt.Sprintf("%.1f%%", 100*step.QuotaUsage)
+			}
 		}
 		table.Rows = append(table.Rows, row)
 	}
@@ -103,11 +127,14 @@ func viewDefragReport(s *render.Screen, done defragmentation) {
 	if r.Moved {
 		s.Item("the leader is now "+r.Leader, render.Plain)
 	}
-	if r.Unlocked != "" {
+	if r.Unlocked != "" && !r.Done {
 		s.Item(r.Unlocked, render.Plain)
 	}
 	for _, alarm := range r.Disarmed {
 		s.Item(fmt.Sprintf("disarmed %s of %s", alarm.Type, alarm.MemberID), render.Plain)
+	}
+	if r.Done && includes(done.Plan, maintain.ActionDisarm) {
+		s.Item("etcd takes writes again", render.Strong)
 	}
 	if r.Progress != "" {
 		s.Item("progress: "+r.Progress, render.Strong)

@@ -12,8 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -53,9 +56,10 @@ func NewMemberCommand(s *cli.Session) *cobra.Command {
 type memberChange struct {
 	cli.Target
 	cli.UpkeepFlags
-	wait  time.Duration
-	told  string // the last reported state of a step
-	since time.Time
+	wait    time.Duration
+	told    string // the last reported state of a step
+	since   time.Time
+	cluster *connect.Cluster // once it is open
 }
 
 // membership is the plan of a change and its result.
@@ -112,6 +116,10 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	if err != nil {
 		return err
 	}
+	sources, strangers := control.WithoutStrangers(c.Sources(), overview)
+	if o.cluster = c; len(strangers) > 0 {
+		overview = etcd.Observe(ctx, sources, o.Timeout)
+	}
 	done := membership{Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes}
 	for _, view := range overview.Members {
 		if view.Member != nil {
@@ -122,6 +130,10 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		return err
 	}
 	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
+	for _, name := range strangers {
+		done.Plan.Warnings = append(done.Plan.Warnings, command.Textf("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, because what is written there is lost to this cluster", name))
+	}
+	o.refuseIfLocked(ctx, sources, &done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewMembership(s, done) },
@@ -134,8 +146,22 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
 	}
-	err = o.carryOut(ctx, c, &done, next)
+	err = o.carryOut(ctx, c, sources, &done, next)
 	return errors.Join(o.Print(p.Result, p.View), err)
+}
+
+// refuseIfLocked lets a plan show that another kind of command is at work. The lock of a member command may be that of a
+// killed one, which the run takes over.
+func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source, plan *maintain.MemberPlan) {
+	if plan.Empty() {
+		return
+	}
+	if holder, _ := lock.Look(ctx, sources, o.Timeout); holder.Work != 0 && holder.Work != lock.Change { // the run reports an error
+		plan.Refusals = append(plan.Refusals, maintain.Refusal{
+			Reason:  fmt.Sprintf("%s (if it was killed, the lock ends in %s)", holder.Work, holder.Left),
+			Instead: command.Textf("wait until it has finished, or stop it; then run this again: %s", rerun.Same()),
+		})
+	}
 }
 
 // orphanedAPIServers returns a warning for each API server that reaches etcd only through the member to be
@@ -162,10 +188,12 @@ func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings 
 	return warnings
 }
 
-func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, done *membership, next func(*connect.Cluster, *membership)) error {
-	report, err := maintain.ChangeMembers(ctx, c.Sources(), done.Plan, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent})
+func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources []etcd.Source, done *membership, next func(*connect.Cluster, *membership)) error {
+	report, err := maintain.ChangeMembers(ctx, sources, done.Plan, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent})
 	if err == nil {
-		err = o.waitHealthy(ctx, c, done.Plan, &report)
+		if err = o.waitHealthy(ctx, c, done.Plan, &report); err != nil {
+			report.Finished, report.Progress = false, doneText(report.Done)+", but not all voters were seen healthy"
+		}
 	}
 	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
 	if next != nil {
@@ -194,7 +222,7 @@ func (o *memberChange) resumeCommand(plan maintain.MemberPlan, report maintain.M
 // The next step may depend on them.
 func (o *memberChange) waitHealthy(ctx context.Context, c *connect.Cluster, plan maintain.MemberPlan, report *maintain.MemberReport) error {
 	promoted := slices.ContainsFunc(plan.Steps, func(s maintain.MemberStep) bool { return s.Action == maintain.ActionPromote })
-	if !promoted || c.Transport != connect.OnNode && c.Transport != connect.PortForward {
+	if !promoted || c.Transport != connect.OnNode && c.Transport != connect.PortForward && c.Transport != connect.Exec {
 		return nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, time.Minute)
@@ -217,7 +245,7 @@ func (o *memberChange) waitHealthy(ctx context.Context, c *connect.Cluster, plan
 
 // observeAgain looks at the members through new connections.
 func (o *memberChange) observeAgain(ctx context.Context) (maintain.Shape, error) {
-	c, err := o.ConnectOne(ctx)
+	c, err := o.ConnectToRead(ctx, "")
 	if err != nil {
 		return maintain.Shape{}, err
 	}

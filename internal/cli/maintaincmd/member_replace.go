@@ -3,6 +3,7 @@ package maintaincmd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -52,7 +53,7 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.name, "name", "", "`NAME` of the new member (default that of the lost one)")
-	flags.StringSliceVar(&o.peers, "peer-urls", nil, "peer `URL` of the new member (default that of the lost one)")
+	flags.StringSliceVar(&o.peers, "peer-urls", nil, "peer `URL` of the new member (default that in its manifest, or that of the lost one)")
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
 	flags.BoolVar(&o.how.Force, "force", false, "replace the member even if it still answers")
 	o.addFlags(flags)
@@ -79,7 +80,12 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 		if !o.join {
 			o.how.With = o.newcomer(view)
 		}
-		return maintain.PlanReplace(overview, view, o.how)
+		plan := maintain.PlanReplace(overview, view, o.how)
+		if peers := o.how.With.PeerURLs; !o.join && len(o.peers) == 0 && !slices.Equal(peers, view.Member.PeerURLs) {
+			plan.Warnings = append(plan.Warnings, command.Textf("its manifest has another peer URL than the member list, so the new member gets %s; etcd's certificates on its node must be for that address",
+				strings.Join(peers, ",")))
+		}
+		return plan
 	})
 	return o.change(ctx, "not replaced", plan, func(c *connect.Cluster, done *membership) {
 		if o.join && done.Report != nil && removed(done.Report.Done) {
@@ -111,8 +117,14 @@ func (o *memberReplaceOptions) newcomer(lost etcd.MemberView) maintain.NewMember
 	if with.Name == "" {
 		with.Name = lost.Member.Name
 	}
-	if len(with.PeerURLs) == 0 {
-		with.PeerURLs = lost.Member.PeerURLs
+	if len(with.PeerURLs) > 0 {
+		return with
+	}
+	with.PeerURLs = lost.Member.PeerURLs
+	for _, pod := range o.cluster.Pods { // the node may have a new address
+		if o.cluster.Distro == "kubeadm" && o.name == "" && pod.Name == lost.Pod && len(pod.PeerURLs) > 0 {
+			with.PeerURLs = pod.PeerURLs
+		}
 	}
 	return with
 }
