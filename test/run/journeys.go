@@ -16,7 +16,7 @@ const (
 	agentCore    = "AgentFailover"
 	undeleteCore = "UndeleteNamespace UndeleteSelected UndeleteCollector HistoryAndRevert AtShowsWhatTheServerShows"
 	tuneCore     = "TuneApply"
-	maintainCore = "MemberRefusals MoveLeader Learner DefragByTheClock"
+	maintainCore = "MemberRefusals MoveLeader Learner DefragByTheClock FullNeedsOnlyAKubeconfig"
 	restoreCore  = "RestoreInPlace RestoreLive RestoreThreeMembers RestoreRefusesWhatIsNoSnapshot"
 	accessCore   = "HelperServesWithoutACertificate RelayServesWithoutACertificate RelayWithoutAnImage NoRights StaticPodsOfAWorker"
 	healthCore   = "HealthOfAHealthyCluster HealthFindsAGhost HealthWithOneMemberDown"
@@ -52,7 +52,7 @@ func journeySteps() []step {
 		{"tune", "tune --apply, with a member that fails and a command that is killed", all, []string{
 			"internal/tune/", "internal/node/", "internal/maintain/", "internal/cli/inspectcmd/tune_apply", "test/e2e/tune",
 		}, one(ownCluster(journeys(tuneCore)))},
-		{"maintain", "member and defrag", all, []string{
+		{"maintain", "member, defrag, and a full etcd", all, []string{
 			"pkg/maintain/", "internal/maintain/", "internal/cli/maintaincmd/", "test/e2e/member", "test/e2e/defrag",
 		}, one(journeys(maintainCore))},
 		{"restore", "restore, and the steps that it prints", all, []string{
@@ -70,6 +70,7 @@ func journeySteps() []step {
 		{"agent-more", "changes of the agent, its chart, and repairs of its cluster", all, nil, one(journeys(agentMore))},
 		{"undelete-more", "what is hard to bring back", all, nil, one(journeys(undeleteMore))},
 		{"examples", "every command in the help and the manual", all, nil, one(journeys(examples))},
+		{"emergencies", "every row of the README's first table, with no certificate", all, nil, one(ownCluster(journeys("Emergencies")))},
 		{"layouts", "clusters of one node, with an etcd for events, and with the default timings", all, nil, one(ownCluster(journeys(ownClusters)))},
 		{"measuring", "the journeys that measure round trips, disks and pauses", all, nil, one(alone(journeys(measuring)))},
 
