@@ -42,8 +42,9 @@ func TestEmergencies(t *testing.T) {
 	} else {
 		replaceCluster(t)
 	}
-	for _, row := range rows {
-		if !t.Run(row.name, row.solve) {
+	const harmless = 5
+	for i, row := range rows {
+		if !t.Run(row.name, row.solve) && i >= harmless {
 			t.FailNow() // the next row would start from a broken cluster
 		}
 	}
