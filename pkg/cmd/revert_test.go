@@ -105,7 +105,7 @@ func TestRevertOtherCluster(t *testing.T) {
 	server := httptest.NewServer(api)
 	defer server.Close()
 	code, out, stderr := upkeep(t.Context(), "revert ns/shop --at 3 --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
-	if code != cli.ExitError || !strings.Contains(stderr, "these objects are from another cluster") {
+	if code != cli.ExitError || !strings.Contains(stderr, "this etcd is not that of your kubeconfig's cluster") {
 		t.Errorf("code %d\n%s%s", code, out, stderr)
 	}
 }

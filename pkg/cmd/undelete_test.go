@@ -107,7 +107,7 @@ func TestUndeleteNothing(t *testing.T) {
 	write("secrets/other/s", "k8s:enc:aescbc:v1:key1:x")
 	for args, want := range map[string]string{
 		"undelete ns/shop --yes":        "incomplete: brought back: 0 objects",
-		"undelete ns/shop --yes --at 3": "there is nothing to bring back",
+		"undelete ns/shop --yes --at 3": "incomplete: this command can't bring back what is missing",
 	} {
 		code, out, stderr := upkeep(t.Context(), args, reach)
 		if code != cli.ExitError || !strings.Contains(out, want) || !strings.Contains(stderr, "still deleted: namespaces shop: it ") {

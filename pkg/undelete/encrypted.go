@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -44,7 +46,7 @@ func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 		if w.back[o.Object] == nil && o.stored.Now == nil && slices.ContainsFunc(OwnerNames(o.Namespace, o.owners()), func(name registry.Object) bool {
 			return w.back[name] != nil && w.back[name].meta == nil
 		}) {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: "its owner is encrypted; pass --encryption-config, or name it alone"})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.SealedOwner})
 		}
 	}
 }
@@ -65,14 +67,13 @@ func OwnerNames(namespace string, owners []metav1.OwnerReference) (names []regis
 }
 
 // guess chooses the encrypted objects that probably belonged to the target: they were deleted just after it, in a
-// namespace where it has a possible owner. It returns the others. If their time is unknown, and a custom resource may have
-// owned them, the plan leaves them instead: operators keep passwords in such Secrets.
+// namespace where it has a possible owner. It returns the others. If their time is unknown, the plan leaves them instead,
+// except for the records of Helm, which have no owner.
 func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err error) {
 	found := w.belong()
-	places, operated := map[string]bool{}, map[string]bool{} // "" stands for all namespaces
+	places := map[string]bool{} // "" stands for all namespaces
 	for _, o := range found {
 		places[o.Namespace] = places[o.Namespace] || o.mayOwn()
-		operated[o.Namespace] = operated[o.Namespace] || o.isCustom()
 	}
 	candidates := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
 		return !o.opaque() || o.stored.Now != nil || w.back[o.Object] != nil || !places[o.Namespace] && !places[""]
@@ -87,8 +88,8 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 	}
 	w.guessed = map[*Object]bool{}
 	for _, o := range candidates {
-		if end == 0 && (operated[o.Namespace] || operated[""]) {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: "it is encrypted, and may have belonged to a custom resource; name it too, or pass --encryption-config"})
+		if end == 0 && !strings.HasPrefix(o.Name, "sh.helm.release.v1.") {
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
 			continue
 		}
 		there := &o.stored.KeyValue

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -146,7 +147,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 			return w.judgeGoing(ctx, o)
 		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
 		case exists && !o.is(kv):
-			return left(existsAgain)
+			return &Left{Reason: existsAgain, loss: o.lossIn(kv)}, nil
 		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
 			return nil, nil
 		}
@@ -161,7 +162,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		return left("its value can't be read: %v", err)
 	}
 	if o.meta != nil && o.meta.DeletionTimestamp != nil {
-		return &Left{Reason: "it was already being deleted at that moment", over: true}, nil
+		return &Left{Reason: reason.TooLate, over: true}, nil
 	}
 	if o.Group != "" && o.Resource != crds && o.Resource != "apiservices" {
 		if reason, err := w.judgeCustom(ctx, o); reason != "" || err != nil {

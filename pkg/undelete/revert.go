@@ -55,7 +55,7 @@ func (a API) Now(ctx context.Context, then *unstructured.Unstructured) (*unstruc
 func Reverted(now, then *unstructured.Unstructured) *unstructured.Unstructured {
 	reverted := then.DeepCopy()
 	reverted.SetGroupVersionKind(schema.FromAPIVersionAndKind(now.GetAPIVersion(), now.GetKind()))
-	for _, field := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "deletionTimestamp", "ownerReferences", "finalizers"} {
+	for _, field := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences", "finalizers"} {
 		value, there, _ := unstructured.NestedFieldCopy(now.Object, "metadata", field)
 		if !there {
 			unstructured.RemoveNestedField(reverted.Object, "metadata", field)

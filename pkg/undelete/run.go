@@ -202,7 +202,7 @@ func (d *Outcome) write(ctx context.Context, client Etcd, target Target, objects
 		case !exists:
 			missing = append(missing, o)
 		case !o.is(kv):
-			d.Conflict = append(d.Conflict, Left{Object: o, Reason: existsAgain})
+			d.Conflict = append(d.Conflict, Left{Object: o, Reason: existsAgain, loss: o.lossIn(kv)})
 		default:
 			d.Written++
 			written = append(written, kv)

@@ -54,7 +54,11 @@ func (p *Plan) OnlyCollected() {
 // replacedBy reports whether another object with this UID has taken the place of one whose data no controller can make
 // again, such as a password. A UID is empty if its value is encrypted.
 func (o Object) replacedBy(uid types.UID) bool {
-	return o.UID != "" && uid != "" && o.UID != uid && slices.Contains([]string{"secrets", "configmaps", "persistentvolumeclaims"}, o.Resource)
+	return o.UID != "" && uid != "" && o.UID != uid && o.holdsData()
+}
+
+func (o Object) holdsData() bool {
+	return slices.Contains([]string{"secrets", "configmaps", "persistentvolumeclaims"}, o.Resource)
 }
 
 // Missing returns the plan's objects that the API server doesn't have, or is deleting, and those whose data was replaced.

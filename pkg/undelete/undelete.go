@@ -116,6 +116,7 @@ type Left struct {
 	rebuilt bool   // Kubernetes recreates it automatically
 	newUID  bool   // the API server can create it, with another UID
 	over    bool   // its life had ended anyway
+	loss    string // if it exists again: see lossIn
 }
 
 // existsAgain means that someone created an object with the same name.
@@ -203,10 +204,14 @@ func (w *world) decide(ctx context.Context, p *Plan) error {
 	return w.leaveOpenShift(ctx, p)
 }
 
-// StillDeleted returns what doesn't exist after Run or [API.Create]. Of the objects that the user hasn't named, it leaves out
-// those that would be gone without the deletion too.
+// StillDeleted returns what doesn't exist after Run or [API.Create], or exists with other content. Of the objects that the
+// user hasn't named, it leaves out those that would be gone without the deletion too.
 func (p *Plan) StillDeleted(done Outcome) []Left {
-	return slices.DeleteFunc(slices.Concat(p.Left, done.Conflict), func(left Left) bool {
+	all := slices.Concat(p.Left, done.Conflict)
+	for i, left := range all {
+		all[i].Reason = cmp.Or(left.loss, left.Reason)
+	}
+	return slices.DeleteFunc(all, func(left Left) bool {
 		return left.Reason == existsAgain || left.over && !p.Target.Is(left.Object.Object)
 	})
 }

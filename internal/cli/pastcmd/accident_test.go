@@ -49,7 +49,7 @@ func newStage(t *testing.T) *stage {
 	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	s := &stage{t: t, raw: c.Open(0).Raw(), home: t.TempDir(), clock: time.Now().Add(-4 * time.Minute), whole: map[string]string{}}
 	s.live = past.Live{Client: c.Open(0)}
-	s.limits = limits.Limits{Settle: time.Millisecond, Noticed: time.Millisecond} // no controller and no API server runs here
+	s.limits = limits.Limits{Settle: time.Millisecond, Noticed: time.Millisecond, Reacted: time.Millisecond} // no controller and no API server runs here
 	s.environment = map[string]string{"XDG_CACHE_HOME": s.home, "HOME": s.home}
 	s.reach = []string{"--endpoints", c.Members[0].ClientURL, "--kubeconfig", os.DevNull}
 	s.put("namespaces/kube-system")
@@ -149,7 +149,7 @@ func (s *stage) run(code int, args ...string) (out, all string) {
 	s.t.Helper()
 	session, stdout, stderr := clitest.NewSession(s.environment)
 	session.In, s.input = strings.NewReader(s.input), ""
-	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), NewHistoryCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
+	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), NewRevertCommand(session), NewHistoryCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
 	ctx, cancel := context.WithTimeout(limits.With(s.t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	if got := session.Execute(ctx, root, slices.Concat(args, s.reach)); got != code {

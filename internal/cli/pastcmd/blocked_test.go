@@ -45,6 +45,23 @@ func (s *stage) decides(args, want string) {
 	}
 }
 
+// The command ends after it has removed a blocker, and before it has written anything.
+func TestRemovedBlockerIsNamed(t *testing.T) {
+	s := newStage(t)
+	const held = `"finalizers": ["example.com/cleanup"]`
+	s.put("configmaps/default/held", held)
+	s.mark("configmaps/default/held", held)
+	s.limits.Stuck = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(limits.With(t.Context(), s.limits), 3*time.Minute)
+	defer cancel()
+	session, _, stderr := clitest.NewSession(s.environment)
+	session.ErrOut = onText{stderr, "this writes directly to etcd", cancel}
+	session.Execute(ctx, cli.NewRoot(session, NewUndeleteCommand(session)), slices.Concat(strings.Fields("undelete --since 1"+atOnce), s.reach))
+	if said := stderr.String(); !strings.Contains(said, "has removed configmaps default/held from etcd") || strings.Contains(said, "nothing was changed") {
+		t.Error(said)
+	}
+}
+
 func TestBlockerIsRemovedOnlyIfNothingIsLost(t *testing.T) {
 	t.Parallel()
 	const shop, blocker, held = "namespaces/shop", "configmaps/shop/held", `"finalizers": ["example.com/cleanup"], "labels": {"app": "web"}`

@@ -140,6 +140,9 @@ func TestGoingNamespaceFromAnotherCluster(t *testing.T) {
 	s.put("namespaces/kube-system", `"uid": "other"`)
 	s.mark("namespaces/shop")
 	s.says(1, "undelete ns/shop --dry-run --from-file "+file, "from another cluster")
+	for _, args := range []string{"ns/shop", "--since 1"} { // a wait would change things, and would not end
+		s.says(1, "undelete "+args+" --from-file "+file+atOnce, "from another cluster", "nothing was changed")
+	}
 }
 
 // Ending these deletions would remove the last copy of an object that can't come back.

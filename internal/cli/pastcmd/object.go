@@ -317,3 +317,21 @@ func (o *objectOptions) sourceFlags() []string {
 	}
 	return flags
 }
+
+// withSource returns one of this group's commands, with the flags that read the same source.
+func (o *objectOptions) withSource(name string, args ...string) command.Command {
+	bringBack := slices.Concat([]string{name}, args, o.sourceFlags())
+	if o.prefix != "" {
+		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
+	}
+	return command.New(command.Cluster, bringBack...)
+}
+
+// objectArgs returns the arguments that name an object, for kubectl and for our commands.
+func objectArgs(o registry.Object) []string {
+	args := []string{o.ResourceName() + "/" + o.Name}
+	if o.Namespace != "" {
+		args = append(args, "-n", o.Namespace)
+	}
+	return args
+}

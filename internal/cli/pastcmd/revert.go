@@ -11,7 +11,6 @@ import (
 
 	"github.com/pmezard/go-difflib/difflib"
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
@@ -38,6 +37,7 @@ const revertExample = `  # Undo the changes of the last two minutes
 type revertOptions struct {
 	objectOptions
 	change bool // true for revert
+	force  bool
 	dryRun bool
 	yes    bool
 }
@@ -58,9 +58,10 @@ func NewRevertCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s), change: true}
 	c := o.command(&cobra.Command{
 		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", Example: revertExample,
-		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
+		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server. Then it\nreads the object again. If that is not as it was, or is being deleted, the exit code is 1.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
 	})
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
+	c.Flags().BoolVar(&o.force, "force", false, "take the earlier state even from an etcd or a backup that is not of your kubeconfig's cluster")
 	cli.AddYes(c.Flags(), &o.yes)
 	return c
 }
@@ -94,12 +95,19 @@ func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, targe
 	if err != nil {
 		return err
 	}
+	if api, err := o.api(); err == nil && o.change && !o.force && !o.isEvent() { // compare reports what else is wrong with the API server
+		if err := askOwner(ctx, api, cluster, live, target); errors.Is(err, undelete.ErrOtherCluster) {
+			return refuseOther(err, revertAnyway)
+		}
+	}
 	state, err := o.openEarlier(ctx, cluster, live, target, func(state *source.State) error { return o.compare(ctx, state, target) })
 	if err != nil {
 		return err
 	}
 	return state.Close()
 }
+
+const revertAnyway = "to give the object in your kubeconfig's cluster that earlier state anyway"
 
 // compare shows the difference from the earlier state. For revert, it then changes the object
 // back.
@@ -120,12 +128,15 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	if err != nil {
 		return err
 	}
-	err = api.Owns(ctx, earlier, target, revision)
-	if errors.Is(err, undelete.ErrOtherCluster) {
-		return cli.WithHint(err, "use the kubeconfig of that cluster: --kubeconfig FILE")
-	}
-	if err != nil {
-		return err
+	switch err = api.Owns(ctx, earlier, target, revision); {
+	case !errors.Is(err, undelete.ErrOtherCluster):
+		if err != nil {
+			return err
+		}
+	case !o.change:
+		return cli.WithHint(err, "%s", otherKubeconfig)
+	case !o.force:
+		return refuseOther(err, revertAnyway)
 	}
 	now, client, err := api.Now(ctx, then)
 	if errors.Is(err, undelete.ErrGone) {
@@ -135,26 +146,7 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	if err != nil {
 		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
 	}
-	reverted := undelete.Reverted(now, then)
-	sides, err := diffSides(now, reverted, o.change)
-	if err != nil {
-		return err
-	}
-	if sides[0].text == sides[1].text {
-		o.Noticef("nothing to do: %s is as it was at revision %d", nameOfTarget(target), revision)
-		return nil
-	}
-	if err := showDifference(ctx, o.Session, sides); err != nil || !o.change || o.dryRun {
-		return err
-	}
-	if err := o.Agreed(ctx, fmt.Sprintf("Change %s back?", nameOfTarget(target)), o.yes); err != nil {
-		return err
-	}
-	if _, err := client.Update(ctx, reverted, metav1.UpdateOptions{FieldManager: undelete.FieldManager}); err != nil {
-		return fmt.Errorf("change %s back: %w", nameOfTarget(target), err)
-	}
-	o.Noticef("done: %s is again as it was at revision %d", nameOfTarget(target), revision)
-	return nil
+	return reversion{o, target.Object, revision, then, client}.run(ctx, now)
 }
 
 // diffSide is one of two texts to compare.

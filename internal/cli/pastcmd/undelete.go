@@ -1,6 +1,7 @@
 package pastcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,8 @@ const undeleteLong = `Brings back deleted objects exactly as they were, with the
 owned. Without arguments, it lists what was deleted. etcd itself remembers the last 5 to 10 minutes, so
 this needs no backup. What was deleted outside of Kubernetes, such as a disk, does not come back.
 
-Existing objects are never overwritten. If the command is interrupted, run it again to bring back the rest.
+Existing objects are never overwritten. If something stays deleted, the exit code is 1.
+If the command is interrupted, run it again to bring back the rest.
 
 The objects are written directly to etcd, so admission controllers and the API server's audit log don't
 see it. With --through-api they are created through the API server instead, with new UIDs.`
@@ -55,6 +57,7 @@ type undeleteOptions struct {
 	labels     string
 	selector   undelete.Selector
 	throughAPI bool
+	force      bool
 	dryRun     bool
 	yes        bool
 	wait       time.Duration
@@ -94,6 +97,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.at, "at", "", "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
 	o.addObject(flags, earlierFile)
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
+	flags.BoolVar(&o.force, "force", false, "write to this etcd even if it is not that of your kubeconfig's cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
 	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to check that the objects stay; 0 to skip the check (default until they are safe)")
@@ -144,13 +148,38 @@ type undeletion struct {
 	Outcome *undelete.Outcome `json:"outcome,omitempty"`
 	// DeletedAgain were written, and are missing at the end of the check.
 	DeletedAgain []undelete.Object `json:"deletedAgain,omitempty"`
+	// Result is the verdict, and Missing are the objects that are not back. A dry run has neither.
+	Result  result          `json:"result,omitempty"`
+	Missing []undelete.Left `json:"missing,omitempty"`
 	// Unchecked means that the check was interrupted. The exit code says so too.
 	Unchecked bool `json:"-"`
 }
 
-// missing returns the objects that are not back after the write.
+// result is the verdict of an undelete.
+type result string
+
+const (
+	resultOK         result = "ok"
+	resultIncomplete result = "incomplete"
+	resultUnchecked  result = "not checked"
+)
+
+// judged returns the undeletion with its verdict.
+func (d undeletion) judged() undeletion {
+	switch d.Missing = d.missing(); {
+	case len(d.Missing) > 0:
+		d.Result = resultIncomplete
+	case d.Unchecked:
+		d.Result = resultUnchecked
+	default:
+		d.Result = resultOK
+	}
+	return d
+}
+
+// missing returns the objects that are not back in the end.
 func (d undeletion) missing() []undelete.Left {
-	left := d.Plan.StillDeleted(*d.Outcome)
+	left := d.Plan.StillDeleted(*cmp.Or(d.Outcome, &undelete.Outcome{}))
 	for _, o := range d.DeletedAgain {
 		left = append(left, undelete.Left{Object: o, Reason: "it was deleted again"})
 	}
@@ -193,6 +222,9 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := u.findOmissions(ctx, plan); err != nil {
+		return err
+	}
 	plan.Say = func(text string) { o.Noticef("%s", text) }
 	if o.dryRun && u.waited != nil {
 		o.NoticeWrapped("note: %s is still being deleted; without --dry-run, the command waits for that, and offers to end it if it is blocked", u.nameOfGoing())
@@ -200,9 +232,10 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if o.dryRun || !u.planned {
 		err := o.print(undeletion{Plan: plan})
 		if o.dryRun {
+			u.nameRest()
 			return err
 		}
-		left := stillDeleted(plan, undelete.Outcome{})
+		left := u.stillDeleted(plan, undelete.Outcome{})
 		u.missing = left != nil
 		return errors.Join(err, left)
 	}
@@ -219,15 +252,6 @@ func (o *undeleteOptions) rehearse(ctx context.Context, plan *undelete.Plan) ([]
 		return nil, err
 	}
 	return api.Rehearse(ctx, plan)
-}
-
-// stillDeleted is an error if something did not come back.
-func stillDeleted(plan *undelete.Plan, done undelete.Outcome) error {
-	left := plan.StillDeleted(done)
-	if len(left) == 0 {
-		return nil
-	}
-	return cli.WithHint(fmt.Errorf("still deleted: %s: %s", nameSome(objectsOf(left)), left[0].Reason), "remove the cause, then run this again: %s", cli.SameAgain)
 }
 
 // sinceWhen adds the time at which the history begins to an error that may be due to the history

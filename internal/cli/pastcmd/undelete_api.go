@@ -18,13 +18,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // checkAPI sets how the objects come back. However etcd is reached, the kubeconfig's API server is used if it is that of
-// this etcd. If not, a note says why.
+// this etcd. If it is another cluster's, that is an error. If it can't tell, a note says why.
 func (u *undeleter) checkAPI(ctx context.Context) error {
 	wanted, found := bringback.Direct, u.cluster.Kubernetes != nil
 	if u.throughAPI {
@@ -35,14 +37,14 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 		return nil //nolint:nilerr // there is no kubeconfig, and none is needed
 	}
 	if owns == nil {
-		asking, cancel := context.WithTimeout(ctx, connect.APITimeout)
-		defer cancel()
-		owns = bringback.Owns(asking, api, u.client, u.target, found)
+		owns = askOwner(ctx, api, u.cluster, u.client, u.target)
 	}
-	mode, err := bringback.ModeFor(wanted, owns)
+	mode, err := bringback.ModeFor(wanted, owns, u.force)
 	switch other := errors.Is(owns, undelete.ErrOtherCluster); {
+	case err != nil && other && u.throughAPI:
+		return cli.WithHint(err, "%s", otherKubeconfig)
 	case err != nil && other:
-		return cli.WithHint(err, "run this: %s", rerun.Without("--through-api"))
+		return refuseOther(err, "if you do mean this etcd, write to it without an API server")
 	case err != nil && found:
 		return err
 	case err == nil && mode == wanted:
@@ -50,12 +52,26 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 		u.core, err = u.coreAPI()
 		return err
 	case other:
-		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used, because your kubeconfig is for another cluster; nothing to do")
+		u.NoticeWrapped("note: the API server is not used, because your kubeconfig is for another cluster")
 	default:
-		u.NoticeWrapped("note: the objects are written to etcd, and the API server is not used: %s; nothing to do", etcd.Shorten(owns))
+		u.NoticeWrapped("note: the API server is not used, and it is not known whether this etcd is that of your kubeconfig's cluster: %s", etcd.Shorten(owns))
 	}
 	u.cluster.Kubernetes = nil
 	return ctx.Err()
+}
+
+// askOwner is [bringback.Owns] with a time limit.
+func askOwner(ctx context.Context, api undelete.API, c *connect.Cluster, live past.Source, target undelete.Target) error {
+	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	return bringback.Owns(ctx, api, live, target, c.Kubernetes != nil && c.Name == "main")
+}
+
+var otherKubeconfig = command.Textf("use the etcd and the kubeconfig of one cluster: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context", "--cluster", "--server"))
+
+// refuseOther returns the error for data that is not of the kubeconfig's cluster. insist says what --force does.
+func refuseOther(cause error, insist string) error {
+	return cli.WithHints(fmt.Errorf("%w; nothing was changed", cause), otherKubeconfig, command.Textf("%s: %s", insist, rerun.Add("--force").Without("--yes")))
 }
 
 // coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -37,6 +38,9 @@ type undeleter struct {
 	deletions *accident.Log
 	running   bool // they were read from the running etcd
 	choice    *accident.Choice
+
+	omitted []accident.Omission // they belong to the target, and the plan lacks them
+	removed []undelete.Object   // from etcd, to end a deletion
 
 	planned   bool // there is something to bring back
 	waiting   bool // the user was asked whether to wait for that
@@ -90,6 +94,9 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	}
 	outcome, err := run.Write(ctx)
 	if partial, ok := errors.AsType[*bringback.WriteError](err); ok {
+		if ctx.Err() != nil { // the error and its hint are not shown then
+			u.Noticef("%s", command.Textf("note: some of the objects may be back; bring back the rest: %s", cli.SameAgain).With(u.HintFlags))
+		}
 		return cli.WithHint(partial.Err, "bring back the rest: %s", cli.SameAgain)
 	}
 	if err != nil {
@@ -110,7 +117,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", cli.SameAgain)
 	}
 	u.missing = len(done.missing()) > 0
-	return errors.Join(u.print(done), err, stillDeleted(plan, outcome))
+	return errors.Join(u.print(done), err, u.stillDeleted(plan, outcome))
 }
 
 const restartCollector = "restart the leading kube-controller-manager: see which one leads with kubectl get lease kube-controller-manager -n kube-system, and on that node run crictl stop $(crictl ps -q --name kube-controller-manager)"

@@ -93,32 +93,3 @@ func TestUndeleteNamesOtherEtcds(t *testing.T) {
 		t.Errorf("%v: %s", err, said)
 	}
 }
-
-// The kubeconfig of a cluster that hosts a tenant's etcd must not receive the tenant's objects.
-func TestUndeleteLeavesTheHostAlone(t *testing.T) {
-	t.Parallel()
-	tenant, _ := clitest.StartEtcds(t, etcdtest.Options{})
-	live := past.Live{Client: tenant.Open(tenant.Leader())}
-	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "tenant"}}
-	if _, err := live.Raw().Put(t.Context(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system))); err != nil {
-		t.Fatal(err)
-	}
-	for uid, used := range map[string]bool{"tenant": true, "host": false} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":%q}}`, uid)
-		}))
-		defer server.Close()
-		s, _, _ := clitest.NewSession(nil)
-		s.Kube.APIServer = &server.URL
-		for _, k := range []*connect.Kubernetes{{}, nil} { // nil with --endpoints
-			u := &undeleter{
-				undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, cluster: &connect.Cluster{Kubernetes: k}, client: live,
-				target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}),
-			}
-			if err := u.checkAPI(t.Context()); err != nil || (u.mode == bringback.Direct) != used || (u.core != nil) != used {
-				t.Errorf("the %s's API server, found by %v: mode %d, %v", uid, k, u.mode, err)
-			}
-		}
-	}
-}

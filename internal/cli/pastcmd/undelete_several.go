@@ -57,7 +57,7 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 
 // readLog reads the deletions. With --at, objects that the user has named count as deleted at that moment.
 func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
-	u.running = stretch.Running
+	u.running, u.then = stretch.Running, stretch.Source
 	if u.at != "" && !u.lists {
 		u.deletions, err = accident.Compare(ctx, stretch.Source, u.client, max(u.first.Revision(), stretch.First-1), stretch.Prefix)
 		return err
@@ -165,9 +165,5 @@ func (u *undeleter) withNearest(ctx context.Context, cause error) error {
 
 // again returns an undelete that reads the same source.
 func (o *undeleteOptions) again(args ...string) command.Command {
-	bringBack := slices.Concat([]string{"undelete"}, args, o.sourceFlags())
-	if o.prefix != "" {
-		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
-	}
-	return command.New(command.Cluster, bringBack...)
+	return o.withSource("undelete", args...)
 }

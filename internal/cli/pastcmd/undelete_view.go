@@ -32,12 +32,19 @@ func nameFirst(objects []undelete.Object, some int) string {
 }
 
 func (o *undeleteOptions) print(done undeletion) error {
+	if !o.dryRun {
+		done = done.judged()
+	}
 	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) {
 		switch {
 		case done.Outcome != nil:
 			viewUndeleted(s, done)
 		case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
 			viewUndeletePlan(s, done.Plan)
+			if len(done.missing()) > 0 {
+				s.Say(2, s.State(string(resultIncomplete), render.Bad), render.Cell{Text: ": this command can't bring back what is missing", Tone: render.Strong})
+				return
+			}
 			s.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
 		default:
 			viewUndeletePlan(s, done.Plan)
@@ -55,20 +62,18 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 	if done.Plan.Target.Name == "" {
 		is = "are"
 	}
-	state, back := s.State("ok", render.Good), nameOfTarget(done.Plan.Target)+" "+is+" back"
-	missing := done.missing()
-	if len(missing) > 0 {
-		state, back = s.State("incomplete", render.Bad), "brought back"
-	} else if done.Unchecked {
-		state, back = s.State("not checked", render.Warn), "brought back"
+	back := "brought back"
+	if done.Result == resultOK {
+		back = nameOfTarget(done.Plan.Target) + " " + is + " back"
 	}
+	state := s.State(string(done.Result), map[result]render.Tone{resultOK: render.Good, resultIncomplete: render.Bad, resultUnchecked: render.Warn}[done.Result])
 	s.Say(2, state, render.Cell{Text: fmt.Sprintf(": %s: %s in %s", back, etcd.Count(done.Outcome.Written, "object"), render.Duration(done.Outcome.Took)), Tone: render.Strong})
 	named := map[registry.Object]bool{}
 	for _, left := range done.Outcome.Conflict {
 		s.Item(left.String()+" was left alone: "+left.Reason, render.Warn)
 		named[left.Object.Object] = true
 	}
-	for _, left := range missing {
+	for _, left := range done.Missing {
 		if !named[left.Object.Object] {
 			s.Item(left.String()+" is missing: "+left.Reason, render.Bad)
 			named[left.Object.Object] = true
@@ -130,8 +135,12 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	for _, left := range plan.NewUID {
 		row("gets a new UID", left.String()+": "+left.Reason)
 	}
+	losses := map[registry.Object]string{} // these reasons say more
+	for _, left := range plan.StillDeleted(undelete.Outcome{}) {
+		losses[left.Object.Object] = left.Reason
+	}
 	for _, left := range plan.Left {
-		row("stays deleted", left.String()+": "+left.Reason)
+		row("stays deleted", left.String()+": "+cmp.Or(losses[left.Object.Object], left.Reason))
 	}
 	for _, note := range plan.Notes {
 		names := nameFirst(note.Objects, len(note.Objects))

@@ -2,11 +2,14 @@ package pastcmd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -16,13 +19,18 @@ func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 	planner := u.planner()
 	wait := undelete.Wait{
 		Agree: func() error {
+			if u.mode != bringback.ThroughAPI { // the plan would be refused, but only after the wait has changed things
+				if err := bringback.SameCluster(ctx, u.then, u.client, u.target.Prefix()); err != nil {
+					return err
+				}
+			}
 			u.waiting, u.going = true, planner.Going
 			return u.Agreed(ctx, "The "+u.nameOfGoing()+" is still being deleted. "+question, u.yes)
 		},
 		Say:         func(text string) { u.Noticef("%s", text) },
 		Unprotected: u.nameUnprotected,
 		Blocked:     func(blockers []undelete.Blocker) bool { return u.mayRemove(ctx, blockers) },
-		Remove:      u.client.Remove,
+		Remove:      u.remove,
 	}
 	if u.core != nil {
 		question, wait.Volumes = "Protect its volumes, wait until it is gone, and then bring it back?", u.core.PersistentVolumes()
@@ -65,6 +73,16 @@ func (u *undeleter) mayRemove(ctx context.Context, blockers []undelete.Blocker) 
 	return true
 }
 
+// remove removes a blocker from etcd, and remembers that. Waited remembers the APIServices.
+func (u *undeleter) remove(ctx context.Context, kv past.KeyValue) error {
+	err := u.client.Remove(ctx, kv)
+	o, _ := registry.ParseKey([]byte("/registry/" + strings.TrimPrefix(kv.Key, u.target.Prefix())))
+	if err == nil && o.Resource != "apiservices" && !slices.ContainsFunc(u.removed, func(known undelete.Object) bool { return known.Object == o }) {
+		u.removed = append(u.removed, undelete.Object{Object: o})
+	}
+	return err
+}
+
 // nothingDone describes an end before the write. A wait may have changed volumes and removed blockers by then.
 func (u *undeleter) nothingDone() string {
 	if u.waited != nil && !u.dryRun {
@@ -84,6 +102,9 @@ func (u *undeleter) nameChanges() {
 	}
 	if retained := u.waited.Retained(); len(retained) > 0 {
 		u.NoticeWrapped("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
+	}
+	if len(u.removed) > 0 && !u.written {
+		u.Noticef("%s", command.Textf("note: to end the deletion, this command has removed %s from etcd; to bring back all that was deleted: %s", nameSome(u.removed), cli.SameAgain).With(u.HintFlags))
 	}
 	for _, o := range u.waited.Removed {
 		if !u.written {

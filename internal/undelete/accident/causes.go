@@ -67,13 +67,18 @@ func (l *Log) spareDependents() {
 		if d.meta == nil {
 			continue
 		}
-		if owner := metav1.GetControllerOf(d.meta); owner != nil && d.parent == nil && !d.is("pods", "replicasets", "controllerrevisions", "jobs", "endpointslices") {
-			if p := controllers[owner.UID]; p != nil && !p.root().routine && !l.apart(d.began, p.began) && !d.isEphemeral() {
+		if owner := metav1.GetControllerOf(d.meta); owner != nil && d.parent == nil && !d.isReplaceable() {
+			if p := controllers[owner.UID]; p != nil && !p.root().routine && !l.apart(d.began, p.began) {
 				d.routine = false
 			}
 		}
 		controllers[d.meta.UID] = d
 	}
+}
+
+// isReplaceable reports whether controllers make and delete objects of this type all the time.
+func (d *deletion) isReplaceable() bool {
+	return d.is("pods", "replicasets", "controllerrevisions", "jobs", "endpointslices") || d.isEphemeral()
 }
 
 // skipHiddenMarks brings an encrypted object back as it was when its accident began. A later write may be the mark of its

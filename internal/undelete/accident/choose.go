@@ -37,7 +37,7 @@ type selection struct {
 	earlier      []*deletion        // another object of the same name was deleted after them
 	orphans      []*deletion        // the filter matches them or their owner, but that does not come back
 	housekeeping int
-	sealed       int // encrypted objects, whose labels the filter can't read
+	sealed       []*deletion // encrypted objects, whose labels the filter can't read
 }
 
 // choose applies a filter. Of several deletions of one key, it takes the last.
@@ -74,16 +74,17 @@ func (l *Log) choose(f Filter) selection {
 		inherits := d.parent != nil && (!d.owned || d.parent.now != replaced) && member(d.parent) || d.also != nil && member(d.also)
 		return last[d.key] == d && (inherits || wanted(d))
 	}
+	orphaned := map[*deletion]bool{}
 	for _, d := range within {
 		switch {
 		case member(d):
 			s.members, s.tops[d] = append(s.members, d), d.parent == nil || !member(d.parent)
-		case f.Labels != nil && d.meta == nil && d.now == missing && !d.root().routine && !transient(d.Object) && (Filter{Namespace: f.Namespace}).narrows(d):
-			s.sealed++
+		case f.Labels != nil && d.meta == nil && d.now == missing && !d.root().routine && !transient(d.Object) && (Filter{Namespace: f.Namespace}).narrows(d) && (f.Names == nil || named(d)):
+			s.sealed = append(s.sealed, d)
 		case !f.All && d.root().routine && f.narrows(d):
 			s.housekeeping++
-		case d.owned && d.now == missing && !d.isRebuilt() && last[d.key] == d && (member(d.parent) || f.Names == nil && f.narrows(d)):
-			s.orphans = append(s.orphans, d)
+		case d.owned && d.now == missing && !d.isRebuilt() && last[d.key] == d && (member(d.parent) || orphaned[d.parent] || f.Names == nil && f.narrows(d)):
+			s.orphans, orphaned[d] = append(s.orphans, d), true
 		case d.parent == nil && !d.routine && wanted(d) && (d.meta == nil || last[d.key].meta == nil || d.meta.UID != last[d.key].meta.UID):
 			s.earlier = append(s.earlier, d)
 		}
@@ -112,24 +113,28 @@ type Choice struct {
 	going []registry.Object
 	notes []undelete.Note
 	left  []undelete.Left
+
+	named     bool // the filter has names
+	omitted   []Omission
+	revisions map[registry.Object]int64 // see RevisionOf
 }
 
 // Choose returns the objects that a filter selects, or [past.ErrNotDeleted] if there are none.
 func (l *Log) Choose(f Filter) (*Choice, error) {
 	s := l.choose(f)
 	s.members = slices.DeleteFunc(s.members, func(d *deletion) bool { return d.value.Key == "" })
-	if len(s.members) == 0 && s.sealed > 0 {
-		return nil, fmt.Errorf("%w, so --selector can't read the labels of %s", registry.ErrEncrypted, etcd.Count(s.sealed, "deleted object"))
+	if len(s.members) == 0 && len(s.sealed) > 0 {
+		return nil, fmt.Errorf("%w, so --selector can't read the labels of %s", registry.ErrEncrypted, etcd.Count(len(s.sealed), "deleted object"))
 	}
 	if len(s.members) == 0 {
 		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, max(f.Since, l.From), l.lastOf(f))
 	}
-	c := &Choice{log: l, kept: undelete.Kept{Then: l.source, Revision: l.To}}
+	c := &Choice{log: l, kept: undelete.Kept{Then: l.source, Revision: l.To}, named: f.Names != nil, revisions: map[registry.Object]int64{}}
 	var chosen []registry.Object
 	byName := map[string][]*deletion{}
 	for _, d := range s.members {
 		c.kept.Values, c.kept.Revision = append(c.kept.Values, d.value), min(c.kept.Revision, max(d.revision(), l.From))
-		c.last = max(c.last, d.revision())
+		c.last, c.revisions[d.Object] = max(c.last, d.revision()), max(d.revision(), l.From)
 		if byName[d.Name] = append(byName[d.Name], d); s.tops[d] || d.is("endpoints") {
 			chosen = append(chosen, d.Object)
 		}
@@ -146,16 +151,16 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		}
 		return n.hook || slices.ContainsFunc(byName[n.Name], has)
 	})
-	c.note("stays deleted because its owner does not come back; to bring it back, name it", s.orphans)
+	c.omit("its owner does not come back", slices.DeleteFunc(s.orphans, func(d *deletion) bool { // a new owner makes these again
+		return d.isReplaceable() && (d.parent.now == replaced || d.parent.again > 0 || d.parent.isReplaceable())
+	}))
 	c.noteEdges(f, s.members)
 	c.note("encrypted, and written during the accident; comes back as it was before; for its last state, name it alone",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return !d.older || d.now != missing }))
 	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
 	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
-	if s.sealed > 0 {
-		c.notes = append(c.notes, undelete.Note{Text: "the labels of " + etcd.Count(s.sealed, "deleted object") + " are encrypted, so --selector chooses none of these"})
-	}
+	c.omit("its labels are encrypted, so --selector can't tell whether you mean it", s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
 		c.notes = append(c.notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}
@@ -175,6 +180,7 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 		}
 	}
 	c.note("deleted at an unknown time after the backup, perhaps on purpose", undated)
+	since := f.Since
 	f.Since, f.Until = 0, 0
 	all := maps.Clone(roots)
 	for _, d := range l.choose(f).members {
@@ -188,7 +194,9 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 		if len(outside) == size {
 			continue
 		}
-		c.note(fmt.Sprintf("stays deleted, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside)
+		early, _ := slices.BinarySearchFunc(outside, since, func(d *deletion, since int64) int { return cmp.Compare(d.began, since) })
+		c.omit("it was deleted just before --since, and seems to be part of the same accident", outside[:early])
+		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside[early:])
 		if l.compacted && !l.apart(l.From, first) {
 			c.notes = append(c.notes, undelete.Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; an older backup has it"})
 		}

@@ -80,7 +80,7 @@ func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
 // Accidents lists the deletions that a filter selects, unless all their objects are back.
 func (l *Log) Accidents(f Filter) Listing {
 	s := l.choose(f)
-	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: s.sealed}
+	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: len(s.sealed)}
 	for _, d := range s.orphans {
 		listing.Orphans = append(listing.Orphans, d.object())
 	}

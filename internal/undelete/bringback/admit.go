@@ -7,30 +7,17 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// ModeFor returns the mode to use instead of wanted. owns is the answer of [undelete.API.Owns] for the running etcd.
-// An API server of another cluster, or one that can't tell, is not used; [ThroughAPI] can't do without it.
-func ModeFor(wanted Mode, owns error) (Mode, error) {
-	if wanted == Direct && (errors.Is(owns, undelete.ErrOtherCluster) || apierrors.IsForbidden(owns)) {
+// ModeFor returns the mode to use instead of wanted. owns is the answer of [Owns].
+// An API server that can't tell is not used. Another cluster's is an error, unless the user insists. [ThroughAPI] can't do
+// without it.
+func ModeFor(wanted Mode, owns error, insists bool) (Mode, error) {
+	if wanted == Direct && (insists && errors.Is(owns, undelete.ErrOtherCluster) || apierrors.IsForbidden(owns)) {
 		return EtcdOnly, nil
 	}
 	return wanted, owns
-}
-
-// Owns is [undelete.API.Owns] for the running etcd. An etcd without a namespace kube-system counts as the API server's only
-// if it was found through that server.
-func Owns(ctx context.Context, api undelete.API, live past.Source, target undelete.Target, found bool) error {
-	system, err := past.Get(ctx, live, target.Prefix()+"namespaces/kube-system", 0)
-	if err == nil && system == nil && !found {
-		err = undelete.ErrOtherCluster
-	}
-	if err != nil {
-		return err
-	}
-	return api.Owns(ctx, live, target, 0)
 }
 
 // RefusedError means that the API server refused the object that the user named, in a dry run.

@@ -18,20 +18,23 @@ func TestModeFor(t *testing.T) {
 	other := fmt.Errorf("read: %w", undelete.ErrOtherCluster)
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Resource: "namespaces"}, "kube-system", io.EOF)
 	for _, test := range []struct {
-		wanted Mode
-		owns   error
-		want   Mode
-		fails  bool
+		wanted  Mode
+		owns    error
+		want    Mode
+		fails   bool
+		insists bool
 	}{
-		{Direct, nil, Direct, false},
-		{Direct, other, EtcdOnly, false},
-		{Direct, forbidden, EtcdOnly, false},
-		{Direct, io.EOF, Direct, true},
-		{ThroughAPI, nil, ThroughAPI, false},
-		{ThroughAPI, other, ThroughAPI, true},
-		{ThroughAPI, forbidden, ThroughAPI, true},
+		{Direct, nil, Direct, false, false},
+		{Direct, nil, Direct, false, true},
+		{Direct, other, Direct, true, false},
+		{Direct, other, EtcdOnly, false, true},
+		{Direct, forbidden, EtcdOnly, false, false},
+		{Direct, io.EOF, Direct, true, false},
+		{ThroughAPI, nil, ThroughAPI, false, false},
+		{ThroughAPI, other, ThroughAPI, true, true},
+		{ThroughAPI, forbidden, ThroughAPI, true, false},
 	} {
-		if got, err := ModeFor(test.wanted, test.owns); got != test.want || (err != nil) != test.fails {
+		if got, err := ModeFor(test.wanted, test.owns, test.insists); got != test.want || (err != nil) != test.fails {
 			t.Errorf("%+v: got %v, %v", test, got, err)
 		}
 	}

@@ -20,6 +20,8 @@ type Limits struct {
 	// Noticed is the longest that an API server takes to start serving a new definition. Kubernetes assumes the same where
 	// it has several API servers (apiextensions-apiserver's pkg/apiserver/customresource_handler.go).
 	Noticed time.Duration
+	// Reacted is how long controllers get to undo a revert, before the object is read again.
+	Reacted time.Duration
 }
 
 type key struct{}
@@ -30,5 +32,5 @@ func With(ctx context.Context, l Limits) context.Context { return context.WithVa
 // Of returns the limits that apply in a context.
 func Of(ctx context.Context) Limits {
 	l, _ := ctx.Value(key{}).(Limits)
-	return Limits{Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute), Noticed: cmp.Or(l.Noticed, 5*time.Second)}
+	return Limits{Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute), Noticed: cmp.Or(l.Noticed, 5*time.Second), Reacted: cmp.Or(l.Reacted, 3*time.Second)}
 }

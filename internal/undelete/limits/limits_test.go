@@ -6,7 +6,7 @@ import (
 )
 
 func TestOnlyWhatIsSetChanges(t *testing.T) {
-	want := Limits{Settle: 10 * time.Second, Stuck: 20 * time.Second, Grace: time.Minute, Noticed: 5 * time.Second}
+	want := Limits{Settle: 10 * time.Second, Stuck: 20 * time.Second, Grace: time.Minute, Noticed: 5 * time.Second, Reacted: 3 * time.Second}
 	if got := Of(t.Context()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

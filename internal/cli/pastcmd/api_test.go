@@ -1,0 +1,123 @@
+package pastcmd
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// server is an API server for a stage, with namespace kube-system and the ConfigMaps of namespace default.
+type server struct {
+	uid    string
+	ahead  int64               // how many revisions it is ahead of the stage's etcd
+	mutate func(string) string // its webhook
+}
+
+// serve makes it the API server of the next commands.
+func (s *stage) serve(api server) *httptest.Server {
+	mux := http.NewServeMux()
+	handle := func(pattern string, answer func(*http.Request) string) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, answer(r))
+		})
+	}
+	for path, text := range map[string]string{
+		"/api": `{"versions": ["v1"]}`, "/apis": "{}",
+		"/api/v1":                        `{"groupVersion": "v1", "resources": [{"name": "configmaps", "kind": "Configmap", "namespaced": true}]}`,
+		"/api/v1/namespaces/kube-system": fmt.Sprintf(`{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system", "uid": %q}}`, api.uid),
+	} {
+		handle(path, func(*http.Request) string { return text })
+	}
+	handle("/api/v1/namespaces", func(r *http.Request) string {
+		_, head, _ := s.live.Bounds(r.Context())
+		return fmt.Sprintf(`{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"resourceVersion": "%d"}}`, head+api.ahead)
+	})
+	handle("/api/v1/namespaces/default/configmaps/{name}", func(r *http.Request) string {
+		key := "/registry/configmaps/default/" + r.PathValue("name")
+		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPut {
+			value := string(body)
+			if api.mutate != nil {
+				value = api.mutate(value)
+			}
+			_, _ = s.raw.Put(r.Context(), key, value)
+		}
+		stored, err := s.raw.Get(r.Context(), key)
+		if err != nil || len(stored.Kvs) == 0 {
+			return ""
+		}
+		return string(stored.Kvs[0].Value)
+	})
+	started := httptest.NewServer(mux)
+	s.t.Cleanup(started.Close)
+	s.reach = append(s.reach[:4:4], "--server", started.URL, "--cache-dir", s.t.TempDir())
+	return started
+}
+
+const ownUID = "namespaces/kube-system"
+
+func TestEtcdOfAnotherCluster(t *testing.T) {
+	s := newStage(t)
+	const role, settings = "clusterroles/reader", "configmaps/default/settings"
+	s.put(role)
+	for want, api := range map[string]server{"has another UID": {uid: "other"}, "a restored copy": {uid: ownUID, ahead: 7}, "at revision": {uid: ownUID, ahead: -1}} {
+		s.put(settings, `/"data": {"color": "green"}`)
+		revert := fmt.Sprint("revert cm/settings -n default --yes --at ", s.remove(role))
+		s.put(settings, `/"data": {"color": "red"}`)
+		s.serve(api)
+		s.says(0, "undelete", "clusterrole reader")
+		for _, line := range []string{"undelete clusterrole/reader" + atOnce, "undelete --since 1" + atOnce, revert} {
+			if all := s.says(1, line, "not that of your kubeconfig's cluster", want, "--force"); strings.Contains(all, "--yes") {
+				t.Errorf("a hint skips the question:\n%s", all)
+			}
+		}
+		s.want(false, role)
+		s.want(true, settings)
+		s.says(0, "undelete clusterrole/reader --force"+atOnce, "the API server is not used")
+		s.says(0, revert+" --force", "is again as it was")
+	}
+
+	s.remove(role)
+	own := s.serve(server{uid: ownUID})
+	if all := s.says(0, "undelete clusterrole/reader --dry-run"); strings.Contains(all, "is not used") {
+		t.Error(all)
+	}
+	s.remove("namespaces/kube-system")
+	s.says(1, "undelete clusterrole/reader --etcd-prefix /registry"+atOnce, "it has no namespace kube-system")
+	own.Close()
+	s.says(0, "undelete clusterrole/reader --etcd-prefix /registry"+atOnce, "it is not known whether this etcd")
+}
+
+func TestRevertReadsBack(t *testing.T) {
+	s := newStage(t)
+	const settings, green, red, held = "configmaps/default/settings", `/"data": {"color": "green"}`, `/"data": {"color": "red"}`, `"finalizers": ["example.com/keep"]`
+	const counted = `"annotations": {"deployment.kubernetes.io/revision": "%d"}`
+	s.put(settings, green, fmt.Sprintf(counted, 1))
+	_, at, err := s.live.Bounds(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	object := fmt.Sprint(" cm/settings -n default --at ", at)
+	for _, test := range []struct {
+		change func()
+		mutate []string
+		code   int
+		says   string
+	}{
+		{func() { s.put(settings, red, fmt.Sprintf(counted, 2)) }, []string{`"2"`, `"3"`}, 0, "is again as it was"},
+		{func() { s.put(settings, red, held) }, nil, 0, "except for its finalizers"},
+		{func() { s.put(settings, red) }, []string{"green", "blue"}, 1, "a controller or a webhook has changed it again"},
+		{func() { s.mark(settings, red, held) }, nil, 1, "is being deleted, and revert can't stop that; only its content was changed back"},
+		{func() {}, nil, 1, "is being deleted, and revert can't stop that; nothing was changed"},
+	} {
+		test.change()
+		s.serve(server{uid: ownUID, mutate: strings.NewReplacer(test.mutate...).Replace})
+		if all := s.says(test.code, "revert --yes"+object, test.says); test.code != 0 && strings.Contains(all, "again as it was") {
+			t.Error(all)
+		}
+	}
+	s.says(0, "diff"+object, "+  deletionTimestamp")
+}

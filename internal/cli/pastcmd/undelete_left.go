@@ -1,0 +1,140 @@
+package pastcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// findOmissions lets a plan name the missing objects that belong to its target, and that it lacks.
+func (u *undeleter) findOmissions(ctx context.Context, plan *undelete.Plan) error {
+	if u.choice != nil {
+		u.omitted = accident.Add(plan, u.choice.Omissions(plan))
+		return nil
+	}
+	if u.at != "" || plan.OtherCluster || plan.Revision == 0 && !(undelete.Object{Object: plan.Target.Object}).HoldsOthers() {
+		return nil
+	}
+	found, err := accident.Before(ctx, u.then, u.client, plan)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, past.ErrForgotten) { // the plan may have the only copy, so it goes on
+		u.NoticeWrapped("warning: it is not known whether more was deleted just before: %s", etcd.Shorten(err))
+	}
+	u.omitted = accident.Add(plan, found)
+	return ctx.Err()
+}
+
+// stillDeleted is an error if something did not come back.
+func (u *undeleter) stillDeleted(plan *undelete.Plan, done undelete.Outcome) error {
+	left := plan.StillDeleted(done)
+	if len(left) == 0 {
+		return nil
+	}
+	alike := slices.DeleteFunc(slices.Clone(left), func(l undelete.Left) bool { return l.Reason != left[0].Reason })
+	err := fmt.Errorf("still deleted: %s: %s", nameSome(objectsOf(alike)), left[0].Reason)
+	if more := len(left) - len(alike); more > 0 {
+		err = fmt.Errorf("%w (and %d more, for other reasons)", err, more)
+	}
+	return cli.WithHints(err, u.nextSteps(plan, left)...)
+}
+
+// nextSteps returns a hint for each kind of reason for which objects stay deleted.
+func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints []command.Text) {
+	if len(u.omitted) > 0 {
+		hints = append(hints, u.restHint())
+	}
+	said := map[string]bool{}
+	for _, o := range u.omitted {
+		said[o.Reason] = true
+	}
+	blocked := false
+	for _, l := range left {
+		if said[l.Reason] {
+			continue
+		}
+		switch said[l.Reason] = true; l.Reason {
+		case reason.Replaced, reason.ReplacedSealed:
+			hints = append(hints, u.revertHint(plan, l))
+		case reason.Undated, reason.SealedOwner:
+			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(objectArgs(l.Object.Object)...)))
+		case reason.TooLate:
+			hints = append(hints, command.Textf("choose a time before its deletion: %s", rerun.Set("--at", rerun.Moment).Without("--since", "--until")))
+		default:
+			blocked = true
+		}
+	}
+	if blocked {
+		hints = append(hints, command.Textf("remove the cause, then run this again: %s", cli.SameAgain))
+	}
+	return hints
+}
+
+func (u *undeleter) restHint() command.Text {
+	return command.Textf("bring back %s, unless the deletion was on purpose: %s", etcd.Count(len(u.omitted), "more object"), u.restCommand())
+}
+
+// nameRest ends a dry run with the command for the omitted objects.
+func (u *undeleter) nameRest() {
+	if len(u.omitted) > 0 {
+		u.Noticef("%s", command.Textf("hint: afterwards, %s", u.restHint()).With(u.HintFlags))
+	}
+}
+
+// restCommand returns the undelete for the omitted objects: by their names if they are few, or else by their types.
+func (u *undeleter) restCommand() command.Command {
+	var names, kinds, namespaces []string
+	since, until := u.omitted[0].Revision, u.omitted[0].Revision
+	for _, o := range u.omitted {
+		since, until = min(since, o.Revision), max(until, o.Revision)
+		names, kinds = append(names, o.ResourceName()+"/"+o.Name), append(kinds, o.ResourceName())
+		if o.Namespace != "" && !slices.Contains(namespaces, o.Namespace) {
+			namespaces = append(namespaces, o.Namespace)
+		}
+	}
+	args := names
+	if len(names) > fewNames || len(namespaces) > 1 {
+		slices.Sort(kinds)
+		args = []string{strings.Join(slices.Compact(kinds), ",")}
+	}
+	if len(namespaces) == 1 {
+		args = append(args, "-n", namespaces[0])
+	} else if len(namespaces) > 1 {
+		args = append(args, "-A")
+	}
+	if u.throughAPI {
+		args = append(args, "--through-api")
+	}
+	return u.again(append(args, "--since", strconv.FormatInt(since, 10), "--until", strconv.FormatInt(until, 10))...)
+}
+
+// revertHint says how to get the content of an object that another one has replaced.
+func (u *undeleter) revertHint(plan *undelete.Plan, l undelete.Left) command.Text {
+	revision := plan.Revision
+	if u.choice != nil {
+		revision = u.choice.RevisionOf(l.Object.Object)
+	}
+	at := cmp.Or(u.at, rerun.Moment.String())
+	if revision > 0 {
+		at = strconv.FormatInt(revision, 10)
+	}
+	args := append(objectArgs(l.Object.Object), "--at", at)
+	if l.Reason == reason.ReplacedSealed && u.config == "" {
+		args = append(args, "--encryption-config", rerun.File.String())
+	}
+	if l.ResourceName() == "persistentvolumeclaims" { // its volume can't be changed
+		return command.Textf("see which volume the deleted claim had: %s", u.withSource("diff", args...))
+	}
+	return command.Textf("to give %s its old content: %s", l.String(), u.withSource("revert", args...))
+}

@@ -1,0 +1,18 @@
+// Package reason has those reasons for an object to stay deleted that have a next step of their own. A plan gives them,
+// and the command chooses its hint by them.
+package reason
+
+// An object of the same name exists, and the deleted one's content is not in it, or may not be.
+const (
+	Replaced       = "it exists again, with other content"
+	ReplacedSealed = "it exists again, and is encrypted, so its content may be another"
+)
+
+// An object is encrypted, or its owner is. It comes back if the user names it.
+const (
+	Undated     = "it is encrypted, and may have belonged to an object that comes back; name it too, or pass --encryption-config"
+	SealedOwner = "its owner is encrypted; pass --encryption-config, or name it alone"
+)
+
+// TooLate means that only an earlier moment has the object intact.
+const TooLate = "it was already being deleted at that moment"
