@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -30,6 +31,8 @@ type counter struct {
 	largest, busiest suspect
 	clock            clock
 	learned          registry.Prefixes // Prefixes, and those that the keys have shown
+
+	raiseQuota command.Text // see Member
 }
 
 // state is what is known of a key that has changed.

@@ -90,7 +90,7 @@ func (j judge) ofFile() (found []Finding) {
 	if d == nil {
 		return nil
 	}
-	if 2*d.Free > d.Size {
+	if 2*d.Free > d.Size && d.Matters(d.Free) {
 		found = append(found, Finding{Cause: FreePages, bytes: d.Free, Summary: "free pages take " + j.part(d.Free, false), Remedy: command.Textf("%s", Defrag)})
 	}
 	if older := d.Other + d.History - j.history(j.total); j.r.Window.Unread > 0 && 2*older > d.Size {
@@ -121,6 +121,8 @@ func (j judge) loop() (_ Finding, resource Group, found bool) {
 		remedy := command.Textf("stop or fix the program that writes it")
 		if !j.growth {
 			text += ": its history takes " + j.part(history, j.scale > 1)
+		}
+		if !j.growth && j.r.Database.Matters(history) {
 			remedy = command.Textf("%s; then delete the history: %s", remedy, j.r.Compact())
 		}
 		resource, _ = groupsOf(j.Prefixes, string(s.key))
@@ -145,11 +147,11 @@ func (j judge) resource(row Row) Finding {
 		name, noun = "the keys "+name, "key"
 	}
 	helm := row.Resource == "secrets" && 2*j.weigh(j.helm) > f.bytes
-	f.Remedy = j.remedyFor(f.Group, helm)
+	f.Remedy = j.afterRoom(j.remedyFor(f.Group, helm))
 	switch history := j.history(row.Count); {
 	case j.growth:
 		f.Summary = fmt.Sprintf("%s grew by %s: from %d to %s", name, etcd.Size(f.bytes), row.Objects-row.AddedObjects, etcd.Count(row.Objects, noun))
-	case history > row.Bytes:
+	case history > row.Bytes && j.r.Database.Matters(history):
 		f.Summary = fmt.Sprintf("%s take %s: mostly history of %s", name, j.part(f.bytes, j.scale > 1), etcd.Count(row.Writes, "write"))
 		f.Remedy = j.andSee(command.Textf("delete the history: %s", j.r.Compact()), "see who writes", ByClient)
 	default:
@@ -165,6 +167,23 @@ func (j judge) resource(row Row) Finding {
 		f.Summary += fmt.Sprintf("; %s alone has %s", strings.TrimPrefix(largest.String(), largest.Resource+" "), etcd.Size(j.largest.Bytes))
 	}
 	return f
+}
+
+// afterRoom puts a step before a remedy that a full etcd refuses: it takes no change of an object, and 3.5 no deletion.
+func (j judge) afterRoom(remedy command.Text) command.Text {
+	d := j.r.Database
+	if d == nil || !d.Full {
+		return remedy
+	}
+	kept := d.Live
+	if j.r.Window.Unread == 0 {
+		kept += d.Other
+	}
+	first := command.Textf("free space: %s", j.r.Compact())
+	if 10*kept >= 8*cmp.Or(d.Quota, d.Size) && !j.raiseQuota.IsZero() {
+		first = j.raiseQuota
+	}
+	return command.Textf("etcd is full, so first %s; then %s", first, remedy)
 }
 
 // remedyFor says how to have less of a resource.
@@ -196,8 +215,11 @@ func (j judge) andSee(remedy command.Text, purpose string, by By) command.Text {
 var Defrag = command.New(command.Cluster, "defrag")
 
 // Compact returns the command that deletes the history. It keeps less than Kubernetes, whose five minutes may be what
-// fills the database. Without Leases, it needs a revision.
+// fills the database. Without Leases, it needs a revision. A full etcd renews no Lease, and needs its space back too.
 func (r *Report) Compact() command.Command {
+	if r.Database != nil && r.Database.Full {
+		return command.New(command.Cluster, "defrag", "--compact")
+	}
 	if r.Window.Began.IsZero() {
 		previous := strconv.FormatInt(max(r.Window.To-1, 1), 10) // Kubernetes' watches need the newest
 		return command.New(command.Cluster, "compact", "--until", previous)

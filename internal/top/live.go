@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -20,6 +22,13 @@ type Member struct {
 	Quota    int64         // 0 if it is not known
 	Timeout  time.Duration // of one request
 	Progress func(bytes int64)
+	// RaiseQuota is the first remedy if live data has filled the member.
+	RaiseQuota command.Text
+}
+
+// IsFull reports whether etcd refuses writes for lack of space.
+func IsFull(s etcd.Status) bool {
+	return slices.ContainsFunc(s.Alarms(), func(a etcd.Alarm) bool { return a.Type == "NOSPACE" })
 }
 
 // Live reports on a running member. It reads the newest changes, and then all keys as they were before those. It writes
@@ -39,7 +48,8 @@ func Live(ctx context.Context, m Member, o Options) (*Report, error) {
 		return nil, err
 	}
 	database := l.counter.database(m.Status.DBSize, cmp.Or(m.Status.DBSizeInUse, m.Status.DBSize))
-	database.Quota = max(m.Quota, 0)
+	database.Quota, database.Full = max(m.Quota, 0), IsFull(m.Status)
+	l.counter.raiseQuota = m.RaiseQuota
 	return l.counter.report(l.window, database), nil
 }
 
@@ -72,6 +82,10 @@ func (l *live) readChanges(ctx context.Context, floor int64) error {
 		if bytes == 0 && errors.Is(err, past.ErrForgotten) { // it was compacted just now
 			return nil
 		}
+		if bytes == 0 && errors.Is(err, ErrSlow) { // the keys are still worth a report
+			w.Unread = w.From - floor
+			return nil
+		}
 		if err != nil {
 			return fmt.Errorf("read the history: %w", err)
 		}
@@ -95,7 +109,18 @@ func (l *live) readStep(ctx context.Context, revisions int64) (bytes int64, err 
 		l.window.From -= revisions
 		l.window.Unseen += revisions - seen
 	}
-	return bytes, err
+	return bytes, orSlow(ctx, err)
+}
+
+// ErrSlow means that a member has not answered a request within the Timeout.
+var ErrSlow = errors.New("it is too slow to send its data")
+
+// orSlow replaces the error of a request whose time is over. gRPC may notice that before the context does.
+func orSlow(ctx context.Context, err error) error {
+	if deadline, _ := ctx.Deadline(); err != nil && !time.Now().Before(deadline) {
+		return ErrSlow
+	}
+	return err
 }
 
 // readKeys counts the keys as they were at the start of the window.
@@ -114,7 +139,7 @@ func (l *live) readKeys(ctx context.Context) error {
 			pages.limit = max(pages.limit/8, 1)
 			continue
 		case err != nil:
-			return fmt.Errorf("read the keys: %w", err)
+			return fmt.Errorf("read the keys: %w", orSlow(bounded, err))
 		}
 		took := time.Since(began)
 		for _, r := range p.records {

@@ -64,16 +64,37 @@ func (g GRPC) page(ctx context.Context, span past.Span, revision int64) (page, e
 	return p, nil
 }
 
-// changes needs no sign of progress, because every revision changes a key. It doesn't use clientv3's watch, which would
-// join the fragments of a large answer in memory.
+// largestAnswer limits the memory for changes that are not sent in fragments.
+const largestAnswer = historyBytes
+
+// changes asks for fragments only if an answer is too large without them. The time that a member needs to cut an answer
+// grows with the square of the changes in a fragment (sendFragments in server/etcdserver/api/v3rpc/watch.go), and that is
+// minutes if many Events have expired together.
 func (g GRPC) changes(ctx context.Context, first, last int64, each func(snapshot.Record)) error {
+	err := g.watch(ctx, first, last, false, func(r snapshot.Record) {
+		first = r.Revision + 1 // an answer has whole revisions
+		each(r)
+	})
+	if status.Code(err) == codes.ResourceExhausted {
+		return g.watch(ctx, first, last, true, each)
+	}
+	return err
+}
+
+// watch needs no sign of progress, because every revision changes a key. It doesn't use clientv3's watch, which would
+// join the fragments of a large answer in memory.
+func (g GRPC) watch(ctx context.Context, first, last int64, fragments bool, each func(snapshot.Record)) error {
+	most := largestAnswer
+	if fragments {
+		most = math.MaxInt32
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := pb.NewWatchClient(g.Client.Raw().ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	stream, err := pb.NewWatchClient(g.Client.Raw().ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(most))
 	if err != nil {
 		return err
 	}
-	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: first, Fragment: true}
+	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: first, Fragment: fragments}
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: all}}); err != nil && !errors.Is(err, io.EOF) {
 		return err // after io.EOF, Recv has the reason
 	}

@@ -53,7 +53,12 @@ type Database struct {
 	Free    int64 `json:"free"`
 	// Other is etcd's own data, unused room within pages, and any history before the window.
 	Other int64 `json:"other"`
+	// Full means that a running etcd refuses writes, because of the alarm NOSPACE.
+	Full bool `json:"full,omitempty"`
 }
+
+// Matters reports whether a part of the file is large enough for its remedy to be of use.
+func (d *Database) Matters(bytes int64) bool { return bytes >= max(d.Size/20, 64<<10) }
 
 // Window is the revisions whose writes were counted: those after From, up to To. The live data is that of To.
 type Window struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -18,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -354,5 +356,64 @@ func TestFindings(t *testing.T) {
 		if !strings.Contains(said, test.want) || strings.Count(said, "\n") != 1+strings.Count(strings.TrimSpace(test.want), "\n") {
 			t.Errorf("%s: want %q in\n%s", test.name, test.want, said)
 		}
+	}
+}
+
+func TestRemedyOfAFullEtcd(t *testing.T) {
+	for quota, want := range map[int64]string{1 << 20: "first raise the quota; then delete", 4 << 20: "first free space: kubectl etcd defrag --compact; then delete"} {
+		c := newCounter(Options{By: ByObject}, 1)
+		c.raiseQuota = command.Textf("raise the quota")
+		c.older(snapshot.Record{Key: []byte("/registry/secrets/shop/a"), Value: make([]byte, 1<<20)})
+		d := c.database(0, 0)
+		d.Quota, d.Full = quota, true
+		if got := c.report(Window{}, d).Findings[0].Remedy.String(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// The changes of one step are too large for one answer.
+func TestChangesInFragments(t *testing.T) {
+	t.Parallel()
+	s := etcdtest.StartServer(t)
+	const count = largestAnswer>>20 + 2
+	for range count {
+		s.Put(t, "/large", strings.Repeat("x", 1<<20))
+	}
+	m, seen := memberOf(t, s), 0
+	if err := m.Reader.changes(t.Context(), m.Status.Revision-count+1, m.Status.Revision, func(snapshot.Record) { seen++ }); err != nil || seen != count {
+		t.Errorf("%d changes, want %d: %v", seen, count, err)
+	}
+}
+
+// silent is a member that doesn't send its history, or its keys either.
+type silent struct {
+	Reader
+	keys bool
+}
+
+func (silent) floor(context.Context) (int64, error) { return 1, nil }
+
+func (silent) changes(ctx context.Context, _, _ int64, _ func(snapshot.Record)) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func (s silent) page(ctx context.Context, _ past.Span, _ int64) (page, error) {
+	if s.keys {
+		return page{records: []snapshot.Record{{Key: []byte("/registry/pods/shop/a")}}}, nil
+	}
+	<-ctx.Done()
+	return page{}, ctx.Err()
+}
+
+func TestSlowMember(t *testing.T) {
+	m := Member{Reader: silent{keys: true}, Status: etcd.Status{Revision: 9}, Timeout: time.Millisecond, Progress: func(int64) {}}
+	if r := must(Live(t.Context(), m, Options{By: ByResource}))(t); r.Total.Objects != 1 || r.Window.Unread != 8 {
+		t.Errorf("without its history: %+v", r)
+	}
+	m.Reader = silent{}
+	if _, err := Live(t.Context(), m, Options{By: ByResource}); !errors.Is(err, ErrSlow) {
+		t.Errorf("without its keys: %v", err)
 	}
 }

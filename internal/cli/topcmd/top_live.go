@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -29,9 +31,6 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 		return result{}, err
 	}
 	defer c.Close() //nolint:errcheck // the connections are only read from
-	if c.Transport == connect.Exec {
-		o.NoticeWrapped("note: without a client certificate, a large database takes many minutes; --helper is faster")
-	}
 	m, reader := o.chooseMember(ctx, c)
 	if m == nil {
 		return result{}, cli.Unread(ctx, c, o.Timeout)
@@ -44,19 +43,39 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("%w: %w", cli.ErrLive, err)
 	}
+	if c.Transport == connect.Exec && top.IsFull(status) { // the helper's pod can't be created
+		o.NoticeWrapped("note: without a client certificate, a large database takes many minutes")
+	} else if c.Transport == connect.Exec {
+		o.NoticeWrapped("note: without a client certificate, a large database takes many minutes; --helper is faster")
+	}
+	quota := o.quotaOf(ctx, m, status)
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
 	report, err := top.Live(ctx, top.Member{
-		Reader: reader, Status: status, Quota: o.quotaOf(ctx, m, status), Timeout: max(o.Timeout, pageTimeout),
+		Reader: reader, Status: status, Quota: quota, RaiseQuota: o.raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
 	progress.Done()
 	switch {
 	case errors.Is(err, past.ErrForgotten):
 		return result{}, cli.WithHints(err, command.Textf("etcd was compacted while it was read; %s", throughSnapshot))
+	case errors.Is(err, top.ErrSlow):
+		return result{}, cli.WithHints(fmt.Errorf("%s: %w", m.Name, err), command.Textf("a snapshot is less work for it, so %s", throughSnapshot),
+			command.Textf("or wait longer than %s for each answer: %s", max(o.Timeout, pageTimeout), rerun.Set("--timeout", rerun.Duration)))
 	case err != nil:
 		return result{}, fmt.Errorf("%w: %s: %w", cli.ErrLive, m.Name, err)
 	}
 	return result{m.Name, report}, nil
+}
+
+// raiseQuota returns the step that gives a member a larger quota.
+func (o *options) raiseQuota(c *connect.Cluster, status etcd.Status, quota int64) command.Text {
+	var nodes []string
+	if o.OnNode {
+		nodes = []string{"--on-node"}
+	} else if c.Kubernetes != nil && c.Name == "main" {
+		nodes = []string{"--ssh", "root@{node}"}
+	}
+	return fullness.Fix(fullness.LiveData, etcd.Overview{Members: []etcd.MemberView{{Status: &status, Quota: quota}}}, nodes...)
 }
 
 // chooseMember returns a member that most others agree with, a follower if there is one, or else nil.

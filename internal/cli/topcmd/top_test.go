@@ -250,7 +250,7 @@ func TestFullEtcd(t *testing.T) {
 			t.Errorf("%s:\n%s", line[0], out)
 		}
 	}
-	if out := runTop(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "compact --until") {
+	if out := runTop(t, reach...); !strings.HasPrefix(out, "the keys /app/uploads/* take") || !strings.Contains(out, "% of the quota") || !strings.Contains(out, "etcd is full, so first ") {
 		t.Errorf("while it is read-only:\n%s", out)
 	}
 	before := topJSON(t, reach...)

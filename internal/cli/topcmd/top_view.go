@@ -30,7 +30,7 @@ func view(s *render.Screen, r result, flags command.Flags) {
 	}
 	switch {
 	case len(r.Findings) > 0:
-		if d := r.Database; d != nil && d.Size < d.Quota/10 {
+		if d := r.Database; d != nil && !d.Full && d.Size < d.Quota/10 {
 			s.Text(0, "None of this is urgent: less than a tenth of the quota is used.", render.Plain)
 		}
 	case r.Database == nil:
@@ -46,7 +46,7 @@ func view(s *render.Screen, r result, flags command.Flags) {
 	}
 	s.Line()
 	views.SayHidden(s, s.Table(table(r.Report)))
-	if r.Database != nil {
+	if d := r.Database; d != nil && (d.Full || d.Matters(history(r.Report))) {
 		s.Text(0, "note: undelete can't bring back what was deleted before a compaction", render.Dim)
 	}
 	w := r.Window
@@ -74,19 +74,33 @@ func viewDatabase(s *render.Screen, r result, flags command.Flags) {
 	part(s, "database", render.Bytes(d.Size), about)
 	line := func(name string, bytes int64, fix command.Text) {
 		s.Line(render.Cell{Text: fmt.Sprintf("%-10s ", name), Tone: render.Dim},
-			render.Cell{Text: fmt.Sprintf("%10s  %5s  %s", render.Bytes(bytes), render.Percent(bytes, d.Size), fix.With(flags))})
+			render.Cell{Text: strings.TrimRight(fmt.Sprintf("%10s  %5s  %s", render.Bytes(bytes), render.Percent(bytes, d.Size), fix.With(flags)), " ")})
 	}
-	line("live data", d.Live, command.Textf("delete what you don't need"))
-	history := d.History
-	if r.Window.Unread > 0 {
-		history += d.Other
+	remedy := func(name string, bytes int64, fix command.Text) {
+		if !d.Matters(bytes) {
+			fix = command.Text{}
+		}
+		line(name, bytes, fix)
 	}
-	line("history", history, command.Textf("%s", r.Compact()))
-	line("free pages", d.Free, command.Textf("%s", top.Defrag))
+	if d.Full { // the findings have the steps
+		line("live data", d.Live, command.Text{})
+	} else {
+		remedy("live data", d.Live, command.Textf("delete what you don't need"))
+	}
+	remedy("history", history(r.Report), command.Textf("%s", r.Compact()))
+	remedy("free pages", d.Free, command.Textf("%s", top.Defrag))
 	if r.Window.Unread == 0 {
 		line("overhead", d.Other, command.Textf("etcd's own data, and unused room in pages"))
 	}
 	part(s, "writes", strconv.FormatInt(r.Total.Writes, 10), during(r.Window))
+}
+
+// history returns the size of a database's history. What was not read can't be told from the overhead.
+func history(r *top.Report) int64 {
+	if r.Window.Unread > 0 {
+		return r.Database.History + r.Database.Other
+	}
+	return r.Database.History
 }
 
 func viewGrowth(s *render.Screen, r result) {

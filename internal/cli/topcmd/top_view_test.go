@@ -2,6 +2,7 @@ package topcmd
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -69,4 +70,25 @@ func TestViewOfPartialHistory(t *testing.T) {
 		By:       top.ByResource, Total: count,
 		Rows: []top.Row{{Group: top.Group{Resource: "clusterephemeralreports.reports.kyverno.io"}, Count: count}},
 	}})
+}
+
+func TestNoRemedyForNothing(t *testing.T) {
+	for _, test := range []struct {
+		database top.Database
+		want     string
+	}{
+		{top.Database{Size: 1 << 20, Live: 900 << 10}, ""},
+		{top.Database{Size: 1 << 30, Live: 1 << 29, History: 1 << 20, Free: 1 << 20}, ""},
+		{top.Database{Size: 1 << 30, Free: 1 << 29}, "kubectl etcd defrag"},
+		{top.Database{Size: 1 << 30, History: 1 << 29}, "kubectl etcd compact --until 8"},
+		{top.Database{Size: 1 << 30, History: 1 << 29, Full: true}, "kubectl etcd defrag --compact"},
+	} {
+		var out bytes.Buffer
+		screen := render.NewScreen(&out, render.Terminal{})
+		view(screen, result{"a", &top.Report{Database: &test.database, Window: top.Window{From: 1, To: 9}, By: top.ByResource}}, command.Flags{})
+		check(t, screen.Flush())
+		if got := strings.Join(regexp.MustCompile(`kubectl etcd .*`).FindAllString(out.String(), -1), "; "); got != test.want {
+			t.Errorf("%+v: got %q, want %q", test.database, got, test.want)
+		}
+	}
 }
