@@ -36,6 +36,8 @@ type Host interface {
 	Config(p Part) string
 	// EtcdProcess returns the ID of the etcd that was started with this text in its Config, or 0.
 	EtcdProcess(config string) int
+	// Latest returns the latest start of a part.
+	Latest(p Part) Run
 	// LastWords returns the last warning or error of an etcd that has started since a time, or "".
 	LastWords(since time.Time) string
 }

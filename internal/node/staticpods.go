@@ -157,6 +157,26 @@ func (StaticPods) EtcdProcess(manifest string) int {
 	})...)
 }
 
+// Latest finds a part's process, and the newest log of its container.
+func (s StaticPods) Latest(p Part) (run Run) {
+	pod, err := s.pod(p)
+	if err != nil {
+		return run
+	}
+	c := mainContainer(pod)
+	if pids := processes(func(argv []string) bool { return discover.Starts(c, argv) }); len(pids) > 0 {
+		run.PID = slices.Min(pids)
+	}
+	logs, _ := filepath.Glob(filepath.Join("/var/log/pods", pod.Namespace+"_"+pod.Name+"-*", c.Name, "*.log")) // a name is no pattern
+	var newest time.Time
+	for _, log := range logs {
+		if info, err := os.Stat(log); err == nil && info.ModTime().After(newest) {
+			run.Log, newest = log, info.ModTime()
+		}
+	}
+	return run
+}
+
 // LastWords reads the newest log of etcd's container.
 func (StaticPods) LastWords(since time.Time) string { return lastWords("/var/log/pods", since) }
 
