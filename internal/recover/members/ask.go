@@ -1,0 +1,152 @@
+package members
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+)
+
+// Reply is what happens at a member's peer port.
+type Reply string
+
+// The replies. The empty one means that no machine answers, or that none was asked.
+const (
+	Closed   Reply = "closed"   // a machine answers, but nothing listens
+	Stranger Reply = "stranger" // another program, or an etcd of another CA
+	Runs     Reply = "runs"     // an etcd, which may be frozen or have no quorum
+)
+
+// Answer is what a peer URL has answered.
+type Answer struct {
+	Reply   Reply
+	Cluster string   `json:",omitempty"` // its ID
+	Members []Member `json:",omitempty"`
+	// Rejected is why its certificate can't be accepted.
+	Rejected string `json:",omitempty"`
+}
+
+// Answers are answers by peer URL.
+type Answers map[string]Answer
+
+func (a Answers) lists() (lists []List) {
+	for _, peer := range slices.Sorted(maps.Keys(a)) {
+		lists = append(lists, List{Source: Etcd, Members: a[peer].Members})
+	}
+	return lists
+}
+
+// of returns the reply that matters most among those of a member's URLs.
+func (a Answers) of(m Member) Reply {
+	for _, reply := range []Reply{Runs, Closed, Stranger} {
+		if slices.ContainsFunc(m.PeerURLs, func(peer string) bool { return a[peer].Reply == reply }) {
+			return reply
+		}
+	}
+	return ""
+}
+
+// Add takes over another node's answers where they say more.
+func (a Answers) Add(more Answers) {
+	for peer, answer := range more {
+		if known := a[peer]; known.Reply == "" || answer.Reply == Runs && known.Cluster == "" {
+			a[peer] = answer
+		}
+	}
+}
+
+// askLimit is how long a peer may take. The kernel tries three times to connect in that time.
+const askLimit = 4 * time.Second
+
+// Ask asks peer URLs for their member lists, as this node's member would. Unlike the port for clients, that for peers
+// answers without a quorum.
+func Ask(ctx context.Context, host node.Host, peers ...string) Answers {
+	file := func(flag string) string {
+		path, _ := host.File(node.Etcd, flag) // LoadTLS reports a missing one
+		return path
+	}
+	config, err := node.LoadTLS(file("peer-trusted-ca-file"), file("peer-cert-file"), file("peer-key-file"))
+	var (
+		mu      sync.Mutex
+		asking  sync.WaitGroup
+		answers = Answers{}
+	)
+	for _, peer := range peers {
+		asking.Go(func() {
+			answer := ask(ctx, config, peer)
+			if err != nil && answer.Rejected != "" { // without the CA, a stranger can't be recognized
+				answer = Answer{Reply: Runs}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answers[peer] = answer
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+func ask(ctx context.Context, config *tls.Config, peer string) Answer {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	var connected atomic.Bool
+	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, TLSHandshakeTimeout: askLimit}
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: askLimit}).DialContext(ctx, network, address)
+		connected.Store(err == nil)
+		return conn, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, peer+"/members", http.NoBody) // server/etcdserver/api/etcdhttp/peer.go
+	if err != nil {
+		return Answer{}
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return failed(err, connected.Load())
+	}
+	defer response.Body.Close() //nolint:errcheck // only read
+	answer := Answer{Reply: Runs, Cluster: response.Header.Get("X-Etcd-Cluster-ID")}
+	if answer.Cluster == "" {
+		return Answer{Reply: Stranger}
+	}
+	var listed []struct {
+		Name      string
+		PeerURLs  []string
+		IsLearner bool
+	}
+	_ = json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&listed) // it runs, with or without a list
+	for _, m := range listed {
+		answer.Members = append(answer.Members, Member{m.Name, m.PeerURLs, m.IsLearner})
+	}
+	return answer
+}
+
+// failed returns the answer for a request that has failed.
+func failed(err error, connected bool) Answer {
+	rejected, isRejected := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return Answer{Reply: Closed}
+	case !connected:
+		return Answer{}
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return Answer{Reply: Stranger}
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return Answer{Reply: Stranger, Rejected: "it is from another CA"}
+	case isRejected:
+		return Answer{Reply: Runs, Rejected: rejected.Err.Error()}
+	}
+	return Answer{Reply: Runs}
+}

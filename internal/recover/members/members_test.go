@@ -1,0 +1,110 @@
+package members
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+// list reads members such as "a=1", "=2" without a name, "c" without an address, and "=4?" for a learner.
+func list(source Source, binding bool, text string) List {
+	l := List{Source: source, Binding: binding}
+	for word := range strings.FieldsSeq(text) {
+		word, learner := strings.CutSuffix(word, "?")
+		name, host, ok := strings.Cut(word, "=")
+		m := Member{Name: name, Learner: learner}
+		if ok {
+			m.PeerURLs = []string{peer(host)}
+		}
+		l.Members = append(l.Members, m)
+	}
+	return l
+}
+
+func peer(host string) string { return "https://" + host + ":2380" }
+
+func TestCompare(t *testing.T) {
+	data := func(text string) List { return list(Data, true, text) }
+	runs := Answers{peer("2"): {Reply: Runs, Members: list(Etcd, false, "b=2").Members}}
+	for name, test := range map[string]struct {
+		lists            []List
+		lost             string
+		answers          Answers
+		missing, leftOut string
+	}{
+		"all agree":                  {lists: []List{data("a=1"), list(Nodes, false, "a=9"), list(Manifest, false, "a=1")}},
+		"renamed":                    {lists: []List{data("old=1")}},
+		"not reached":                {lists: []List{data("a=1 b=2")}, missing: "b"},
+		"lost":                       {lists: []List{data("a=1 b=2")}, lost: "b", leftOut: "b (2)"},
+		"named by a manifest":        {lists: []List{data("a=1 =2"), list(Manifest, false, "b=2")}, missing: "b"},
+		"named by a Node":            {lists: []List{data("a=1 =2"), list(Nodes, false, "a=1 b=2")}, missing: "b"},
+		"a Node on another network":  {lists: []List{data("a=1 =2"), list(Nodes, false, "a=8 b=9")}, missing: "b", leftOut: "2"},
+		"named by its own answer":    {lists: []List{data("a=1 =2")}, answers: runs, missing: "b"},
+		"nameless and frozen":        {lists: []List{data("a=1 =2")}, answers: Answers{peer("2"): {Reply: Runs}}, missing: "2"},
+		"lost by its address":        {lists: []List{data("a=1 =2"), list(Nodes, false, "a b")}, lost: "2", leftOut: "2, b"},
+		"never started":              {lists: []List{data("a=1 =2"), list(Nodes, false, "a")}, leftOut: "2"},
+		"a stuck learner":            {lists: []List{data("a=1 =2?"), list(Nodes, false, "a=1 b=2")}, leftOut: "b (2)"},
+		"replaced since the backup":  {lists: []List{data("a=1"), list(Backup, false, "a=1 b=2")}, leftOut: "b (2)"},
+		"but it still runs":          {lists: []List{data("a=1"), list(Backup, false, "a=1 b=2")}, answers: runs, missing: "b"},
+		"only the backup knows":      {lists: Bind([]List{list(Backup, false, "a=1 b=2")}), missing: "b"},
+		"moved":                      {lists: []List{data("a=2")}, leftOut: "a (2)"},
+		"a backup restored by hand":  {lists: Bind([]List{list(Backup, false, "default=localhost"), list(BackupNodes, false, "a b")}), missing: "b"},
+		"the same, and newer data":   {lists: []List{data("a=1"), list(Backup, false, "default=localhost"), list(BackupNodes, false, "a b")}, leftOut: "b"},
+		"a Node that wasn't deleted": {lists: []List{data("a=1"), list(Nodes, false, "a=1 b=2")}, leftOut: "b (2)"},
+	} {
+		others := Compare(test.lists, list(Data, false, "a=1").Members, strings.Fields(test.lost), test.answers)
+		var leftOut []string
+		for _, o := range others {
+			if !o.Missing() {
+				leftOut = append(leftOut, o.String())
+			}
+		}
+		if missing := strings.Join(Missing(others), " "); missing != test.missing || strings.Join(leftOut, ", ") != test.leftOut {
+			t.Errorf("%s: missing %q, left out %q", name, missing, leftOut)
+		}
+	}
+}
+
+func TestChoose(t *testing.T) {
+	own := list(Data, false, "a=1").Members[0]
+	lists := []List{list(Data, true, "a=localhost =2 c=3 d=4"), list(Manifest, false, "b=2 c=7 old=5"), list(Nodes, false, "a b c d e")}
+	planned, unknown := choose(lists, own, []string{"d"}, nil)
+	if want := list(Data, false, "a=1 b=2 c=3").Members; !slices.EqualFunc(planned, want, func(a, b Member) bool {
+		return a.Name == b.Name && slices.Equal(a.PeerURLs, b.PeerURLs)
+	}) || !slices.Equal(unknown, []string{"e"}) {
+		t.Errorf("planned %v, unknown %v", planned, unknown)
+	}
+}
+
+func TestAsk(t *testing.T) {
+	t.Parallel()
+	listed, err := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0).Members(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := ask(t.Context(), nil, listed[0].PeerURLs[0]); a.Reply != Runs {
+		t.Errorf("etcd: %+v", a)
+	}
+	frozen, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	url := "https://" + frozen.Addr().String()
+	if a := ask(t.Context(), nil, url); a.Reply != Runs {
+		t.Errorf("frozen: %+v", a)
+	}
+	if frozen.Close(); ask(t.Context(), nil, url).Reply != Closed {
+		t.Error("a closed port is not recognized")
+	}
+	other := httptest.NewTLSServer(http.NotFoundHandler())
+	defer other.Close()
+	if a := ask(t.Context(), &tls.Config{RootCAs: etcdtest.NewAuthority(t, "etcd").Pool()}, other.URL); a.Reply != Stranger {
+		t.Errorf("another CA: %+v", a)
+	}
+}

@@ -1,0 +1,95 @@
+package members
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// OfManifest returns the members in --initial-cluster. kubeadm lists those that existed when the node joined.
+func OfManifest(host node.Host) List {
+	l := List{Source: Manifest}
+	for entry := range strings.SplitSeq(host.Setting(node.Etcd, "initial-cluster"), ",") {
+		name, peer, ok := strings.Cut(entry, "=")
+		if i := slices.IndexFunc(l.Members, Member{Name: name}.named); i >= 0 {
+			l.Members[i].PeerURLs = append(l.Members[i].PeerURLs, peer)
+		} else if ok {
+			l.Members = append(l.Members, Member{Name: name, PeerURLs: []string{peer}})
+		}
+	}
+	return l
+}
+
+// OfNodes returns the control plane Nodes in a database, whose keys have a prefix. It has none if the database can't be
+// read to its end. kubeadm names a member after its Node. Their peer URLs get the scheme and the port of like.
+func OfNodes(ctx context.Context, source Source, db *snapshot.Database, prefix, like string) List {
+	stored := map[string][]byte{}
+	err := db.Records(ctx, 0, db.Revision, func(r snapshot.Record, _ []byte) error {
+		if name, ok := bytes.CutPrefix(r.Key, []byte(prefix)); ok {
+			if delete(stored, string(name)); bytes.Contains(r.Value, []byte(controlPlaneLabel)) {
+				stored[string(name)] = bytes.Clone(r.Value)
+			}
+		}
+		return nil
+	})
+	l := List{Source: source}
+	peer, malformed := url.Parse(like)
+	if err != nil || malformed != nil {
+		return l
+	}
+	port := peer.Port()
+	for _, name := range slices.Sorted(maps.Keys(stored)) {
+		n, ok := controlPlaneNode(stored[name])
+		if !ok {
+			continue
+		}
+		m := Member{Name: name}
+		for _, address := range n.Status.Addresses {
+			if address.Type == corev1.NodeInternalIP && port != "" {
+				peer.Host = net.JoinHostPort(address.Address, port)
+				m.PeerURLs = append(m.PeerURLs, peer.String())
+			}
+		}
+		l.Members = append(l.Members, m)
+	}
+	return l
+}
+
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
+func controlPlaneNode(value []byte) (n corev1.Node, ok bool) {
+	object, err := registry.Decode(value)
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &n) != nil {
+		return n, false
+	}
+	_, ok = n.Labels[controlPlaneLabel]
+	return n, ok
+}
+
+// OfTargets returns the members of a plan.
+func OfTargets(targets []restore.Target) (all []Member) {
+	for _, t := range targets {
+		all = append(all, Member{Name: t.Name, PeerURLs: t.PeerURLs})
+	}
+	return all
+}
+
+// Targets is the reverse of [OfTargets].
+func Targets(all []Member) (targets []restore.Target) {
+	for _, m := range all {
+		targets = append(targets, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+	}
+	return targets
+}
