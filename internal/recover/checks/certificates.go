@@ -1,0 +1,108 @@
+package checks
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// file is a flag that names a file.
+type file struct {
+	part node.Part
+	flag string
+}
+
+func (f file) on(host node.Host) string {
+	path, _ := host.File(f.part, f.flag) // the node was refused if its manifests can't be read
+	return path
+}
+
+// use is a certificate, and what the other end of its connections requires of it.
+type use struct {
+	name                   string // in kubeadm init phase certs
+	certificate, key, from file
+	hosts                  []string
+}
+
+// Certificates finds those that the API server and etcd on this node would not accept from each other. It leaves missing
+// and expired ones to the caller.
+func Certificates(host node.Host) []Finding {
+	var local []string
+	if !strings.Contains(host.Setting(node.APIServer, "etcd-servers"), ",") { // otherwise it can use another member
+		local = slices.DeleteFunc(hostsOf(host, node.APIServer, "etcd-servers"), func(h string) bool { return !has(h) })
+	}
+	var advertised []string
+	if address := host.Setting(node.APIServer, "advertise-address"); net.ParseIP(address) != nil {
+		advertised = []string{address}
+	}
+	return check(host,
+		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{node.APIServer, "etcd-cafile"}, local},
+		use{"apiserver-etcd-client", file{node.APIServer, "etcd-certfile"}, file{node.APIServer, "etcd-keyfile"}, file{node.Etcd, "trusted-ca-file"}, nil},
+		use{"apiserver", file{node.APIServer, "tls-cert-file"}, file{node.APIServer, "tls-private-key-file"}, file{}, advertised})
+}
+
+// PeerCertificates is [Certificates] for connections from other nodes. A cluster of one has none.
+func PeerCertificates(host node.Host) []Finding {
+	return check(host,
+		use{"etcd-peer", file{node.Etcd, "peer-cert-file"}, file{node.Etcd, "peer-key-file"}, file{node.Etcd, "peer-trusted-ca-file"}, hostsOf(host, node.Etcd, "initial-advertise-peer-urls")},
+		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{}, hostsOf(host, node.Etcd, "advertise-client-urls")})
+}
+
+func check(host node.Host, uses ...use) (found []Finding) {
+	for _, u := range uses {
+		if problem := u.problem(host); problem != "" {
+			found = append(found, Finding{problem, "make a new certificate (add --config if you have kubeadm's configuration): " + u.remake(host)})
+		}
+	}
+	return found
+}
+
+func (u use) problem(host node.Host) string {
+	path := u.certificate.on(host)
+	pair, err := tls.LoadX509KeyPair(path, u.key.on(host))
+	if err != nil {
+		return ""
+	}
+	if u.from != (file{}) && !signed(pair, u.from.on(host)) {
+		return fmt.Sprintf("the certificate %s is not from the CA %s", path, u.from.on(host))
+	}
+	for _, name := range u.hosts {
+		if pair.Leaf.VerifyHostname(name) != nil {
+			return fmt.Sprintf("the certificate %s is not for the address %s; it may be another node's", path, name)
+		}
+	}
+	return ""
+}
+
+// signed returns false only if a file has CAs, and none has signed the certificate.
+func signed(pair tls.Certificate, authority string) bool {
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	if text, err := os.ReadFile(authority); err != nil || !options.Roots.AppendCertsFromPEM(text) {
+		return true
+	}
+	for _, der := range pair.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			options.Intermediates.AddCert(c)
+		}
+	}
+	_, err := pair.Leaf.Verify(options)
+	return !errors.As(err, new(x509.UnknownAuthorityError))
+}
+
+// remake returns the command that replaces the certificate. Renewing it would keep its addresses, and kubeadm makes only
+// one that is missing.
+func (u use) remake(host node.Host) string {
+	var steps []string
+	for _, path := range []string{u.certificate.on(host), u.key.on(host)} {
+		steps = append(steps, command.Join([]string{"mv", path, path + ".old"}))
+	}
+	return strings.Join(append(steps, command.Join([]string{"kubeadm", "init", "phase", "certs", u.name})), " && ")
+}

@@ -1,0 +1,56 @@
+package checks
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
+)
+
+// The printed command raises the quota, whether or not the manifest has one.
+func TestQuotaFix(t *testing.T) {
+	needs.Linux(t, "GNU sed")
+	const size = 3 << 30
+	for _, flag := range []string{"", "    - --quota-backend-bytes=1000\n"} {
+		host := node.StaticPods{Kubernetes: t.TempDir()}
+		manifest := host.Config(node.Etcd)
+		if err := os.Mkdir(filepath.Dir(manifest), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(manifest, []byte("kind: Pod\nspec:\n  containers:\n  - command:\n    - etcd\n    - --data-dir=/var/lib/etcd\n"+flag), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		found := Quota(host, size)
+		if len(found) != 1 {
+			t.Fatalf("with %q: %v", flag, found)
+		}
+		_, fix, _ := strings.Cut(found[0].Fix, ": ")
+		if out, err := exec.CommandContext(t.Context(), "sh", "-c", fix).CombinedOutput(); err != nil || Quota(host, size) != nil {
+			t.Errorf("%s: %v %s", fix, err, out)
+		}
+	}
+}
+
+func TestLiveHolder(t *testing.T) {
+	t.Parallel()
+	members := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Configure: steady.Leader}).Sources()
+	other := &lock.Lock{Members: members, Work: lock.Defrag, Timeout: 20 * time.Second}
+	if err := other.Hold(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if found := liveHolder(t.Context(), members, time.Minute); len(found) != 1 || !strings.Contains(found[0].Problem, "defragmentation") {
+		t.Errorf("while it is renewed: %v", found)
+	}
+	other.Leave()
+	if found := liveHolder(t.Context(), members, time.Second); found != nil {
+		t.Errorf("its holder was killed: %v", found)
+	}
+}
