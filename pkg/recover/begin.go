@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
@@ -130,6 +129,10 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 		}
 	}
 	saved, err := restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.SnapshotPath())
+	for began := time.Now(); errors.Is(err, restore.ErrRunning) && time.Since(began) < r.limits.patience; { // a process loses its command line before its locks
+		r.say("waiting until the stopped etcd has released its database")
+		saved, err = restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.SnapshotPath())
+	}
 	if err != nil {
 		return err
 	}
@@ -153,19 +156,9 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 	}
 	plan.ID, plan.From, plan.Lost, plan.Port = restore.NewToken(), r.Member, r.Lost, r.Port
 	plan.SHA256, plan.Revision = file.SHA256, file.Contents.Revision
-	members := file.Members
-	if data, err := snapshot.ReadDataDir(ctx, database(r.DataDir)); err == nil && data.Revision >= plan.Revision {
-		// The snapshot may be from before a node was replaced. Older data doesn't count: if kubeadm's first node loses its
-		// data, it starts an empty cluster of one.
-		members = data.Members
-	}
-	for _, m := range members {
-		if m.Name != "" && !slices.Contains(r.Lost, m.Name) {
-			plan.Members = append(plan.Members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
-		}
-	}
-	if r.Members != nil {
-		plan.Members = r.Members
+	leftOut, err := r.chooseMembers(ctx, file, plan)
+	if err != nil {
+		return err
 	}
 	if !plan.has(r.Member) {
 		return fmt.Errorf("%w: this node's %s is not among them", restore.ErrMembers, r.Member)
@@ -190,6 +183,7 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.journal.leftOut = leftOut
 	return r.adopt(plan)
 }
 

@@ -12,10 +12,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -25,6 +27,10 @@ type Review struct {
 	Revision int64     `json:"revision"`
 	Time     time.Time `json:"time,omitzero"` // by the cluster's own clock
 	Members  []string  `json:"members"`
+	// Lists are the members according to each source in the snapshot.
+	Lists []members.List `json:"memberLists,omitempty"`
+	// Size is about that of the restored database.
+	Size int64 `json:"size,omitempty"`
 	// Owner is set if another tool manages the control plane.
 	Owner *discover.Owner `json:"owner,omitempty"`
 	// Foreign is set if the snapshot's Kubernetes had a different certificate authority from this node's.
@@ -51,7 +57,8 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	if blank(ctx, path) {
 		return nil, errBlank
 	}
-	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Members: names(file.Members), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
+	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Lists: n.listsOf(ctx, file), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
+	r.Members, r.Size = members.Labels(members.Backup, r.Lists), restore.DatabaseSize(file, true)
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err

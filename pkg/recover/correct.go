@@ -51,6 +51,15 @@ func (r *run) correct(ctx context.Context) (err error) {
 		corrected = corrected || s.Phase >= Serving
 	}
 	r.mu.Unlock()
+	if err := servesRestored(ctx, client, c.restored); err != nil {
+		return err
+	}
+	switch err := takesWrite(ctx, client); {
+	case own.Plan.GivenUp && errors.Is(err, errFull): // as it was before
+		return nil
+	case err != nil:
+		return err
+	}
 	for _, name := range controllerParts {
 		if err := c.change(ctx, clientv3.OpDelete(c.prefix.of(leaderKeys)+string(name))); err != nil {
 			return err

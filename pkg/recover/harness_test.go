@@ -67,7 +67,11 @@ func parse(args []string, names ...string) map[string]*string {
 }
 
 func runEtcd(args []string) error {
-	v := parse(args, "name", "data-dir", "client", "peer", "metrics", "cluster", "wal-dir")
+	v := parse(args, "name", "data-dir", "client", "peer", "metrics", "cluster", "wal-dir", "quota-backend-bytes", "exit")
+	if *v["exit"] != "" {
+		time.Sleep(time.Second / 2)
+		return errors.New(*v["exit"])
+	}
 	config := embed.NewConfig()
 	config.Name, config.Dir, config.InitialCluster = *v["name"], *v["data-dir"], *v["cluster"]
 	config.WalDir = *v["wal-dir"]
@@ -285,7 +289,7 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 		}
 		url := func(port int) string { return fmt.Sprintf("http://%s:%d", host, port) }
 		n := &testNode{t: t, client: url(client), port: p.port, pods: map[string]*process{}, Node: &Node{
-			Member: name, Host: host, DataDir: filepath.Join(dir, "etcd"), Kubernetes: filepath.Join(dir, "kubernetes"),
+			Member: name, Host: host, PeerURLs: []string{url(peer)}, DataDir: filepath.Join(dir, "etcd"), Kubernetes: filepath.Join(dir, "kubernetes"),
 			Health: url(metrics) + "/health", APIServer: fmt.Sprintf("%s:%d", host, api),
 		}}
 		put(t, n.Kubernetes, map[string]string{

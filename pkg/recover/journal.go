@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 )
 
 // Journal is what a node remembers of a recovery.
@@ -22,12 +23,15 @@ type Journal struct {
 	// data.
 	Before string `json:"before,omitempty"`
 	Kept   string `json:"kept,omitempty"`
+
+	leftOut []members.Other // of the plan, if this node has made it
 }
 
 // journalFile is a journal as it is stored.
 type journalFile struct {
 	*Journal
-	Kind node.Kind `json:"hostKind,omitempty"`
+	Kind    node.Kind       `json:"hostKind,omitempty"`
+	LeftOut []members.Other `json:"leftOut,omitempty"`
 }
 
 // Event is a phase that a node reached.
@@ -61,7 +65,7 @@ func ReadJournal(kubernetes string) (*Journal, error) {
 	if _, err := file.Kind.Host(kubernetes); err != nil {
 		return nil, fmt.Errorf("read %s: %w", j.path(), err)
 	}
-	j.Node.kind = file.Kind
+	j.Node.kind, j.leftOut = file.Kind, file.LeftOut
 	return j, nil
 }
 
@@ -87,5 +91,5 @@ func (j *Journal) write() error {
 	if err := os.MkdirAll(j.Node.home(), 0o700); err != nil {
 		return err
 	}
-	return node.Save(j.path(), &journalFile{j, j.Node.kind})
+	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.leftOut})
 }

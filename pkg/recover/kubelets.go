@@ -40,6 +40,10 @@ func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	if own.Broken != "" && r.anyReached(Done) { // another node has done it
 		return true, r.host().Release(controllerParts...)
 	}
+	if r.full(ctx) { // no kubelet can report
+		own.Broken = fmt.Sprintf("%v; then delete any pods with the node selector %s", errFull, fenceLabel)
+		return true, r.host().Release(controllerParts...)
+	}
 	waited := passed(&r.since.answered)
 	switch done, err = r.unfenceAfterKubelets(ctx, waited); {
 	case done:
@@ -49,6 +53,8 @@ func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	case err != nil && r.anyReached(Done):
 	case err != nil && waited > relistLimit+maxGrace:
 		own.Broken = fmt.Sprintf("etcd fails on %s; repair it, and delete any pods with the node selector %s: %v", r.Member, fenceLabel, err)
+	case own.Broken != "": // that says it all
+		return false, nil
 	default:
 		return false, err
 	}
@@ -104,7 +110,11 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 			return waited >= relistLimit+minGrace, nil
 		}
 	}
-	silent = slices.DeleteFunc(silent, func(node string) bool { return slices.Contains(r.journal.State.Plan.Lost, node) })
+	r.mu.Lock()
+	silent = slices.DeleteFunc(silent, func(node string) bool { // a kubelet may use only its own node's API server
+		return slices.Contains(r.journal.State.Plan.Lost, node) || node != r.Member && r.seen[node].Broken != ""
+	})
+	r.mu.Unlock()
 	return waited >= silenceLimit || len(r.kubelets) == 0 && len(silent)*10 <= all, nil
 }
 

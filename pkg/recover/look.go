@@ -6,9 +6,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -25,6 +25,11 @@ type Look struct {
 
 	Members  []string `json:"members,omitempty"`  // the members listed in its data
 	Revision int64    `json:"revision,omitempty"` // of its database
+	// Lists are the members according to each source on this node, and Addresses all that the node has.
+	Lists     []members.List `json:"memberLists,omitempty"`
+	Addresses []string       `json:"addresses,omitempty"`
+	// Quota is etcd's quota in bytes. It is 0 if it is not known, and negative if there is none.
+	Quota int64 `json:"quota,omitempty"`
 	// Term and Index are the end of its write-ahead log. They are read only if there is no quorum.
 	Term   uint64 `json:"term,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
@@ -55,8 +60,14 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		}
 	}
 	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
-	if err == nil {
-		l.Members, l.Revision = names(data.Members), data.Revision
+	if l.Lists, l.Addresses = n.lists(ctx, data), members.Addresses(); err == nil {
+		l.Members, l.Revision = members.Labels(members.Data, l.Lists), data.Revision
+	}
+	if quota := checks.QuotaOf(n.host()); quota.From != "" {
+		l.Quota = quota.Limit()
+	}
+	if l.Quorum && !journal.UnderWay() {
+		l.Obstacles = append(l.Obstacles, n.obstacles(checks.LockKind, checks.Lock(ctx, n.host()))...)
 	}
 	if err == nil && len(l.Members) == 1 && l.Revision < restore.DefaultBump && blank(ctx, database(n.DataDir)) {
 		l.Quorum, err = false, errBlank
@@ -70,15 +81,4 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		l.Damage = err.Error()
 	}
 	return l, nil
-}
-
-// names returns the names of the members that have ever started.
-func names(members []etcd.Member) (all []string) {
-	for _, m := range members {
-		if m.Name != "" {
-			all = append(all, m.Name)
-		}
-	}
-	slices.Sort(all)
-	return all
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -24,6 +25,9 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 		return nil
 	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(n.Host, strconv.Itoa(port)))
+	if errors.Is(err, syscall.EADDRNOTAVAIL) { // so is this
+		return nil
+	}
 	if err != nil {
 		return []Obstacle{n.obstacle(BusyPort, "can't wait for the other nodes: "+err.Error(), "see what uses the port: ss -ltnp sport = :"+strconv.Itoa(port))}
 	}
@@ -50,6 +54,9 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 	}
 	testing.Wait()
 	_ = wait.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
+	if len(others) > 0 {
+		found = append(found, n.obstacles(BadCertificate, checks.PeerCertificates(n.host())))
+	}
 	return slices.Concat(found...)
 }
 

@@ -6,20 +6,25 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // Needs is what a node must have to restore some data.
 type Needs struct {
 	Size int64 // of the database; 0 if the node already has its copy
+	// Restored is about the size of the restored database; 0 if it is not known.
+	Restored int64 `json:",omitempty"`
 	// Encrypted has the smallest value for each encryption key and resource, as etcd stores it.
 	Encrypted []etcd.KeyValue
 	// Owner is set if the database of the node's member says that another tool manages the control plane. A backup has
@@ -45,6 +50,9 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 		return Needs{}, err
 	}
 	needs := Needs{Size: info.Size()}
+	if filepath.Base(filepath.Dir(path)) == "snap" { // a backup has that in its Review
+		needs.Restored = restoredSize(ctx, path)
+	}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	smallest, prefix := map[string]etcd.KeyValue{}, n.prefix().of(usualPrefix)
@@ -65,6 +73,26 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 		}
 	}
 	return needs, nil
+}
+
+// restoredSize estimates the size of what is restored from a member's database. It is 0 if that takes too long.
+func restoredSize(ctx context.Context, path string) int64 {
+	ctx, cancel := context.WithTimeout(ctx, 2*checkLimit)
+	defer cancel()
+	p, err := pin(ctx, path)
+	if err != nil {
+		return 0
+	}
+	defer p.close()
+	found, err := snapshot.Find(ctx, p, p.size)
+	if err != nil {
+		return 0
+	}
+	file, err := found.Open(ctx, path)
+	if err != nil {
+		return 0
+	}
+	return min(file.KeptSize(false), p.size)
 }
 
 // CheckSurvivor returns why a recovery with [Options.Survivor] would fail on this node. [Run] can read all of the data
@@ -91,6 +119,9 @@ func (n *Node) Lacks(needs Needs) (found []Obstacle) {
 		if err := n.CheckFree(needs.Size); err != nil {
 			found = append(found, n.obstacle(NoSpace, err.Error(), "free some space on the disk of "+n.DataDir))
 		}
+	}
+	if needs.Restored > 0 {
+		found = append(found, n.obstacles(checks.QuotaKind, checks.Quota(n.host(), needs.Restored))...)
 	}
 	readable := n.keyCheck()
 	for _, kv := range needs.Encrypted {

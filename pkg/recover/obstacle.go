@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -38,7 +39,7 @@ const (
 
 // Uncertain are the kinds that may be wrong about an unusual node, so a user can overrule them.
 func Uncertain() []ObstacleKind {
-	return []ObstacleKind{BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle}
+	return []ObstacleKind{BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle, checks.LostKind}
 }
 
 // Obstacle is something on a node that would make a recovery fail.
@@ -88,6 +89,10 @@ func (e *ObstacleError) lines(format string, text func(Obstacle) string) []strin
 // on the data and on the other nodes.
 func (n *Node) Obstacles() []Obstacle {
 	found := append(n.badCertificates(time.Now()), n.missingFiles()...)
+	found = slices.Concat(found, n.obstacles(checks.AddressKind, checks.Addresses(n.host())), n.obstacles(checks.VolumeKind, checks.Volume(n.host())))
+	if len(found) == 0 { // otherwise they are replaced anyway
+		found = n.obstacles(BadCertificate, checks.Certificates(n.host()))
+	}
 	if _, err := n.trust(); err != nil {
 		found = append(found, n.obstacle(BadCertificate, err.Error(), "give etcd a --peer-cert-file, a --peer-key-file and a --peer-trusted-ca-file"))
 	}
@@ -110,6 +115,13 @@ func (n *Node) Obstacles() []Obstacle {
 
 func (n *Node) obstacle(kind ObstacleKind, problem, fix string) Obstacle {
 	return Obstacle{Kind: kind, Member: n.Member, Problem: problem, Fix: fix}
+}
+
+func (n *Node) obstacles(kind ObstacleKind, findings []checks.Finding) (found []Obstacle) {
+	for _, f := range findings {
+		found = append(found, n.obstacle(kind, f.Problem, f.Fix))
+	}
+	return found
 }
 
 // kubeletIsDown reports whether a machine has kubeadm's config for a kubelet, and no such process.
@@ -174,8 +186,7 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 			expired = append(expired, fmt.Sprintf("%s (%s)", file, c.NotAfter.Format(time.DateOnly)))
 		}
 	}
-	for _, part := range controllerParts {
-		file := n.file(part, "kubeconfig")
+	for _, file := range []string{n.file(node.ControllerManager, "kubeconfig"), n.file(node.Scheduler, "kubeconfig"), filepath.Join(n.Kubernetes, "admin.conf")} {
 		if end := clientExpiry(file); !end.IsZero() && now.After(end) {
 			expired = append(expired, fmt.Sprintf("%s (%s)", file, end.Format(time.DateOnly)))
 		}

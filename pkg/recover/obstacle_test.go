@@ -24,6 +24,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
@@ -85,9 +86,13 @@ func (d *disk) write(file, name string) {
 		TypeMeta: metav1.TypeMeta{Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "kube-system"},
 		Spec: corev1.PodSpec{
 			Containers: []corev1.Container{{
-				Name: name, Command: append([]string{name}, d.flags[name]...), VolumeMounts: []corev1.VolumeMount{{Name: "pki", MountPath: "/certs"}},
+				Name: name, Command: append([]string{name}, d.flags[name]...),
+				VolumeMounts: []corev1.VolumeMount{{Name: "pki", MountPath: "/certs"}, {Name: "data", MountPath: "/var/lib/etcd"}},
 			}},
-			Volumes: []corev1.Volume{{Name: "pki", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d.pki}}}},
+			Volumes: []corev1.Volume{
+				{Name: "pki", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d.pki}}},
+				{Name: "data", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/etcd"}}},
+			},
 		},
 	})
 	if err != nil {
@@ -201,9 +206,22 @@ func TestObstacles(t *testing.T) {
 			d.issue("etcd/server", etcdtest.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
 		}, BadCertificate, "clock"},
 		"nothing to prove itself": {func(d *disk) { d.remove("etcd/ca.key"); d.set(etcdPod, "--peer-cert-file=") }, BadCertificate, "--peer-cert-file"},
-		"an unknown config":       {encryption("kind: Other"), UnknownKeys, "keys.yaml"},
+		"an address that is gone": {func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://192.0.2.7:2380") }, checks.AddressKind, "192.0.2.7, which this node doesn't have"},
+		"all addresses":           {change: func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://0.0.0.0:2380") }},
+		"data beside the volume":  {func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd-from-backup") }, checks.VolumeKind, "not on a hostPath volume"},
+		"data below the volume":   {change: func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd/restored/") }},
+		"another node's certificate": {func(d *disk) {
+			d.issue("etcd/server", etcdtest.Leaf{Names: []string{"192.0.2.7"}})
+			d.set(apiServerPod, "--etcd-servers=https://127.0.0.1:2379")
+		}, BadCertificate, "server.crt is not for the address 127.0.0.1"},
+		"a client of another CA": {func(d *disk) {
+			d.authority = etcdtest.NewAuthority(t, "other")
+			d.issue("client", etcdtest.Leaf{})
+		}, BadCertificate, "kubeadm init phase certs apiserver-etcd-client"},
+		"a peer certificate that no peer sees": {change: func(d *disk) { d.issue("etcd/peer", etcdtest.Leaf{Names: []string{"192.0.2.7"}}) }},
+		"an unknown config":                    {encryption("kind: Other"), UnknownKeys, "keys.yaml"},
 	} {
-		d := newDisk(t, authority, "node0", "10.0.0.1")
+		d := newDisk(t, authority, "node0", "127.0.0.1")
 		test.change(d)
 		found := slices.DeleteFunc(d.node().Obstacles(), func(o Obstacle) bool { return o.Kind == NoKubelet }) // that is about this machine
 		if test.kind == "" && len(found) > 0 || test.kind != "" && (len(found) != 1 || found[0].Kind != test.kind || !strings.Contains(found[0].Problem+found[0].Fix, test.says)) {
@@ -279,6 +297,10 @@ func TestMeet(t *testing.T) {
 	if found := meet(t, disks[:2], 1, time.Second); !slices.Equal(found, []string{"node1 port"}) {
 		t.Errorf("node1 doesn't listen: %q", found)
 	}
+	disks[2].issue("etcd/peer", etcdtest.Leaf{Names: []string{"127.0.9.3"}})
+	if found := meet(t, []*disk{disks[2], disks[1]}, 1, time.Second); !slices.Contains(found, "node2 certificate") {
+		t.Errorf("node2 has the certificate of node1: %q", found)
+	}
 	stranger := newDisk(t, etcdtest.NewAuthority(t, "other"), "node1", "127.0.9.3")
 	if found := meet(t, []*disk{disks[0], stranger}, 2, 5*time.Second); !slices.Equal(found, []string{"node0 certificate", "node1 certificate"}) {
 		t.Errorf("node1 has another CA: %q", found)
@@ -313,6 +335,13 @@ func TestCheckSurvivor(t *testing.T) {
 	}
 	if err := check(secret, "{}", Options{}); err != nil {
 		t.Error(err)
+	}
+	small := newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1")
+	small.set(etcdPod, "--quota-backend-bytes=1000")
+	full := small.node()
+	full.DataDir, full.Health = n.DataDir, ""
+	if found, ok := errors.AsType[*ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != checks.QuotaKind {
+		t.Errorf("over the quota: %v", found)
 	}
 	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
 	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*ManagedError)) {

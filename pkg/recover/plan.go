@@ -124,6 +124,8 @@ type State struct {
 	SeesStrays bool `json:"seesStrays,omitempty"`
 	// Trouble is why the last step has to be tried again.
 	Trouble string `json:"trouble,omitempty"`
+	// Cause is an error that waiting can't cure, or the last one before the node gave up.
+	Cause string `json:"cause,omitempty"`
 	// Broken is what does not work on this node, although the data is restored.
 	Broken string `json:"broken,omitempty"`
 	// Refusal is why this node can't take part. All nodes then end with nothing changed.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -35,6 +36,20 @@ type Probe struct {
 func (n *Node) Probe(ctx context.Context) Probe {
 	metrics, _ := n.page(ctx, strings.TrimSuffix(n.Health, "health")+"metrics") // an etcd that doesn't answer doesn't lead
 	return Probe{Quorum: n.healthy(ctx), Leads: bytes.Contains(metrics, []byte("\netcd_server_is_leader 1")), Answers: n.answers(ctx) == nil}
+}
+
+var runningVersion = regexp.MustCompile(`\netcd_server_version{server_version="(3\.[4-7])\.`)
+
+// etcdVersion returns the minor version of this node's etcd, or "". If the image doesn't say it, a running etcd does.
+func (n *Node) etcdVersion(ctx context.Context) string {
+	if version := n.host().EtcdVersion(); version != "" {
+		return version
+	}
+	metrics, _ := n.page(ctx, strings.TrimSuffix(n.Health, "health")+"metrics") // it may be down
+	if found := runningVersion.FindSubmatch(metrics); found != nil {
+		return string(found[1])
+	}
+	return ""
 }
 
 func (n *Node) health(ctx context.Context, query string) ([]byte, error) {

@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -46,11 +47,14 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 	p := &Proof{Strays: j.Strays}
 	if err := p.compare(ctx, members, startTime); err != nil {
 		p.Problems = append(p.Problems, err.Error())
+	} else if err := within(ctx, startTime/2, func() error { return j.oneCluster(ctx, members) }); err != nil {
+		p.Problems = append(p.Problems, err.Error())
 	}
+	p.Problems = append(p.Problems, j.oldMembers(ctx)...)
 	_ = within(ctx, startTime, func() error { return j.Node.answers(ctx) }) // the test pod shows what is wrong
 	client, err := j.Node.kubernetes()
 	if err == nil {
-		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute)
+		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute, j.State.Plan.Lost...)
 	}
 	if err != nil {
 		p.Problems = append(p.Problems, err.Error())
@@ -109,7 +113,8 @@ func (n *Node) kubernetes() (coreclient.CoreV1Interface, error) {
 }
 
 // schedule creates a pod, waits until the scheduler has chosen a node for it, and deletes it. No container starts.
-func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Duration) (node string, err error) {
+// Kubernetes may not have noticed yet that the lost nodes are gone, so the pod avoids them.
+func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Duration, lost ...string) (node string, err error) {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "kubectl-etcd-recover-test"},
 		Spec: corev1.PodSpec{
@@ -117,6 +122,7 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 			Tolerations: []corev1.Toleration{{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}},
 		},
 	}
+	pod.Spec.Affinity = avoid(lost)
 	remove := func() error {
 		err := pods.Delete(context.WithoutCancel(ctx), pod.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64)})
 		if apierrors.IsNotFound(err) {
@@ -136,6 +142,8 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 		switch {
 		case err != nil:
 			return "", fmt.Errorf("read a test pod: %w", err)
+		case slices.Contains(lost, created.Spec.NodeName) && created.Spec.NodeName != "":
+			return "", fmt.Errorf("a test pod was scheduled to %s, which is lost; delete that node: kubectl delete node %[1]s", created.Spec.NodeName)
 		case created.Spec.NodeName != "":
 			return created.Spec.NodeName, nil
 		case time.Now().After(deadline):
@@ -151,6 +159,21 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 	}
 }
 
+// avoid returns the affinity that keeps a pod away from nodes, or nil if there are none.
+func avoid(nodes []string) *corev1.Affinity {
+	var term corev1.NodeSelectorTerm
+	for _, name := range nodes {
+		if len(validation.IsDNS1123Subdomain(name)) == 0 { // a member may have been named by its address
+			term.MatchFields = append(term.MatchFields, corev1.NodeSelectorRequirement{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpNotIn, Values: []string{name}})
+		}
+	}
+	if term.MatchFields == nil {
+		return nil
+	}
+	required := &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{term}}
+	return &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: required}}
+}
+
 // kubeletLimit is how long a kubelet may take to report to the new cluster.
 const kubeletLimit = 30 * time.Second
 
@@ -162,7 +185,8 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 		if p.Silent, _, err = silentNodes(ctx, client, prefix, j.NewRevision); err != nil {
 			return err
 		}
-		if len(p.Silent) == 0 || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
+		awaited := slices.ContainsFunc(p.Silent, func(node string) bool { return j.State.Plan == nil || !slices.Contains(j.State.Plan.Lost, node) })
+		if !awaited || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}

@@ -67,6 +67,12 @@ func TestSchedule(t *testing.T) {
 	if node, err := schedule(t.Context(), pods, time.Minute); err != nil || node != "node0" {
 		t.Errorf("%q, %v", node, err)
 	}
+	if node, err := schedule(t.Context(), pods, time.Minute, "node0", "fd00::1"); err == nil {
+		t.Errorf("the lost %s counts", node)
+	}
+	if terms := avoid([]string{"node0", "fd00::1"}).NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms; len(terms[0].MatchFields) != 1 {
+		t.Errorf("it avoids %v", terms)
+	}
 	if _, err := client.Tracker().Get(corev1.SchemeGroupVersion.WithResource("pods"), "kube-system", left.Name); err == nil {
 		t.Error("the pod is still there")
 	}

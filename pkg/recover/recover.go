@@ -7,6 +7,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -108,14 +110,16 @@ type run struct {
 	// tried again.
 	wanted, offered bool
 
-	undoing   string // the ID of the finished recovery that this node was told to undo
-	idle      string // the ID of the finished recovery after which this node waits for another one
-	following string // the plan's ID
-	since     since
-	kubelets  kubelets
-	graces    map[string]time.Duration // by namespace
-	said      []string                 // in the current step
-	repaired  bool                     // the API server has answered after an attempt to give up
+	undoing     string // the ID of the finished recovery that this node was told to undo
+	idle        string // the ID of the finished recovery after which this node waits for another one
+	following   string // the plan's ID
+	since       since
+	kubelets    kubelets
+	graces      map[string]time.Duration // by namespace
+	said        []string                 // in the current step
+	watches     map[node.Part]*watch
+	noAPIServer error // why this node has given up a recovery whose etcd worked
+	repaired    bool  // the API server has answered after an attempt to give up
 }
 
 // limits are the times for which a node waits for something that may never happen.
@@ -130,7 +134,7 @@ func limitsOf(o Options) limits {
 }
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
-type since struct{ began, waiting, stopped, clientsHeld, closed, etcdHeld, started, quorum, asked, answered, done, wanted time.Time }
+type since struct{ began, waiting, stopped, clientsHeld, closed, etcdHeld, started, quorum, asked, answered, done, wanted, incurable time.Time }
 
 // passed records the time of its first call, and returns the time elapsed since then.
 func passed(first *time.Time) time.Duration {
@@ -145,6 +149,7 @@ func Run(ctx context.Context, o Options) error { return runWith(ctx, o, limitsOf
 
 func runWith(ctx context.Context, o Options, l limits) (err error) {
 	r := &run{Options: o, Node: o.Node, limits: l, seen: map[string]State{}, heard: map[string]time.Time{}}
+	defer r.stopWatching()
 	if r.journal, err = ReadJournal(o.Node.Kubernetes); err != nil {
 		return err
 	}
@@ -276,12 +281,13 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	r.seen[own.Member] = own
 	if r.following != own.Plan.ID {
 		r.following, r.since, r.kubelets = own.Plan.ID, since{}, nil
+		r.stopWatching()
 	}
 	late := r.Unattended && r.late(passed(&r.since.began))
 	if own.Phase >= Stopped || !r.since.stopped.IsZero() {
 		late = r.late(passed(&r.since.stopped))
 	}
-	step := next(own.Plan, own.Member, withLost(own.Plan, r.seen, r.Lost), r.givesUp(own.Plan) || late)
+	step := next(own.Plan, own.Member, withLost(own.Plan, r.seen, r.Lost), r.givesUp(own.Plan) || late || own.Cause != "")
 	r.mu.Unlock()
 	r.do(ctx, step, own)
 	switch {
@@ -295,6 +301,8 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 		return true, fmt.Errorf("the data is restored, but %s", own.Broken)
 	case own.Phase == Done && r.givesUp(own.Plan):
 		return true, ErrLate
+	case own.Phase == Done && own.Plan.GivenUp && !r.Back && r.noAPIServer != nil:
+		return true, fmt.Errorf("%w: no API server started with the new data: %s: %s", ErrReturned, r.Member, r.noAPIServer.Error())
 	case own.Phase == Done && own.Plan.GivenUp && !r.Back:
 		return true, ErrReturned
 	}
@@ -303,18 +311,29 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 
 // gaveUp says why the old data is back.
 func (r *run) gaveUp(plan *Plan) error {
+	cause := r.cause(plan)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, m := range plan.Members {
+	var refused error
+	for _, m := range slices.Backward(plan.Members) {
 		if s := r.seen[m.Name]; s.Refusal != "" {
-			return fmt.Errorf("%w: %s: %s", ErrRefused, m.Name, s.Refusal)
+			refused = fmt.Errorf("%s: %s", m.Name, s.Refusal)
 		}
 	}
-	if plan.Undoes != "" {
+	stopped := slices.ContainsFunc(r.journal.Events, func(e Event) bool { return e.Phase == Stopped })
+	switch why := cmp.Or(refused, cause); {
+	case why != nil && plan.GivenUp, refused == nil && cause != nil && plan.Undoes != "":
+		return fmt.Errorf("the old data could not be brought back, so the restored data is still in place: %w", why)
+	case refused != nil:
+		return fmt.Errorf("%w: %w", ErrRefused, refused)
+	case cause != nil:
+		return fmt.Errorf("%w: %w", ErrReturned, cause)
+	case plan.Undoes != "":
 		return ErrNotAllBack
-	}
-	if r.Unattended && r.late(passed(&r.since.began)) && !slices.ContainsFunc(r.journal.Events, func(e Event) bool { return e.Phase == Stopped }) {
+	case r.Unattended && r.late(passed(&r.since.began)) && !stopped:
 		return fmt.Errorf("%w within %s; a large database needs a longer --give-up-after", ErrNotReady, r.GiveUpAfter)
+	case stopped && r.late(passed(&r.since.stopped)):
+		return fmt.Errorf("%w: etcd had no quorum on the new data within %s", ErrReturned, r.GiveUpAfter)
 	}
 	return ErrReturned
 }

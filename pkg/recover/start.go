@@ -1,10 +1,12 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -14,24 +16,51 @@ import (
 // startTime is how long etcd or an API server may take to start before that is worth a message.
 const startTime = time.Minute
 
-// noEtcd waits for this node's etcd. If the other nodes work without it for too long, the recovery ends without it.
-func (r *run) noEtcd(own *State) (done bool, err error) {
+// serve waits until this node's etcd serves the restored data and takes a write, and corrects the restored state.
+func (r *run) serve(ctx context.Context, own *State) (done bool, err error) {
+	if err := r.host().Release(node.Etcd); err != nil {
+		return false, err
+	}
+	if why := r.exits(ctx, node.Etcd); why != nil {
+		return r.noEtcd(own, why)
+	}
+	if !r.healthy(ctx) {
+		return r.noEtcd(own, r.rejected(ctx, own.Plan))
+	}
+	r.say(sayQuorum)
+	if r.newerCorrects() {
+		return false, nil
+	}
+	if err = r.correct(ctx); incurable(err) {
+		return r.noEtcd(own, err)
+	}
+	own.Phase = Serving
+	return err == nil, err
+}
+
+// noEtcd waits for this node's etcd. If the other nodes work without it for too long, or if waiting is of no use, the
+// recovery ends without it. why is nil unless an incurable error was seen.
+func (r *run) noEtcd(own *State, why error) (done bool, err error) {
 	r.mu.Lock()
 	givenUp := r.givenUp == own.Plan.ID
 	undone := slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool { return r.seen[m.Name].undoes })
 	r.mu.Unlock()
-	switch waited := passed(&r.since.started); {
-	case givenUp, exceeds(waited, r.limits.etcd) && undone: // the way back needs this node too
+	waited := passed(&r.since.started)
+	switch over := exceeds(waited, r.limits.etcd) || own.Cause != ""; {
+	case givenUp, over && undone: // the way back needs this node too
 		own.Phase = Serving
 		return true, nil
-	case exceeds(waited, r.limits.etcd) && r.inUse():
+	case over && r.inUse():
 		own.Broken = fmt.Sprintf("etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
+		if own.Cause != "" {
+			own.Broken = fmt.Sprintf("etcd does not work on %s: %s", r.Member, own.Cause)
+		}
 		own.Phase = Answering
 		return true, r.host().Release(node.APIServer)
-	case waited > r.limits.start:
+	case why == nil && waited > r.limits.start:
 		return false, errors.New("etcd does not work yet: after crashes, the kubelet pauses for up to 5 minutes; check it, the container runtime, and etcd's log in /var/log/pods")
 	}
-	return false, nil
+	return false, why
 }
 
 // startAPIServer waits for this node's API server. If none answers for too long, the old data is brought back. If that is
@@ -45,18 +74,26 @@ func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err er
 	if why == nil {
 		return true, nil
 	}
-	asked := passed(&r.since.asked)
+	if errors.Is(why, syscall.ECONNREFUSED) {
+		why = fmt.Errorf("the API server does not listen on %s", r.APIServer)
+	}
+	if why = cmp.Or(r.exits(ctx, node.Etcd), r.exits(ctx, node.APIServer), why); !incurable(why) && r.full(ctx) {
+		why = errFull
+	}
+	asked, inUse := passed(&r.since.asked), r.inUse()
 	r.mu.Lock()
 	late := exceeds(asked, r.limits.apiServer) || r.givenUp == own.Plan.ID || r.givesUp(own.Plan) && asked > r.limits.start
+	late = late || own.CantUndo || own.Cause != "" && (inUse || r.noneWillAnswer(own.Plan)) // another API server may only be slow
 	r.mu.Unlock()
 	switch {
-	case !late && asked < r.limits.start:
+	case !late && asked < r.limits.start && !incurable(why):
 		return false, nil
 	case !late:
 		return false, why
-	case r.inUse():
+	case inUse:
 	case !own.CantUndo:
 		r.say("no API server answers: %s", why)
+		r.noAPIServer = why
 		r.offerOld(ctx, own.Plan)
 		return false, nil
 	case r.anotherMayUndo(own.Plan):

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -33,13 +34,14 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 		next.Trouble = err.Error()
 		r.say("%s; trying again", err)
 	}
+	next.Cause = r.causeAfter(step, before, err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.journal.State.Plan.ID != next.Plan.ID {
 		return // it has joined another recovery
 	}
 	if !done {
-		r.journal.State.Trouble = next.Trouble
+		r.journal.State.Trouble, r.journal.State.Cause = next.Trouble, next.Cause
 		return
 	}
 	r.journal.State, r.since.waiting = next, time.Time{}
@@ -51,6 +53,9 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 		return
 	}
 	r.said = nil
+	if next.Phase > Started || next.finished() { // a node that is outvoted starts the same etcd again
+		r.stopWatching()
+	}
 }
 
 // try runs a step. Any step may already have been run, fully or in part.
@@ -88,19 +93,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		s.Phase = Started
 		return true, r.host().Release(node.Etcd)
 	case Serve:
-		if err := r.host().Release(node.Etcd); err != nil {
-			return false, err
-		}
-		if !r.healthy(ctx) {
-			return r.noEtcd(s)
-		}
-		r.say(sayQuorum)
-		if r.newerCorrects() {
-			return false, nil
-		}
-		s.Phase = Serving
-		err := r.correct(ctx)
-		return err == nil, err
+		return r.serve(ctx, s)
 	case VoteForward:
 		s.Vote = Forward
 		return true, nil
@@ -123,6 +116,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		return r.goBack(ctx, s)
 	case Rest: // keep only the files that may be needed again
 		err = errors.Join(os.RemoveAll(r.SnapshotPath()), os.RemoveAll(r.fresh()))
+		_ = os.Remove(r.data()) // unless it has old data
 	}
 	r.sayWaiting(s.Plan)
 	return false, err
@@ -188,7 +182,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,
-		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.host().EtcdVersion(), Consume: discard != nil,
+		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(ctx), Consume: discard != nil,
 	})
 	if err != nil {
 		return "", err
@@ -197,10 +191,26 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err != nil {
 		return "", err
 	}
+	if err := r.fits(plan); err != nil {
+		return "", err
+	}
 	r.mu.Lock()
 	r.journal.NewRevision = built.NewRevision
 	r.mu.Unlock()
 	return fmt.Sprintf("revision %d, HashKV %d", built.NewRevision, report.HashKV), giveTo(r.fresh(), r.DataDir)
+}
+
+// fits returns a refusal if etcd would take no write with the prepared data. Giving up is never refused for that: etcd
+// was full before, too.
+func (r *run) fits(plan *Plan) error {
+	size, err := checks.Size(database(r.fresh()))
+	if err != nil || plan.GivenUp {
+		return err
+	}
+	if found := checks.Quota(r.host(), size); len(found) > 0 {
+		return refusal{fmt.Errorf("%s; %s", found[0].Problem, found[0].Fix)}
+	}
+	return nil
 }
 
 // fetch opens the plan's snapshot, and gets it first if it isn't here. discard is set if the file may become the new

@@ -83,7 +83,8 @@ func setUp(t *testing.T, program string) {
 }
 
 func manifest(name string, flags ...string) string {
-	return fmt.Sprintf("kind: Pod\nmetadata: {name: %s, namespace: kube-system}\nspec:\n  containers:\n  - name: %[1]s\n    command:\n    - %s\n",
+	return fmt.Sprintf("kind: Pod\nmetadata: {name: %s, namespace: kube-system}\nspec:\n  volumes: [{name: data, hostPath: {path: /var/lib/etcd}}]\n"+
+		"  containers:\n  - name: %[1]s\n    volumeMounts: [{name: data, mountPath: /var/lib/etcd}]\n    command:\n    - %s\n",
 		name, strings.Join(append([]string{name}, flags...), "\n    - "))
 }
 

@@ -123,7 +123,7 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
-	c.Flags().StringSliceVar(&o.overrule, "overrule", nil, "go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart")
+	c.Flags().StringSliceVar(&o.overrule, "overrule", nil, "go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 
@@ -192,7 +192,7 @@ func (o *recoverOptions) questionText(question planning.Question) string {
 	case planning.AskUndo:
 		return o.withLost("Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost.")
 	case planning.AskOwnData:
-		return o.withLost("Kubernetes stops, and starts again with what this node's etcd has stored.")
+		return o.withLost("Kubernetes stops, and starts again with what this node's etcd has stored. Writes that only other members have are lost.")
 	case planning.AskSnapshot:
 		return o.withLost("Kubernetes stops, and starts again as it was when the snapshot was taken. Everything written since then is lost.")
 	}

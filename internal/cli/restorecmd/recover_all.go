@@ -11,7 +11,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -26,6 +29,10 @@ type recoverPlan struct {
 	Backup  *recover.Review `json:"backup,omitempty"`
 	// Undone is what a snapshot or the old data changes, by resource.
 	Undone *restore.LossReport `json:"undone,omitempty"`
+	// LeftOut are the members that a source lists, and that won't be in the new cluster.
+	LeftOut []members.Other `json:"leftOut,omitempty"`
+	// Size is about that of the restored database.
+	Size int64 `json:"size,omitempty"`
 
 	archive *source.Plan
 }
@@ -77,15 +84,15 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}()
 	if err != nil {
 		o.warnOfObstacles(nodes)
-		return o.explainRefusal(err)
+		return o.explainRefusal(err, nodes)
 	}
 	o.Noticef("checking the nodes, and the connections between them")
 	if err := plan.Examine(ctx, o.overruled); errors.Is(err, errors.ErrUnsupported) {
 		o.NoticeWrapped("warning: the program on the nodes is too old to check them in advance; use --program with a build of this release")
 	} else if err != nil {
-		return o.explainRefusal(err)
+		return o.explainRefusal(o.withRaise(err, nodes, plan.Size), nodes)
 	}
-	shown.Backup, shown.Undone = plan.Backup, plan.Loss(ctx)
+	shown.Backup, shown.Undone, shown.LeftOut, shown.Size = plan.Backup, plan.Loss(ctx), plan.Others, plan.Size
 	for _, source := range plan.Sources {
 		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})
 	}
@@ -149,8 +156,7 @@ func (o *recoverOptions) warn(warning planning.Warning, backup *recover.Review) 
 	case planning.WarnAlreadyUndone:
 		o.NoticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
 	case planning.WarnBackupMembers:
-		o.NoticeWrapped("warning: the new cluster gets the members of the backup (%s); switch off any other control plane node first, or there will be two clusters",
-			strings.Join(backup.Members, ", "))
+		o.NoticeWrapped("warning: this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, or there will be two clusters")
 	case planning.WarnMovedPods:
 		o.warnOfMovedPods(backup)
 	}
@@ -168,11 +174,11 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 }
 
 // explainRefusal adds the next steps to an error of planning.Prepare.
-func (o *recoverOptions) explainRefusal(err error) error {
+func (o *recoverOptions) explainRefusal(err error, nodes []*remote.Node) error {
 	missing, managed := new(remote.MissingError), new(recover.ManagedError)
 	switch {
 	case errors.As(err, &missing):
-		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), run this again: %s", cli.SameAgain),
+		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", cli.SameAgain),
 			command.Textf("if you did not name it, add it to the nodes: %s", rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))),
 			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, missing.Members))...))))
 	case errors.As(err, &managed):
@@ -184,9 +190,29 @@ func (o *recoverOptions) explainRefusal(err error) error {
 		if o.source.spec.NamesArchive() {
 			earlier = command.Textf("to take the whole cluster back to an earlier TIME: %s", rerun.Set("--at", rerun.Moment))
 		}
-		return cli.WithHints(err, undeleteInstead, earlier)
+		var hints []command.Text
+		for _, n := range nodes {
+			if !n.Quorum {
+				hints = append(hints, command.Textf("to rebuild only %s from the others: %s", n.Member, command.New(command.Cluster, "member", "replace", n.Member)))
+			}
+		}
+		return cli.WithHints(err, append(hints, undeleteInstead, earlier)...)
 	}
 	return err
+}
+
+// withRaise adds the command that raises the quota, if only that is in the way and etcd can be restarted member by member.
+func (o *recoverOptions) withRaise(err error, nodes []*remote.Node, size int64) error {
+	found, ok := errors.AsType[*recover.ObstacleError](err)
+	if !ok || slices.ContainsFunc(found.Obstacles, func(o recover.Obstacle) bool { return o.Kind != checks.QuotaKind }) ||
+		len(nodes) < 3 || slices.ContainsFunc(nodes, func(n *remote.Node) bool { return !n.Quorum }) {
+		return err
+	}
+	raise := slices.Concat([]string{"tune", "--apply", "--set", fmt.Sprint("quota-backend-bytes=", fit.Needed(size))}, o.KubeFlags())
+	if len(o.ssh) > 0 {
+		raise = append(raise, "--ssh", strings.Join(o.ssh, ","))
+	}
+	return cli.WithHints(err, command.Textf("raise the quota first: %s", command.New(command.Nothing, raise...)), command.Textf("then run this again: %s", cli.SameAgain))
 }
 
 var undeleteInstead = command.Textf("to bring back only what was deleted: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))
@@ -212,6 +238,22 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	screen := o.PlanScreen()
 	viewSources(screen, plan.Sources)
 	screen.Line()
+	var (
+		names []string
+		quota fit.Quota
+		lists []members.List
+	)
+	for _, n := range plan.Nodes {
+		names, quota, lists = append(names, n.Member), quota.Min(n.Quota, "on "+n.Member), append(lists, n.Lists...)
+	}
+	if plan.Backup != nil {
+		lists = append(lists, plan.Backup.Lists...)
+	}
+	viewMembers(screen, names, plan.LeftOut, lists)
+	viewSize(screen, plan.Size, quota)
+	if plan.Backup == nil && !o.Back {
+		viewUnseen(screen, plan.Nodes)
+	}
 	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
 		views.Fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
 	} else if plan.Undone != nil {
@@ -241,7 +283,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	switch {
 	case errors.Is(err, recover.ErrReturned) && !errors.Is(err, recover.ErrNotReady):
-		return cli.WithHint(err, "see whether all nodes work: %s", o.sameWay("status"))
+		return cli.WithHint(err, "remove the cause before you try again; to see whether all nodes work: %s", o.sameWay("status"))
 	case errors.Is(err, recover.ErrLate):
 		return cli.WithHint(err, "to go back to the old data now: %s", cli.SameAgain)
 	case err != nil:

@@ -7,13 +7,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -23,7 +27,7 @@ import (
 )
 
 // recoverHere is recover --on-node.
-func (o *recoverOptions) recoverHere(ctx context.Context) error {
+func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 	here, journal, err := recover.Here()
 	if err != nil {
 		return ownersWay(err)
@@ -39,9 +43,12 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 	}
 	o.Node = here
 	o.source.outDir = filepath.Join(o.Node.DataDir, "restored") // only temporary files, on this disk
+	if given := o.Snapshot; !o.dryRun {
+		defer func() { o.tidyUp(given, err) }()
+	}
 	switch {
 	case o.dryRun:
-		return o.check(ctx)
+		return o.check(ctx, journal)
 	case o.Snapshot != "" || !o.source.hasSource():
 	case journal.UnderWay():
 		o.Noticef("%s", command.Textf("this node goes on with its recovery to revision %d; to choose another state, give up first: %s",
@@ -52,13 +59,10 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 		}
 	}
 	if question := planning.QuestionOnNode(journal, o.Options); question != planning.NoQuestion {
-		if err = o.review(ctx); err == nil {
+		if err = o.review(ctx, journal); err == nil {
 			err = o.Agreed(ctx, o.questionText(question), o.yes)
 		}
 		if err != nil {
-			if o.Snapshot == o.Node.SnapshotPath() && !journal.UnderWay() {
-				err = errors.Join(err, os.Remove(o.Snapshot))
-			}
 			return err
 		}
 	}
@@ -68,6 +72,23 @@ func (o *recoverOptions) recoverHere(ctx context.Context) error {
 		return ownersWay(err, cli.OverrideHint)
 	}
 	return o.printProof(proof)
+}
+
+// tidyUp removes this node's copy of the snapshot after an error, unless a recovery needs it. given is the user's file.
+func (o *recoverOptions) tidyUp(given string, failure error) {
+	copied := o.Node.SnapshotPath()
+	journal, err := recover.ReadJournal(recover.Kubernetes)
+	if failure == nil || err != nil || journal.UnderWay() || sameFile(given, copied) {
+		return
+	}
+	_ = os.Remove(copied) // the failure counts
+	_ = os.Remove(filepath.Dir(copied))
+}
+
+func sameFile(a, b string) bool {
+	first, _ := os.Stat(a) // a file that doesn't exist is not the same as any
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
 }
 
 // work does this node's part. The node that had the data then tests the control plane: a test from
@@ -97,8 +118,11 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 	return journal.Prove(ctx, c.Sources())
 }
 
-func (o *recoverOptions) check(ctx context.Context) (err error) {
+func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (err error) {
 	o.Noticef("this node runs the member %s, with its data in %s", o.Node.Member, o.Node.DataDir)
+	if !o.source.hasSource() && (o.Survivor || o.Back) {
+		return o.review(ctx, journal)
+	}
 	if !o.source.hasSource() {
 		return nil
 	}
@@ -109,7 +133,7 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
 	if from.File == nil {
-		return o.source.printArchivePlan(from)
+		return errors.Join(o.source.printArchivePlan(from), o.review(ctx, journal))
 	}
 	o.warnOf(from.File.Warnings)
 	o.Noticef("the backup is intact, up to revision %d", from.File.Contents.Revision)
@@ -127,26 +151,49 @@ func (o *recoverOptions) check(ctx context.Context) (err error) {
 		}
 		o.Snapshot = fmt.Sprintf("/proc/self/fd/%d", plain.Fd())
 	}
-	return o.review(ctx)
+	return o.review(ctx, journal)
 }
 
-// review warns about what this node's snapshot contains, or refuses it.
-func (o *recoverOptions) review(ctx context.Context) error {
-	if o.Snapshot == "" {
+// review shows the members of the recovery that this node proposes, and what its snapshot contains, or refuses it.
+func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (err error) {
+	if journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != recover.Joined) { // the members are chosen
 		return nil
 	}
-	review, err := o.Node.Review(ctx, o.Snapshot)
-	if err != nil {
-		return fmt.Errorf("%w: %w", recover.ErrRefused, err)
+	var backup *recover.Review
+	left, _ := o.Node.Look(ctx, journal) // unreadable data has revision 0
+	if o.Snapshot != "" {
+		if backup, err = o.Node.Review(ctx, o.Snapshot); err != nil {
+			return fmt.Errorf("%w: %w", recover.ErrRefused, err)
+		}
+		o.warnOf(backup.Warnings)
+		for _, warning := range planning.WarningsOnNode(left.Revision, backup) {
+			o.warn(warning, backup)
+		}
 	}
-	o.warnOf(review.Warnings)
-	left, _ := o.Node.Look(ctx, nil) // unreadable data has revision 0
-	for _, warning := range planning.WarningsOnNode(left.Revision, review) {
-		o.warn(warning, review)
+	plan, err := planning.PlanOnNode(ctx, left, backup, o.Lost, o.overruled)
+	if unknown, ok := errors.AsType[*planning.UnknownError](err); ok {
+		return cli.WithHints(err, command.Textf("name all nodes, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
+			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, unknown.Members))...))))
+	}
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, m := range plan.Members {
+		names = append(names, m.Name)
 	}
 	screen := o.PlanScreen()
-	viewReview(screen, review, o.HintFlags)
-	return errors.Join(screen.Flush(), o.refuseOwner(review.Owner))
+	viewMembers(screen, names, plan.Others, plan.Lists)
+	if backup == nil {
+		if o.Survivor { // an undo also asks the old data
+			o.Members = members.Targets(plan.Members)
+		}
+		return screen.Flush()
+	}
+	o.Members = members.Targets(plan.Members)
+	viewSize(screen, backup.Size, fit.Quota{}.Min(left.Quota, "on "+left.Member))
+	viewReview(screen, backup, o.HintFlags)
+	return errors.Join(screen.Flush(), o.refuseOwner(backup.Owner))
 }
 
 // fetch writes the state to restore into a snapshot file, and shows which changes

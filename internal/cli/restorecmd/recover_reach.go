@@ -13,6 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -60,11 +62,11 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	if err != nil {
 		return err
 	}
-	var targets []remote.Target
-	for _, t := range found {
-		targets = append(targets, remote.Target{Name: t.Name, Host: t.Host, Shell: remote.Shell(t.Shell), Parallel: t.Parallel})
+	nodes, failed := o.open(ctx, found)
+	if more := o.moreTargets(found, nodes); len(more) > 0 {
+		found = append(found, more...)
+		nodes, failed = o.open(ctx, found)
 	}
-	nodes, failed := remote.Open(ctx, targets, o.NodeProgram(o.program), o.tell)
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -80,6 +82,32 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		o.tell("warning: " + err.Error())
 	}
 	return do(ctx, nodes)
+}
+
+func (o *recoverOptions) open(ctx context.Context, found []node.Target) ([]*remote.Node, []error) {
+	var targets []remote.Target
+	for _, t := range found {
+		targets = append(targets, remote.Target{Name: t.Name, Host: t.Host, Shell: remote.Shell(t.Shell), Parallel: t.Parallel})
+	}
+	return remote.Open(ctx, targets, o.NodeProgram(o.program), o.tell)
+}
+
+// moreTargets returns the hosts that {node} stands for according to the nodes, and that were not tried. A backup may be
+// older than a member, or lack its name.
+func (o *recoverOptions) moreTargets(tried []node.Target, nodes []*remote.Node) []node.Target {
+	return slices.DeleteFunc(o.ssh.Targets(withMembers(nil, planning.Unreached(nodes))), func(t node.Target) bool {
+		return slices.ContainsFunc(tried, func(before node.Target) bool { return before.Name == t.Name })
+	})
+}
+
+// withMembers adds a pod for each member with a name that has none.
+func withMembers(pods []discover.Pod, all []members.Member) []discover.Pod {
+	for _, m := range all {
+		if m.Name != "" && !slices.ContainsFunc(pods, func(pod discover.Pod) bool { return pod.Node == m.Name }) {
+			pods = append(pods, discover.Pod{Node: m.Name, PeerURLs: m.PeerURLs})
+		}
+	}
+	return pods
 }
 
 // tell is like notice, but safe for concurrent use.
@@ -132,11 +160,9 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells) ([]
 		}
 		return shells.Ask(ctx, k, main, o.yes, bySSH)
 	}
-	if o.file != nil && len(main.Pods) < len(o.file.File.Members) { // an API server on an empty etcd doesn't know all the nodes
-		for _, m := range o.file.File.Members {
-			if !slices.ContainsFunc(main.Pods, func(pod discover.Pod) bool { return pod.Node == m.Name }) {
-				main.Pods = append(main.Pods, discover.Pod{Node: m.Name, PeerURLs: m.PeerURLs})
-			}
+	if o.file != nil { // an API server on an empty etcd doesn't know all the nodes
+		if all := planning.MembersOf(ctx, o.file.File); len(main.Pods) < len(all) {
+			main.Pods = withMembers(main.Pods, all)
 		}
 	}
 	targets := o.ssh.Targets(main.Pods)

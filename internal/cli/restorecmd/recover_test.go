@@ -86,7 +86,7 @@ func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
 		s.HintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
 		o := &recoverOptions{Session: s}
 		o.source.spec.Archive.Location = location
-		if hints := s.Explain(o.explainRefusal(recover.ErrQuorum), "kubectl etcd recover").Hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
+		if hints := s.Explain(o.explainRefusal(recover.ErrQuorum, nil), "kubectl etcd recover").Hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
 			t.Errorf("%q, want %q", hints, want)
 		}
 	}

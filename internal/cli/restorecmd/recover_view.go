@@ -8,6 +8,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -69,6 +71,63 @@ func viewSources(s *render.Screen, sources []recoverSource) {
 		table.Rows = append(table.Rows, []render.Cell{{Text: source.Name}, {Text: fmt.Sprint(source.Revision)}, {Text: loses}, plan})
 	}
 	s.Table(table)
+}
+
+// viewMembers shows the members of the new cluster, and where a source disagrees. lists are those of all sources.
+func viewMembers(s *render.Screen, names []string, leftOut []members.Other, lists []members.List) {
+	slices.Sort(names)
+	views.Fact(s, "members", "%s", strings.Join(names, ", "))
+	if backup := members.Labels(members.Backup, lists); len(backup) > 0 && !slices.Equal(backup, names) {
+		views.Fact(s, "", "the backup has other members: %s", strings.Join(backup, ", "))
+	}
+	sources := map[members.Source]string{
+		members.Etcd: "etcd", members.Data: "a node's data", members.Backup: "the backup", members.Manifest: "a manifest",
+		members.Nodes: "the Nodes", members.BackupNodes: "the backup's Nodes",
+	}
+	for _, o := range leftOut {
+		why := "listed in " + sources[o.Sources[0]]
+		switch {
+		case o.Lost:
+			why = "named as lost"
+		case o.Moved:
+			why = "an earlier address, " + why
+		case o.Name == "":
+			why += " without a name, so it may never have started"
+		}
+		state := map[members.Reply]string{
+			"": "no etcd answers there", members.Stranger: "another program answers there", members.Runs: "its etcd still runs",
+			members.Closed: "that machine is on, so make sure that its etcd doesn't start",
+		}[o.Reply]
+		if len(o.PeerURLs) == 0 {
+			state = "its address is not known, so make sure that it is switched off"
+		}
+		views.Fact(s, "left out", "%s, %s; %s", o, why, state)
+	}
+}
+
+// viewSize compares the size of the restored database with the quota. The size is 0 if it is not known.
+func viewSize(s *render.Screen, size int64, quota fit.Quota) {
+	if size == 0 {
+		views.Fact(s, "size", "not known yet; each node compares it with its quota before it is stopped")
+		return
+	}
+	views.Fact(s, "size", "about %s", quota.Describe(size))
+	if quota.From != "" && quota.Tight(size) {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: fmt.Sprintf(": etcd will soon be full; raise --quota-backend-bytes to %d", fit.Needed(size))})
+	}
+}
+
+// viewUnseen warns if the members whose data can't be read were a majority, which could confirm writes by itself.
+func viewUnseen(s *render.Screen, nodes []*remote.Node) {
+	all, read := nodes[0].Members, 0
+	for _, n := range nodes {
+		if n.HasData() {
+			read++
+		}
+	}
+	if len(all)-read > len(all)/2 {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": the other members may have confirmed writes that this data lacks; those are lost"})
+	}
 }
 
 // viewReview shows what a user should know about a backup before it is restored.

@@ -2,14 +2,23 @@ package planning
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // ExamineNode is [Plan.Examine] for what one node can find out by itself.
 func ExamineNode(ctx context.Context, n *recover.Node, r Request, overruled []recover.ObstacleKind) error {
 	found := n.Obstacles()
+	if r.Snapshot == "" && !r.namesBackup() && !r.Survivor && !r.Back { // it takes part in another node's recovery
+		found = append(found, peerObstacles(n)...)
+	}
 	if r.DryRun { // a real run begins with both
 		found = append(found, n.Meet(ctx, nil, r.Port)...)
 		if info, err := os.Stat(r.Snapshot); err == nil {
@@ -20,6 +29,56 @@ func ExamineNode(ctx context.Context, n *recover.Node, r Request, overruled []re
 		return err
 	}
 	return n.CheckSurvivor(ctx, r.Options)
+}
+
+// OnNode is who takes part in a recovery that one node proposes.
+type OnNode struct {
+	Members []members.Member
+	Others  []members.Other // that a source lists, and that are left out
+	Lists   []members.List  // of all sources
+}
+
+// UnknownError means that members would have to take part whose names or addresses no source knows.
+type UnknownError struct{ Members []string }
+
+func (e *UnknownError) Unwrap() error { return recover.ErrRefused }
+
+func (e *UnknownError) Error() string {
+	return fmt.Sprintf("%v: %s may be a member, but this node doesn't know both its name and its address", recover.ErrRefused, strings.Join(e.Members, ", "))
+}
+
+// PlanOnNode chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
+// backup is nil if the data is the node's own.
+func PlanOnNode(ctx context.Context, left recover.Look, backup *recover.Review, lost []string, overruled []recover.ObstacleKind) (p OnNode, err error) {
+	host, lists := node.StaticPods{Kubernetes: left.Kubernetes}, left.Lists
+	found := slices.Clone(left.Obstacles)
+	if backup != nil {
+		if lists = slices.Concat(lists, backup.Lists); left.Revision < backup.Revision || left.Damage != "" && len(left.Members) < 2 {
+			lists = members.Bind(lists)
+		}
+		found = append(found, left.Lacks(recover.Needs{Restored: backup.Size})...)
+	}
+	p.Lists = lists
+	var unknown []string
+	if p.Members, p.Others, unknown = members.Alone(ctx, host, lists, members.Member{Name: left.Member, PeerURLs: left.PeerURLs}, lost); len(unknown) > 0 {
+		return p, &UnknownError{unknown}
+	}
+	for _, o := range p.Others {
+		if f, runs := checks.LeftRunning(o); runs {
+			found = append(found, recover.Obstacle{Kind: checks.LostKind, Member: o.Label(), Problem: f.Problem, Fix: f.Fix})
+		}
+	}
+	if len(p.Members) > 1 {
+		found = append(found, peerObstacles(&left.Node)...)
+	}
+	return p, Refuse(found, overruled)
+}
+
+func peerObstacles(n *recover.Node) (found []recover.Obstacle) {
+	for _, f := range checks.PeerCertificates(node.StaticPods{Kubernetes: n.Kubernetes}) {
+		found = append(found, recover.Obstacle{Kind: recover.BadCertificate, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
+	}
+	return found
 }
 
 // QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -20,6 +21,9 @@ var ErrGivenUp = fmt.Errorf("%w", recover.ErrUndone)
 type Plan struct {
 	Sources []Source        // the newest first
 	Backup  *recover.Review // nil unless a node has received a backup
+	// Others and Size are those of [remote.Findings], after Examine.
+	Others []members.Other
+	Size   int64
 
 	nodes   []*remote.Node
 	jobs    []remote.Job
@@ -91,11 +95,11 @@ func CheckOwner(owner *discover.Owner, override bool) error {
 // Examine returns a [recover.ObstacleError] if something on the nodes would make the recovery fail. If their program is
 // too old to say, the error is [errors.ErrUnsupported].
 func (p *Plan) Examine(ctx context.Context, overruled []recover.ObstacleKind) error {
-	found, err := remote.Obstacles(ctx, p.jobs)
-	if err != nil {
+	found, err := remote.Examine(ctx, p.jobs)
+	if p.Others, p.Size = found.Others, found.Size; err != nil {
 		return err
 	}
-	return Refuse(found, overruled)
+	return Refuse(found.Obstacles, overruled)
 }
 
 // Refuse returns a [recover.ObstacleError] unless the user has overruled all obstacles.

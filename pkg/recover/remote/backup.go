@@ -178,3 +178,10 @@ func receive(ctx context.Context, n *recover.Node, b Backup, r io.Reader) (*reco
 }
 
 func inbox(n *recover.Node) string { return filepath.Join(filepath.Dir(n.SnapshotPath()), "received") }
+
+// discard deletes what the node has received.
+func discard(n *recover.Node) error {
+	err := os.RemoveAll(inbox(n))
+	_ = os.Remove(filepath.Dir(inbox(n))) // unless it has old data
+	return err
+}

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -19,8 +22,63 @@ import (
 // meetLimit is how long the nodes try to reach each other. They don't all start at the same moment.
 const meetLimit = 20 * time.Second
 
-// Obstacles asks all nodes what would make their jobs fail, and returns the answers. It changes nothing.
+// Findings are what the nodes have found out about their jobs in advance.
+type Findings struct {
+	Obstacles []recover.Obstacle
+	Others    []members.Other // the members that a source lists, and that are left out
+	Size      int64           // about that of the restored database; 0 if it is not known
+}
+
+// Obstacles returns those that [Examine] finds.
 func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
+	found, err := Examine(ctx, jobs)
+	return found.Obstacles, err
+}
+
+// Examine asks all nodes what would make their jobs fail, and returns the answers. It changes nothing. The error is a
+// [MissingError] if a member runs that has no job, and is not named as lost.
+func Examine(ctx context.Context, jobs []Job) (f Findings, err error) {
+	if f.Others, err = askOthers(ctx, jobs); err != nil {
+		return f, err
+	}
+	if missing := members.Missing(f.Others); len(missing) > 0 {
+		return f, &MissingError{missing}
+	}
+	for _, o := range f.Others {
+		if found, runs := checks.LeftRunning(o); runs {
+			f.Obstacles = append(f.Obstacles, recover.Obstacle{Kind: checks.LostKind, Member: o.Label(), Problem: found.Problem, Fix: found.Fix})
+		}
+	}
+	found, err := f.examineAll(ctx, jobs)
+	f.Obstacles = append(f.Obstacles, found...)
+	return f, err
+}
+
+// askOthers has all nodes ask the members that are left out whether they run.
+func askOthers(ctx context.Context, jobs []Job) ([]members.Other, error) {
+	var own []string
+	for _, job := range jobs {
+		own = append(own, job.node.Addresses...)
+	}
+	peers, answers := members.URLs(jobs[0].others(nil), own), make([]members.Answers, len(jobs))
+	failed := node.Each(jobs, func(i int, job Job) error {
+		if len(peers) == 0 || job.node.Lists == nil { // an older program can't ask
+			return nil
+		}
+		if err := job.node.ask(ctx, request{Op: opAsk, Peers: peers}, &answers[i]); err != nil {
+			return fmt.Errorf("%w: %s: %w", recover.ErrRefused, job.node.Member, err)
+		}
+		return nil
+	})
+	all := members.Answers{}
+	for _, more := range answers {
+		all.Add(more)
+	}
+	return jobs[0].others(all), errors.Join(failed...)
+}
+
+// examineAll returns the obstacles on the nodes of the jobs, and sets f.Size.
+func (f *Findings) examineAll(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	if slices.ContainsFunc(jobs, func(j Job) bool { return !j.node.Examines }) {
 		return nil, fmt.Errorf("%w: the program on the nodes is too old to check them in advance", errors.ErrUnsupported)
 	}
@@ -31,6 +89,8 @@ func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	if needs.Owner != nil && !jobs[0].OverrideOwner {
 		return nil, &recover.ManagedError{Owner: *needs.Owner}
 	}
+	needs.Restored = cmp.Or(jobs[0].size, needs.Restored)
+	f.Size = needs.Restored
 	text, err := json.Marshal(needs)
 	if err != nil {
 		return nil, err
@@ -46,11 +106,17 @@ func Obstacles(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	})
 	var all []recover.Obstacle
 	met := slices.Concat(found...)
+	for _, job := range jobs {
+		met = append(met, job.node.Obstacles...)
+	}
 	for i, job := range jobs {
 		// A node that can't listen can't be reached either, or another program answers in its place.
 		all = slices.Concat(all, job.node.Obstacles, slices.DeleteFunc(found[i], func(o recover.Obstacle) bool {
-			return (o.Kind == recover.ClosedPort || o.Kind == recover.BadCertificate) &&
-				slices.ContainsFunc(met, func(b recover.Obstacle) bool { return b.Kind == recover.BusyPort && b.Member == o.Member })
+			return slices.ContainsFunc(met, func(b recover.Obstacle) bool {
+				busy := b.Kind == recover.BusyPort && (o.Kind == recover.ClosedPort || o.Kind == recover.BadCertificate)
+				gone := b.Kind == checks.AddressKind && (o.Kind == recover.ClosedPort || o.Kind == recover.ClosedPeerPort)
+				return b.Member == o.Member && (busy || gone)
+			})
 		}))
 	}
 	return all, errors.Join(failed...)

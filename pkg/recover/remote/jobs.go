@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -36,7 +37,9 @@ type Job struct {
 	Request  string // what the user asked for; repeating the request resumes the job
 	Received string // the SHA-256 of the snapshot to restore, which this node has received
 
-	node *Node
+	node  *Node
+	lists []members.List // who the members are, according to each source
+	size  int64          // of the restored database, if a Review has it
 }
 
 func (j *Job) leads() bool { return j.Received != "" || j.Survivor }
@@ -55,11 +58,24 @@ func compareData(a, b *Node) int {
 	}
 	ahead := rank(a) - rank(b)
 	// A restore begins a new log, and so does a member that starts again without its data.
-	sameLog := max(ahead, -ahead) < restore.DefaultBump && slices.Equal(a.Members, b.Members)
+	sameLog := max(ahead, -ahead) < restore.DefaultBump && slices.Equal(a.peers(), b.peers())
 	if sameLog && a.HasData() && b.HasData() && a.Term > 0 && b.Term > 0 {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(ahead, 0))
 	}
 	return cmp.Compare(ahead, 0)
+}
+
+// peers returns the members in the node's data. It prefers their addresses, because not every node knows every name.
+func (n *Node) peers() (all []string) {
+	at := slices.IndexFunc(n.Lists, func(l members.List) bool { return l.Source == members.Data })
+	if at < 0 {
+		return n.Members
+	}
+	for _, m := range n.Lists[at].Members {
+		all = append(all, m.PeerURLs...)
+	}
+	slices.Sort(all)
+	return all
 }
 
 // Quorum reports whether the etcd that has Kubernetes' data works.
@@ -105,13 +121,17 @@ func (j Job) part(n *Node) Job {
 
 // Restore returns the jobs that restore a backup, which the first node has received.
 func Restore(nodes []*Node, common Job, backup *recover.Review) ([]Job, error) {
-	var members []string
-	if nodes[0].Revision < backup.Revision { // otherwise the nodes know better: one may have been replaced since
-		members = backup.Members
+	lists := backup.Lists
+	if lists == nil { // the node's program is older
+		lists = []members.List{members.Named(members.Backup, false, backup.Members)}
 	}
-	jobs, err := everyone(nodes, common, members)
+	// Otherwise the nodes know better: one may have been replaced since.
+	if nodes[0].Revision < backup.Revision || !slices.ContainsFunc(nodes, func(n *Node) bool { return n.HasData() || len(n.Members) > 1 }) {
+		lists = members.Bind(lists)
+	}
+	jobs, err := everyone(nodes, common, lists)
 	if err == nil {
-		jobs[0].Received = backup.SHA256
+		jobs[0].Received, jobs[0].size = backup.SHA256, backup.Size
 	}
 	return jobs, err
 }
@@ -143,13 +163,11 @@ func Undo(nodes []*Node, common Job) ([]Job, error) {
 	if first.State.Undone() {
 		return nil, recover.ErrUndone
 	}
-	var members []string
+	var lists []members.List
 	if first.Revision < first.New {
-		for _, m := range first.State.Plan.Members {
-			members = append(members, m.Name)
-		}
+		lists = []members.List{{Source: members.Data, Members: members.OfTargets(first.State.Plan.Members), Binding: true}}
 	}
-	jobs, err := everyone(nodes, common, members)
+	jobs, err := everyone(nodes, common, lists)
 	for i := range jobs {
 		jobs[i].Back = nodes[i].Undoable == first.Undoable
 	}
@@ -214,19 +232,26 @@ func has(nodes []*Node, member string) bool {
 	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == member })
 }
 
-// everyone returns a job for each node. Every entry in members, and every member that any node knows of, must be among
-// the nodes or be lost: otherwise they could keep running as a second cluster.
-func everyone(nodes []*Node, common Job, members []string) (jobs []Job, err error) {
+// everyone returns a job for each node. Every member in a binding list, of these or of any node, must be among the nodes
+// or be lost: otherwise they could keep running as a second cluster.
+func everyone(nodes []*Node, common Job, lists []members.List) (jobs []Job, err error) {
 	for _, n := range nodes {
-		members = slices.Concat(members, n.Members)
+		if common.lists = append(common.lists, n.Lists...); n.Lists == nil { // its program is older
+			common.lists = append(common.lists, members.Named(members.Data, true, n.Members))
+		}
 		common.Members = append(common.Members, restore.Target{Name: n.Member, PeerURLs: n.PeerURLs})
 	}
-	missing := slices.DeleteFunc(members, func(name string) bool { return has(nodes, name) || slices.Contains(common.Lost, name) })
-	if slices.Sort(missing); len(missing) > 0 {
-		return nil, &MissingError{slices.Compact(missing)}
+	common.lists = append(common.lists, lists...)
+	if missing := members.Missing(common.others(nil)); len(missing) > 0 {
+		return nil, &MissingError{missing}
 	}
 	for _, n := range nodes {
 		jobs = append(jobs, common.part(n))
 	}
 	return jobs, nil
+}
+
+// others returns the members that a source lists, and that have no job.
+func (j *Job) others(answers members.Answers) []members.Other {
+	return members.Compare(j.lists, members.OfTargets(j.Members), j.Lost, answers)
 }

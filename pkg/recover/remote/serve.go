@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -37,9 +38,10 @@ func worker() node.Job {
 // request is what a caller wants from a node.
 type request struct {
 	Op     string
-	Backup *Backup `json:",omitempty"`
-	Job    *Job    `json:",omitempty"`
-	Skip   int     `json:",omitempty"` // lines of the log that the caller has seen
+	Backup *Backup  `json:",omitempty"`
+	Job    *Job     `json:",omitempty"`
+	Peers  []string `json:",omitempty"` // URLs to ask
+	Skip   int      `json:",omitempty"` // lines of the log that the caller has seen
 }
 
 const (
@@ -48,6 +50,7 @@ const (
 	opDiscard = "discard"
 	opNeeds   = "needs"
 	opExamine = "examine"
+	opAsk     = "ask"
 	opLoss    = "loss"
 	opStart   = "start"
 	opWork    = "work"
@@ -124,15 +127,19 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		n.Look, err = here.Look(ctx, journal)
 		answer = n
 	case r.Op == opReceive && r.Backup != nil:
-		answer, err = receive(ctx, here, *r.Backup, in)
+		if answer, err = receive(ctx, here, *r.Backup, in); err != nil {
+			err = errors.Join(err, discard(here))
+		}
 	case r.Op == opNeeds && r.Job != nil:
 		answer, err = here.NeedsOf(ctx, r.Job.data(here, journal))
 	case r.Op == opExamine && r.Job != nil:
 		answer, err = examine(ctx, here, r.Job, in)
 	case r.Op == opLoss && r.Job != nil:
 		answer, err = here.Loss(ctx, r.Job.data(here, journal))
+	case r.Op == opAsk:
+		answer = members.Ask(ctx, node.StaticPods{Kubernetes: here.Kubernetes}, r.Peers...)
 	case r.Op == opDiscard:
-		err = os.RemoveAll(inbox(here))
+		err = discard(here)
 	default:
 		err = fmt.Errorf("%w: this one doesn't know the request %q", ErrProgram, r.Op)
 	}
@@ -167,6 +174,7 @@ func start(ctx context.Context, job *Job) error {
 		if err := os.Rename(filepath.Join(inbox(here), filepath.Base(job.Received)), job.Snapshot); err != nil {
 			return err
 		}
+		_ = os.Remove(inbox(here)) // it is empty now
 	}
 	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), node.Save(jobFile, job)); err != nil {
 		return err
@@ -230,6 +238,10 @@ func work(ctx context.Context, do Work) error {
 	}
 	if err != nil {
 		r.failure = failed(err)
+	}
+	if journal, _ := recover.ReadJournal(recover.Kubernetes); err != nil && job.Node != nil && !journal.UnderWay() {
+		_ = os.Remove(job.Node.SnapshotPath()) // a refusal leaves nothing behind
+		_ = os.Remove(filepath.Dir(job.Node.SnapshotPath()))
 	}
 	return node.Save(resultFile, &r)
 }

@@ -1,0 +1,121 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// nodesLimit is how long a member's database is searched for Nodes.
+const nodesLimit = 5 * time.Second
+
+// lists returns the members according to this node's etcd, data and manifest. data is nil if it can't be read.
+func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []members.List) {
+	for _, answer := range members.Ask(ctx, n.host(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
+		if len(answer.Members) > 0 {
+			lists = append(lists, members.List{Source: members.Etcd, Members: answer.Members, Binding: true})
+		}
+	}
+	if data != nil {
+		ctx, cancel := context.WithTimeout(ctx, nodesLimit)
+		defer cancel()
+		lists = append(lists, members.Of(members.Data, true, data.Members), n.nodesIn(ctx, members.Nodes, data.Database))
+	}
+	return append(lists, members.OfManifest(n.host()))
+}
+
+// listsOf returns the members according to a backup.
+func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []members.List {
+	return []members.List{members.Of(members.Backup, false, file.Members), n.nodesIn(ctx, members.BackupNodes, file.Path)}
+}
+
+func (n *Node) nodesIn(ctx context.Context, source members.Source, path string) members.List {
+	p, err := pin(ctx, path)
+	if err != nil {
+		return members.List{Source: source}
+	}
+	defer p.close()
+	return members.OfNodes(ctx, source, p.db, n.prefix().of(nodeKeys), cmp.Or(n.PeerURLs...))
+}
+
+// chooseMembers gives a plan its members, and returns those that are left out.
+func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan) ([]members.Other, error) {
+	plan.Members = r.Members
+	if last := r.journal.State.Plan; plan.GivenUp && last != nil {
+		if plan.Members == nil {
+			plan.Members = slices.DeleteFunc(slices.Clone(last.Members), func(m restore.Target) bool { return slices.Contains(r.Lost, m.Name) })
+		}
+		return nil, nil
+	}
+	data, _ := snapshot.ReadDataDir(ctx, database(r.DataDir)) // it may be lost
+	own, backup := r.lists(ctx, data), r.listsOf(ctx, file)
+	if data == nil || data.Revision < plan.Revision { // otherwise the node knows better: one may have been replaced since
+		backup = members.Bind(backup)
+	}
+	lists := slices.Concat(own, backup)
+	if plan.Members == nil {
+		chosen, _, unknown := members.Alone(ctx, r.host(), lists, members.Member{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
+		if len(unknown) > 0 {
+			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(unknown, ", "))
+		}
+		plan.Members = members.Targets(chosen)
+	}
+	return members.Compare(lists, members.OfTargets(plan.Members), r.Lost, nil), nil
+}
+
+// oneCluster returns an error unless exactly the planned members form one cluster, and each of them serves the restored
+// data and takes a write.
+func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	var (
+		planned = members.Labels(members.Data, []members.List{{Source: members.Data, Members: members.OfTargets(j.State.Plan.Members)}})
+		cluster etcd.ID
+	)
+	for _, name := range planned {
+		at := slices.IndexFunc(sources, func(s etcd.Source) bool { return s.Name == name && s.Client != nil })
+		if at < 0 {
+			return fmt.Errorf("%s has not joined the new cluster", name)
+		}
+		client := sources[at].Client
+		status, err := client.Status(ctx)
+		listed, failed := client.Members(ctx)
+		if err := cmp.Or(err, failed, servesRestored(ctx, client.Raw(), j.NewRevision), takesWrite(ctx, client.Raw())); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if cluster = cmp.Or(cluster, status.ClusterID); status.ClusterID != cluster {
+			return fmt.Errorf("%s is in another cluster than %s", name, planned[0])
+		}
+		if has := members.Labels(members.Etcd, []members.List{members.Of(members.Etcd, true, listed)}); !slices.Equal(has, planned) {
+			return fmt.Errorf("%s has the members %s, not %s", name, strings.Join(has, ", "), strings.Join(planned, ", "))
+		}
+	}
+	return nil
+}
+
+// oldMembers returns a problem for each member that was left out, and whose etcd still answers.
+func (j *Journal) oldMembers(ctx context.Context) (problems []string) {
+	peers := members.URLs(j.leftOut, members.Addresses())
+	if len(peers) == 0 {
+		return nil
+	}
+	answers := members.Ask(ctx, j.Node.host(), append(peers, j.Node.PeerURLs...)...)
+	cluster := answers[cmp.Or(j.Node.PeerURLs...)].Cluster
+	for _, o := range j.leftOut {
+		if slices.ContainsFunc(o.PeerURLs, func(peer string) bool {
+			a := answers[peer]
+			return a.Reply == members.Runs && (a.Cluster != cluster || cluster == "") // a new member may have that address too
+		}) {
+			problems = append(problems, fmt.Sprintf("the old etcd still runs on %s, and is not part of the new cluster: switch that machine off", o))
+		}
+	}
+	return problems
+}
