@@ -66,7 +66,7 @@ func (w *world) takeSnapshot(ctx context.Context) error {
 
 // startArchive starts a continuous backup on the laptop.
 func (w *world) startArchive(ctx context.Context) error {
-	args := append([]string{"backup", "--follow", "--archive", archiveDir, "--no-encryption", "--keep-all", "--flush", "1s"}, w.endpoints()...)
+	args := append([]string{"backup", "--follow", "--archive", archiveDir, "--archive-name", "drill", "--no-encryption", "--keep-all", "--flush", "1s"}, w.endpoints()...)
 	w.say("laptop$ kubectl etcd %s &", strings.Join(args, " "))
 	log, err := os.Create(lab.Laptop + "/backup.log")
 	if err != nil {
