@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 // Dial connects to a port of a pod.
@@ -71,9 +72,19 @@ func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {
 	if nodeIsGone(pod) {
 		a.Down = "its node is not ready"
 	} else {
-		a.Silent = err.Error()
+		a.Silent = withoutTunnel(err)
 	}
 	return a
+}
+
+// withoutTunnel returns the cause of an error. The way to the agent's pod would say nothing new.
+func withoutTunnel(err error) string {
+	failed, ok := errors.AsType[*tunnel.Error](err)
+	if !ok {
+		return err.Error()
+	}
+	_, cause, _ := strings.Cut(failed.Error(), ": ")
+	return cause
 }
 
 // AskHere asks the agent on this machine, without Kubernetes. It returns false if none answers on that port.

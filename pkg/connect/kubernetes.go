@@ -20,6 +20,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -183,7 +184,9 @@ func apiError(ctx context.Context, host string, err error) error {
 	case ctx.Err() != nil, errors.As(err, &notFound), errors.Is(err, tunnel.ErrUnreachable):
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: %s gave no answer in time: %w", tunnel.ErrUnreachable, host, err)
+		return dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s gave no answer in time", tunnel.ErrUnreachable, host))
+	case dial.Cause(err) != "":
+		return dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s: %s", tunnel.ErrUnreachable, host, dial.Cause(err)))
 	case unreachable(err):
 		return fmt.Errorf("%w: %s: %w", tunnel.ErrUnreachable, host, err)
 	}

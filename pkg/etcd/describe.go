@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -36,12 +35,11 @@ func describe(r *reading) string {
 
 // explainShortly describes err in a few words, with the cause that the user can do something about.
 func explainShortly(err error, timeout time.Duration) string {
-	var refused *net.OpError
-	switch {
+	switch cause := dial.Cause(err); {
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
-	case errors.Is(err, syscall.ECONNREFUSED) && errors.As(err, &refused) && refused.Addr != nil:
-		return "connection refused by " + refused.Addr.String()
+	case cause != "":
+		return cause
 	case errors.Is(err, context.DeadlineExceeded) && timeout == 0:
 		return "no answer in time" + behind(err)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 )
 
 var (
@@ -60,6 +62,12 @@ func (e *Error) Error() string {
 	}
 	if e.KubeletCutOff() {
 		return what + ": the kubelet can't reach its API server, so it lets no one in"
+	}
+	if status, ok := apiStatus(e.Err); ok && aboutNode(status.Message) {
+		return what + ": the API server can't reach the pod's node: " + strings.TrimSpace(status.Message[strings.LastIndex(status.Message, ": ")+1:])
+	}
+	if cause := dial.Cause(e.Err); cause != "" && errors.Is(e.Err, ErrUnreachable) {
+		return fmt.Sprintf("%s: %v: %s", what, ErrUnreachable, cause)
 	}
 	if e.Remote != "" {
 		return fmt.Sprintf("%s: %s: %v", what, e.Remote, e.Err)

@@ -107,7 +107,7 @@ func (r *race) end(ctx context.Context) {
 func (r *race) failure(ctx context.Context) error {
 	failure := &setupFailure{ctx: ctx.Err()}
 	for _, l := range r.lanes {
-		failure.add(l.server, l.err)
+		failure.errs = append(failure.errs, l.err)
 		if !tryNext(l.err) {
 			break
 		}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -78,7 +77,7 @@ func (d *Dialer) eachServer(ctx context.Context, do func(context.Context, server
 			d.used.Store(int32(index))
 			return nil
 		}
-		failure.add(s, err)
+		failure.errs = append(failure.errs, err)
 		if !tryNext(err) {
 			break
 		}
@@ -175,14 +174,8 @@ func (s server) openSession(ctx context.Context, target target) (*session, error
 
 // setupFailure has the errors of all servers that were tried.
 type setupFailure struct {
-	servers []string
-	errs    []error
-	ctx     error // the caller's context, if it ended
-}
-
-func (f *setupFailure) add(s server, err error) {
-	f.servers = append(f.servers, s.url.Host)
-	f.errs = append(f.errs, err)
+	errs []error
+	ctx  error // the caller's context, if it ended
 }
 
 // best returns the first error that an API server sent, or else the first server's error.
@@ -195,16 +188,8 @@ func (f *setupFailure) best() error {
 	return f.errs[0]
 }
 
-func (f *setupFailure) Error() string {
-	if len(f.errs) == 1 {
-		return f.errs[0].Error()
-	}
-	texts := make([]string, len(f.errs))
-	for i, err := range f.errs {
-		texts[i] = f.servers[i] + ": " + err.Error()
-	}
-	return strings.Join(texts, "; ")
-}
+// Error names one cause. The log has what each server did.
+func (f *setupFailure) Error() string { return f.best().Error() }
 
 // Unwrap returns the best error, and the context's.
 func (f *setupFailure) Unwrap() []error {

@@ -65,6 +65,9 @@ func checkRefusal(t *testing.T, err, want error, message string) {
 	if !errors.As(err, &status) || status.Status().Message != message {
 		t.Errorf("error %v does not hold the API server's status %q", err, message)
 	}
+	if aboutNode(message) {
+		message = "can't reach the pod's node: " + message[strings.LastIndex(message, ": ")+2:]
+	}
 	if !strings.Contains(err.Error(), message) {
 		t.Errorf("error %q does not say %q", err, message)
 	}
@@ -237,8 +240,8 @@ func TestDialWithNoServerLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = d.DialContext(t.Context(), testPod, 2379)
-	if !errors.Is(err, ErrUnreachable) || strings.Count(err.Error(), "connection refused") != 2 {
-		t.Errorf("error %v, want ErrUnreachable and what each server did", err)
+	if !errors.Is(err, ErrUnreachable) || strings.Count(err.Error(), "connection refused") != 1 {
+		t.Errorf("error %v, want ErrUnreachable and one cause", err)
 	}
 }
 
