@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
@@ -21,6 +22,25 @@ var ErrCancelled = errors.New("cancelled; nothing was changed")
 func AddYes(flags *pflag.FlagSet, yes *bool) {
 	flags.BoolVarP(yes, "yes", "y", false, "don't ask for confirmation")
 }
+
+// AddYesToAccess adds --yes and -y to a command whose only question is how it may reach etcd.
+func AddYesToAccess(flags *pflag.FlagSet) {
+	flags.BoolP("yes", "y", false, "use a node's certificate through temporary pods if none is given, without asking")
+}
+
+// acceptYes lets each command that reaches etcd take --yes, so that a script needn't know which of them may ask.
+func acceptYes(c *cobra.Command) {
+	if flags := c.Flags(); flags.Lookup("relay") != nil && flags.Lookup("yes") == nil {
+		AddYesToAccess(flags)
+		flags.Lookup("yes").Hidden = true
+	}
+	for _, child := range c.Commands() {
+		acceptYes(child)
+	}
+}
+
+// yes reports whether --yes answers the questions of the command that runs.
+func (s *Session) yes() bool { return s.Has("yes") && s.flags.Lookup("yes").Value.String() == "true" }
 
 // AtTerminal reports whether the user can be asked: questions go to stderr, answers come from stdin.
 func (s *Session) AtTerminal() bool {

@@ -37,12 +37,18 @@ func (s *Session) Explain(err error, path string) Fault {
 		return Fault{Code: ExitError}
 	}
 	f := Fault{Message: err.Error(), Code: exitCode(err)}
-	if f.Code == exitUnreachable {
+	if s.Verbosity == 0 {
+		f.Message = withPlainCauses(err)
+	}
+	if f.Code == exitUnreachable || errors.Is(err, connect.ErrSearch) {
 		f.Message = requestURL.ReplaceAllString(f.Message, ": ")
 	}
-	hints := hintRules.Hints(Failure{errors.Join(err, kubernetesCause(err)), path, s.HintFlags})
+	hints := s.leadOut(hintRules.Hints(Failure{errors.Join(err, kubernetesCause(err)), path, s.HintFlags}))
 	for _, hint := range append(hints, explainPlaceholders(hints, s.HintFlags)...) {
 		f.Hints = append(f.Hints, hint.With(s.HintFlags).String())
+	}
+	if len(f.Hints) > 0 { // the first way may have been a dead end
+		f.Hints[0] = strings.TrimPrefix(f.Hints[0], "or ")
 	}
 	return f
 }
@@ -82,6 +88,11 @@ type Failure struct {
 // is reports whether the error is one of these.
 func (f Failure) is(sentinels ...error) bool {
 	return slices.ContainsFunc(sentinels, func(sentinel error) bool { return errors.Is(f.Err, sentinel) })
+}
+
+// given reports whether the user has given a flag, such as --on-node.
+func (f Failure) given(flag string) bool {
+	return slices.ContainsFunc(f.flags.Typed.Flags, func(typed []string) bool { return typed[0] == flag })
 }
 
 func (f Failure) inRestore() bool { return strings.HasSuffix(f.path, " restore") }

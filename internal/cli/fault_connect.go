@@ -25,8 +25,9 @@ var ConnectRules = rules{
 	as(func(err *connect.NoSecretError) []command.Text {
 		return Texts("list them: kubectl get secrets -n %s", command.Quote(err.Namespace))
 	}),
-	is(connect.ErrNeedsRoot, "run the command with sudo: sudo kubectl-etcd status --on-node"),
+	is(connect.ErrNeedsRoot, "become root, for example with sudo -i; then run this again: %s", SameAgain),
 	is(connect.ErrNeedsCertificate, "use the certificate of a control plane node (with --relay instead of --helper, its key stays there): %s", useHelper).
+		and(command.Textf("or allow that, and all else that this command would ask for: %s", rerun.Add("--yes"))).
 		and(command.Textf("or use your own certificate files: %s", useOwnFiles)),
 	is(connect.ErrNodeFiles, "use your own certificate files: %s", useOwnFiles),
 	is(connect.ErrHelperImage, "choose an image that contains cat, such as busybox: %s", rerun.Set("--helper-image", rerun.Image)),

@@ -31,7 +31,7 @@ func TestConnectHints(t *testing.T) {
 		{&connect.MissingRightsError{Rights: []connect.Right{{Namespace: "ns", Verb: "delete", Resource: "pods"}, {Namespace: "ns", Verb: "get", Resource: "pods/log"}, {Namespace: "ns", Verb: "get", Resource: "secrets", Name: "etcd"}}}, ExitError,
 			[]string{"kubectl auth can-i delete pods -n ns", "kubectl auth can-i get pods --subresource=log -n ns", "kubectl auth can-i get secrets/etcd -n ns"}},
 		{&connect.NoSecretError{Namespace: "a b", Err: errors.New("none")}, ExitError, []string{"kubectl get secrets -n 'a b'"}},
-		{fmt.Errorf("etcd %q %w", "main", connect.ErrNeedsCertificate), ExitError, []string{"--helper", "--key FILE", "healthcheck-client.key"}},
+		{fmt.Errorf("etcd %q %w", "main", connect.ErrNeedsCertificate), ExitError, []string{"--helper", "--yes", "--key FILE", "healthcheck-client.key"}},
 		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, &connect.CertificateError{Err: errors.New("no such file")}), ExitError, []string{"--key FILE", "healthcheck-client.key"}},
 		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, etcd.ErrExpired), ExitError, []string{"correct this machine's clock"}},
 	} {

@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"context"
+	"crypto/x509"
 	"errors"
 	"io/fs"
+	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -55,10 +59,12 @@ var (
 
 // Variations of the user's command line that several hints share.
 var (
-	SameAgain          = rerun.Same()
-	useHelper          = rerun.Add("--helper").Without("--relay", "--relay-image")
+	SameAgain = rerun.Same()
+	useHelper = rerun.Add("--helper").Without("--relay", "--relay-image")
+	// OnANode is the user's command for a control plane node, which has its own certificate and may have no kubeconfig.
+	OnANode            = rerun.Add("--on-node").Without("--ssh", "--endpoints", "--all-members", "--cacert", "--cert", "--key", "--cert-secret", "--relay", "--helper", "--kubeconfig", "--context")
 	FromMember         = rerun.Set("--from", rerun.Member)
-	useOwnFiles        = rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without("--cert-secret")
+	useOwnFiles        = rerun.Set("--cacert", rerun.File).Set("--cert", rerun.File).Set("--key", rerun.File).Without("--cert-secret", "--relay", "--helper")
 	otherDir           = rerun.Set("--out-dir", rerun.Dir).Without("--data-dir")
 	otherDataDir       = rerun.Set("--from-data-dir", rerun.Dir).Without("--from-file", "--from-wal-dir").For([]rerun.Value{}...)
 	UndeleteThroughAPI = rerun.Add("--through-api")
@@ -80,7 +86,7 @@ var causeRules = rules{
 	keyAsPath,
 	is(rpctypes.ErrUserEmpty, "%s", logIn), // from etcd's own client
 	is(input.ErrTooLarge, "check that you named the right file"),
-	is(errEtcdFull, "etcd is full, so Kubernetes can't create anything; see how to make room, which needs no pod: %s", command.New(command.Kubernetes, "status")),
+	withoutPods,
 	is(store.ErrIdentity, "a new key can't open an existing archive; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrTrustedWriter, "%s", SignPublicHint),
 	is(store.ErrSigner, "%s", signerHint),
@@ -93,7 +99,12 @@ var causeRules = rules{
 	is(remote.ErrNotLost, "to keep that node, run this: %s; to give it up, switch it off first", rerun.Without("--lost")),
 	is(rollout.ErrSingle, "to restart it anyway: %s", rerun.Add("--force")),
 	is(rollout.ErrNoSpare, "join a third control plane node first, then run this again: %s", SameAgain),
+	is(rollout.ErrNodes, "name each control plane node once: %s", rerun.Set("--ssh", rerun.Login)).and(command.Textf("if a member's node is gone, see how to replace it: %s", SeeStatus)),
 	is(rollout.ErrUnhealthy, "see what is wrong: %s", SeeStatus).and(command.Textf("when it is fixed, run this again: %s", SameAgain)),
+	as(func(err *rollout.QuotaError) []command.Text {
+		return Texts("nothing was changed; choose a quota with room to grow: %s", rerun.Set("--set", rerun.From(&err.Enough)))
+	}),
+	is(rollout.ErrNoWrite, "see what is wrong: %s", SeeStatus),
 	is(rollout.ErrValue, "nothing was changed; choose another flag or value: %s", rerun.Set("--set", rerun.Flag)),
 	is(rollout.ErrManifest, "make the change by hand, one member at a time; this prints the suggested ones: %s", command.New(command.Cluster, "tune", "--suggest", "-o", "patch")),
 	is(rollout.ErrRolledBack, "see whether all members work: %s", SeeStatus).
@@ -156,6 +167,8 @@ var PlainRules = rules{
 	is(etcd.ErrProxy, "connect to the members themselves: %s", rerun.Set("--endpoints", rerun.URL)),
 	is(etcd.ErrNoTLS, "write the endpoints with http://: %s", rerun.Set("--endpoints", rerun.URL)),
 	is(etcd.ErrServerName, "connect with an address that the certificate contains; list them on a kubeadm control plane node: openssl x509 -in /etc/kubernetes/pki/etcd/server.crt -noout -ext subjectAltName"),
+	when(func(f Failure) bool { return f.is(etcd.ErrUntrusted) && (f.given("--relay") || f.given("--helper")) },
+		"the node's CA has not signed this member's certificate; use files that fit: %s", useOwnFiles),
 	is(etcd.ErrUntrusted, "--cacert must be the CA that signed etcd's certificates: %s", rerun.Set("--cacert", rerun.File)),
 	is(etcd.ErrExpired, "renew it, on a kubeadm control plane node: kubeadm certs renew all; if it has not expired, correct this machine's clock"),
 	is(etcd.ErrClientCert, "use a client certificate that etcd's CA signed: %s", useOwnFiles),
@@ -238,11 +251,50 @@ var PlainRules = rules{
 	is(backup.ErrStalled, "nothing was saved. Choose a healthy member from this list: %s; then back it up: %s", SeeStatus, FromMember),
 	is(syscall.ENOSPC, "the disk is full: free some space, then run this again: %s", SameAgain),
 	is(syscall.EROFS, "write to another folder: this disk is read-only"),
-	is(ErrNoVoter, "see which members are down: %s", SeeStatus),
-	is(ErrLive, "see which members are down: %s", SeeStatus),
+	membersAreDown,
+	when(func(f Failure) bool { return f.is(connect.ErrSearch) && has[x509.UnknownAuthorityError](f.Err) },
+		"the kubeconfig has another CA than this API server; use a new copy of /etc/kubernetes/admin.conf: %s", rerun.Set("--kubeconfig", rerun.File)).
+		and(command.Textf("or %s", OnNodeHint)),
 	is(connect.ErrSearch, "%s", OnNodeHint),
 	is(fs.ErrExist, "nothing was written; choose another file name: %s", rerun.Set("--file", rerun.File)),
 	is(fs.ErrPermission, "run the command as root (sudo), or use another folder"),
+}
+
+// silenceRules say what to do about members that give no answer at an address of the user's.
+var silenceRules = rules{
+	when(func(f Failure) bool { return f.given("--endpoints") && f.is(syscall.ECONNREFUSED) },
+		"nothing listens there: start etcd, or correct the address: %s", rerun.Set("--endpoints", rerun.URL)),
+	when(func(f Failure) bool { return f.given("--endpoints") && has[*net.DNSError](f.Err) }, "correct the name: %s", rerun.Set("--endpoints", rerun.URL)),
+	when(func(f Failure) bool {
+		return f.given("--endpoints") && f.is(context.DeadlineExceeded, syscall.EHOSTUNREACH, syscall.ENETUNREACH)
+	},
+		"check that the machine runs, and that no firewall blocks the port; if it is only slow, allow more time: %s", rerun.Set("--timeout", rerun.Duration)),
+}
+
+func membersAreDown(f Failure) []command.Text {
+	if !f.is(ErrNoVoter, ErrLive) {
+		return nil
+	}
+	return append(silenceRules.Hints(f), command.Textf("see which members are down: %s", SeeStatus))
+}
+
+// withoutPods is the rule for a full etcd. Of its ways, those are shown that the command has.
+func withoutPods(f Failure) []command.Text {
+	if !f.is(errEtcdFull) {
+		return nil
+	}
+	hints := Texts("etcd is full, so Kubernetes can't create anything; see how to make room, which needs no pod: %s", command.New(command.Kubernetes, "status"))
+	if f.is(relay.ErrNoShell) && !f.given("--ssh") {
+		hints = append(hints, command.Textf("or reach the nodes by SSH: %s", rerun.Set("--ssh", rerun.Login)))
+	}
+	onlyForAccess := f.is(connect.ErrNeedsCertificate, connect.ErrHelperImage) || f.given("--helper") || f.given("--relay") || strings.HasSuffix(f.path, " backup")
+	if onlyForAccess {
+		hints = append(hints, command.Textf("or log in to a control plane node, and run there as root: %s", OnANode))
+	}
+	if f.is(connect.ErrNeedsCertificate) {
+		hints = append(hints, command.Textf("or use your own certificate files: %s", useOwnFiles))
+	}
+	return hints
 }
 
 // fileRules are for what is left of the errors of files.
@@ -285,7 +337,11 @@ func noMemberAnswers(f Failure) []command.Text {
 	if !f.is(backup.ErrNoMember) {
 		return nil
 	}
-	return append(PlainRules.Hints(f), command.Textf("find the cause: %s", SeeStatus),
+	hints := append(slices.Concat(PlainRules.Hints(f), silenceRules.Hints(f)), command.Textf("find the cause: %s", SeeStatus))
+	if f.given("--on-node") {
+		return hints
+	}
+	return append(hints,
 		command.Textf("or log in to a control plane node, and back up from there, as root: %s", command.New(command.Nothing, "backup", "--on-node", "-f", "snapshot.db")))
 }
 

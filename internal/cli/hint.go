@@ -97,7 +97,7 @@ func reaching(flags *pflag.FlagSet) (argv []string) {
 	kubectls := map[string]bool{"kubeconfig": true, "context": true, "namespace": true, "cluster": true, "server": true}
 	return given(flags, func(f *pflag.Flag) bool {
 		_, about := f.Annotations[TargetGroup]
-		return about || f.Hidden && kubectls[f.Name]
+		return about || f.Name == "on-node" || f.Hidden && kubectls[f.Name]
 	})
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -68,8 +69,10 @@ func NothingChanged(s *render.Screen) {
 // reason.
 func Refused(what string, refusals []maintain.Refusal) error {
 	hints := []command.Text{refusals[0].Instead}
-	for _, r := range refusals[1:] {
-		hints = append(hints, command.Textf("%s: %s", r.Reason, r.Instead))
+	for i, r := range refusals[1:] {
+		if !slices.ContainsFunc(refusals[:i+1], func(earlier maintain.Refusal) bool { return earlier.Instead.String() == r.Instead.String() }) {
+			hints = append(hints, command.Textf("%s: %s", r.Reason, r.Instead))
+		}
 	}
 	return WithHints(fmt.Errorf("%s: %s", what, refusals[0].Reason), hints...)
 }

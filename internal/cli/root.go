@@ -61,6 +61,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 			if err := s.Complete(); err != nil {
 				return err
 			}
+			s.running = c
 			return s.refuseSpecial(c)
 		},
 	}
@@ -71,6 +72,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	markArgsErrors(root)
 	widenDurations(root)
+	acceptYes(root)
 	return root
 }
 

@@ -50,7 +50,8 @@ type Session struct {
 	// not an error.
 	Endless bool
 
-	flags *pflag.FlagSet // of the command that runs
+	running *cobra.Command // nil until its line is accepted: before that, HintFlags.Typed may differ from it
+	flags   *pflag.FlagSet // of the command that runs
 
 	Format render.Format
 	Colors render.Color
@@ -76,6 +77,9 @@ func (s *Session) AddFlags(flags *pflag.FlagSet) {
 
 // Given reports whether the user has given a flag of the command that runs, such as "keep".
 func (s *Session) Given(flag string) bool { return s.flags != nil && s.flags.Changed(flag) }
+
+// Has reports whether the command that runs has a flag, such as "dry-run".
+func (s *Session) Has(flag string) bool { return s.flags != nil && s.flags.Lookup(flag) != nil }
 
 // Complete parses the common flags.
 func (s *Session) Complete() (err error) {
@@ -262,8 +266,11 @@ func (s *Session) kubeconfigError(err error) error {
 // tools/clientcmd/loader.go).
 var loadFailure = regexp.MustCompile(`error loading config file "([^"]*)": ([^\n]*)`)
 
+// NoKubeconfigError means that there is no kubeconfig that can be read.
+type NoKubeconfigError struct{ error }
+
 func noKubeconfig(err error) error {
-	return WithHints(err,
+	return WithHints(&NoKubeconfigError{err},
 		command.Textf("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File)),
 		OnNodeHint, endpointsHint)
 }

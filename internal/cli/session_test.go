@@ -34,7 +34,7 @@ func checkUsage(t *testing.T, name string, err error, want string) {
 // runError is a root whose command x ends with err.
 func runError(ctx context.Context, err error) (code int, stderr string) {
 	s, _, errOut := testSession(nil)
-	root := NewRoot(s, &cobra.Command{Use: "x", RunE: func(*cobra.Command, []string) error { return err }})
+	root := NewRoot(s, &cobra.Command{Use: "x", FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, RunE: func(*cobra.Command, []string) error { return err }})
 	code = s.Execute(ctx, root, []string{"x"})
 	return code, errOut.String()
 }

@@ -24,7 +24,6 @@ func TestSourceErrorsHaveHints(t *testing.T) {
 		{&source.AgentFolderError{}, ExitError, "copy or mount that folder"},
 		{source.ErrNoScratch, ExitError, "--scratch-dir DIR"},
 		{source.ErrNoLocation, ExitUsage, "x --archive "},
-		{source.ErrNoChanges, ExitError, "run this: kubectl etcd x"},
 		{source.ErrSigned, ExitUsage, "--trusted-writer KEY"},
 		{&source.WriterError{Err: store.ErrKeys}, ExitUsage, "--trusted-writer KEY"},
 		{&source.NameError{Err: errors.New("bad")}, ExitUsage, "see which archives there are"},

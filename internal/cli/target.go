@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -14,8 +15,10 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // programEnv corresponds to --program.
@@ -255,7 +258,7 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	if t.helper {
 		o.Transport = connect.Helper
 	}
-	if t.AtTerminal() {
+	if t.AtTerminal() || t.yes() {
 		o.Offer = t.offer
 	}
 	if t.OnNode {
@@ -304,7 +307,22 @@ func (t *Target) ConnectOne(ctx context.Context) (*connect.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return connect.OpenOne(ctx, options)
+	c, err := connect.OpenOne(ctx, options)
+	if errors.Is(err, connect.ErrNeedsCertificate) && t.isFull(ctx, options) {
+		err = fmt.Errorf("%w; %w, so no pod can start to get one", err, errEtcdFull)
+	}
+	return c, err
+}
+
+// isFull reports whether a cluster is seen to have the alarm NOSPACE, without a certificate.
+func (t *Target) isFull(ctx context.Context, options connect.Options) bool {
+	options.ReadOnly = true
+	c, err := connect.OpenOne(ctx, options)
+	if err != nil {
+		return false
+	}
+	defer c.Close() //nolint:errcheck // it was only read
+	return rollout.Full(etcd.Observe(ctx, c.Sources(), t.Timeout))
 }
 
 // ConnectToChange opens the one cluster that a command changes. It refuses a
@@ -344,6 +362,9 @@ func (t *Target) offer(ctx context.Context, access connect.Access) (bool, error)
 		nodes[i] = place.Node
 	}
 	first := access.Places[0]
+	if t.yes() { // connect names the nodes and the pods
+		return true, nil
+	}
 	if access.Transport == connect.Relay {
 		t.Noticef("etcd %q needs a client certificate.\n"+
 			"The nodes have one. While this command runs, a temporary pod %s/kubectl-etcd-relay-… on each of %s\n"+

@@ -38,22 +38,32 @@ const asRoot = `if [ "$(id -u)" = 0 ]; then exec sh -c "$0"; else exec sudo -n s
 // SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
 func SSH(destination string) Shell {
 	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
-		ssh := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=5",
+		return run(ctx, stdin, stdout, "ssh", "-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=5",
 			"--", destination, command.Join([]string{"sh", "-c", asRoot, script}))
-		var stderr bounded
-		ssh.Stdin, ssh.Stdout, ssh.Stderr = stdin, stdout, &stderr
-		ssh.WaitDelay = 5 * time.Second // a ProxyCommand or a shared connection may keep the pipes open
-		err := ssh.Run()
-		switch said := bytes.TrimSpace(stderr.text); {
-		case ssh.ProcessState != nil && ssh.ProcessState.Success():
-			return nil
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case len(said) > 0:
-			return errors.New(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
-		}
-		return err
 	}
+}
+
+// Local is the Shell of the machine that this program runs on, as its user.
+func Local(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+	return run(ctx, stdin, stdout, "sh", "-c", script)
+}
+
+// run runs a program. If that fails, the error is what it has written to stderr.
+func run(ctx context.Context, stdin io.Reader, stdout io.Writer, program string, args ...string) error {
+	c := exec.CommandContext(ctx, program, args...)
+	var stderr bounded
+	c.Stdin, c.Stdout, c.Stderr = stdin, stdout, &stderr
+	c.WaitDelay = 5 * time.Second // ssh's ProxyCommand or a shared connection may keep the pipes open
+	err := c.Run()
+	switch said := bytes.TrimSpace(stderr.text); {
+	case c.ProcessState != nil && c.ProcessState.Success():
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case len(said) > 0:
+		return errors.New(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
+	}
+	return err
 }
 
 // Ask runs a script, and returns the last line of its output, also if it fails. A login script may have printed others.

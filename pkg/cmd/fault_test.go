@@ -94,7 +94,7 @@ var sentinels = map[string]error{
 	"accident.ErrTooMuch":   accident.ErrTooMuch,
 	"recover.ErrOnlyMember": recover.ErrOnlyMember,
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
-	"rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
+	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
 	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost,
 	"past.ErrSilent":      past.ErrSilent,
 	"tune.ErrNoStart":     tune.ErrNoStart,

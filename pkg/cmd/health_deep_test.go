@@ -17,7 +17,7 @@ func TestNothingAnswers(t *testing.T) {
 	}{
 		{[]string{"health"}, cli.ExitFindings},
 		{[]string{"health", "-o", "short"}, cli.ExitFindings},
-		{[]string{"tune"}, cli.ExitOK},
+		{[]string{"tune"}, cli.ExitError},
 	} {
 		s, out, errOut := clitest.NewSession(nil)
 		args := append(test.args, "--endpoints", "http://127.0.0.1:1", "--sample", "0")

@@ -28,7 +28,7 @@ func TestHintsLeadToTheSameEtcd(t *testing.T) {
 	} {
 		s, _, errOut := clitest.NewSession(nil)
 		root, target, archive := newRootCommand(s), cli.NewTarget(s), cli.ArchiveFlags{}
-		x := &cobra.Command{Use: "x", RunE: func(_ *cobra.Command, args []string) error {
+		x := &cobra.Command{Use: "x", FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, RunE: func(_ *cobra.Command, args []string) error {
 			return errors.Join(target.Complete(args), test.err)
 		}}
 		target.AddFlags(x.Flags())

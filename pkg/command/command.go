@@ -7,6 +7,7 @@ package command
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -80,6 +81,12 @@ func throughKubernetes(flags []string) (kept []string) {
 
 func (c Command) String() string { return c.With(Flags{}) }
 
+// printable is a Command, or a corrected command line.
+type printable interface {
+	fmt.Stringer
+	With(Flags) string
+}
+
 // Text is a message, or a part of one, that may contain commands.
 type Text struct {
 	format string
@@ -104,19 +111,34 @@ func (t Text) String() string { return t.Mark(func(line string) string { return 
 
 // Mark is like String, but passes each command line through mark, for example to put it in quotation marks.
 func (t Text) Mark(mark func(line string) string) string {
+	return t.mark(func(_ fmt.Stringer, line string) string { return mark(line) })
+}
+
+func (t Text) mark(mark func(value fmt.Stringer, line string) string) string {
 	values := slices.Clone(t.values)
 	for i, value := range values {
 		switch value := value.(type) {
-		case interface{ With(Flags) string }: // a Command, or a corrected Line
-			values[i] = mark(value.With(t.flags))
+		case printable:
+			values[i] = mark(value, value.With(t.flags))
 		case Text:
 			if value.flags.Cluster == nil && value.flags.Archive == nil { // don't overwrite its own flags
 				value = value.With(t.flags)
 			}
-			values[i] = value.Mark(mark)
+			values[i] = value.mark(mark)
 		}
 	}
 	return fmt.Sprintf(t.format, values...)
+}
+
+// Commands returns each command in t with its line, in the order in which [Text.Mark] passes them.
+func (t Text) Commands() iter.Seq2[fmt.Stringer, string] {
+	return func(yield func(fmt.Stringer, string) bool) {
+		more := true
+		t.mark(func(value fmt.Stringer, line string) string {
+			more = more && yield(value, line)
+			return line
+		})
+	}
 }
 
 // MarshalText implements [encoding.TextMarshaler], so that a Text is a string in JSON.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -154,6 +155,36 @@ func TestTuneApply(t *testing.T) {
 	waitReady(t)
 	runWithCerts(t, "member", "move-leader", "--yes").wantExit(t, 0) // the lock is free
 	wantInKubeadmConfig(t, "8589934592")
+}
+
+// TestTuneRaisesTheQuota: no pod can be created and no lease granted, and the kubelets' probes are real.
+func TestTuneRaisesTheQuota(t *testing.T) {
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-tune", Nodes: 3, Log: os.Stderr})
+	shrinkQuota(t, node(t, "node2"))
+	writeUntilFull(t, node(t, "node2"), func(i int) string { return fmt.Sprint("/filling/", i) })
+	defer watchQuorum(t)()
+	const raise = "--apply --yes --set quota-backend-bytes=4GiB"
+	tuneWith(t, raise, 1).wantStderr(t, "etcd is full", "add --ssh")
+	tuneWith(t, "--apply --yes --set quota-backend-bytes=1MiB --ssh root@{node}", 1).wantStderr(t, "leaves it no room", "quota-backend-bytes=2GiB")
+	unallowed := run(t, "backup", "-f", filepath.Join(t.TempDir(), "full.db"))
+	if unallowed.wantStderr(t, "etcd is full", "--on-node"); strings.Contains(unallowed.stderr, "--helper") {
+		t.Errorf("no pod can start now:\n%s", unallowed.stderr)
+	}
+
+	// One member from its node, and the others by SSH, without a kubeconfig.
+	first := pluginOnNode(t, node(t, "node2"), strings.Fields("tune --on-node "+raise)...)
+	first.wantExit(t, 3)
+	first.wantStdout(t, "not finished: 1 of 3 members", "next: on node0")
+	tuneWith(t, raise+" --dry-run --ssh root@{node}", 0).wantStdout(t, "+ --quota-backend-bytes=4294967296", "the alarm NOSPACE is cleared")
+	tuneWith(t, raise+" --ssh root@node0,root@node1,root@node2 --kubeconfig /dev/null", 0).wantStdout(t, "ok: 3 of 3 members", "etcd takes writes again")
+	waitReady(t)
+	kubectl(t, "create", "configmap", "-n", "default", "writable-again")
+	wantInKubeadmConfig(t, "4294967296")
+
+	unallowed = run(t, "backup", "-f", filepath.Join(t.TempDir(), "unallowed.db"))
+	unallowed.wantExit(t, 1)
+	unallowed.wantStderr(t, "--yes")
+	run(t, "backup", "--yes", "-f", filepath.Join(t.TempDir(), "allowed.db")).wantExit(t, 0)
 }
 
 // TestTuneApplyMeasured sets the timeouts that tune has measured, under load.

@@ -68,6 +68,9 @@ type Line struct {
 // Same returns the line as it was typed.
 func Same() Line { return Line{} }
 
+// IsSame reports whether l is [Same], and so repeats the command on purpose.
+func (l Line) IsSame() bool { return l.added == nil && l.without == nil && !l.replaced }
+
 // Add is short for Same().Add.
 func Add(name string) Line { return Same().Add(name) }
 

@@ -78,7 +78,7 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	}
 	err = o.Print(cli.ListOf("AgentStatus", backups, func(b agent.Backup) string { return b.Name }), func(s *render.Screen) {
 		title := func(b agent.Backup) string { return views.Qualified(b.Namespace, b.Name) }
-		views.Each(s, backups, title, func(s *render.Screen, b agent.Backup) { viewAgents(s, b, o.HintFlags) })
+		views.Each(s, backups, title, func(s *render.Screen, b agent.Backup) { viewAgents(s, b, o.LeadOut(views.BackupFix(b))) })
 	})
 	if err := errors.Join(ctx.Err(), err); err != nil {
 		return err

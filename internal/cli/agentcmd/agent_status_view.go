@@ -14,7 +14,7 @@ import (
 var agentColumns = []render.Column{{Title: "NODE", Min: 8}, {Title: "AGENT"}, {Title: "POD", Min: 12, Hide: 1}, {Title: "VERSION", Hide: 2}}
 
 // viewAgents shows the agents of a backup, how far it is, and the verdict.
-func viewAgents(s *render.Screen, b agent.Backup, flags command.Flags) {
+func viewAgents(s *render.Screen, b agent.Backup, fix command.Text) {
 	if len(b.Agents) > 0 {
 		table := render.Table{Columns: agentColumns}
 		for _, a := range b.Agents {
@@ -36,7 +36,7 @@ func viewAgents(s *render.Screen, b agent.Backup, flags command.Flags) {
 	for _, reason := range b.Reasons {
 		s.Item(reason, render.Plain)
 	}
-	views.Fix(s, views.BackupFix(b).With(flags))
+	views.Fix(s, fix)
 }
 
 func agentRole(s *render.Screen, a agent.Agent) render.Cell {

@@ -15,7 +15,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -58,7 +57,7 @@ func TestAgentViews(t *testing.T) {
 	for _, agents := range backupsInEveryState() {
 		b := agent.Judge(agents)[0]
 		s.Line(render.Cell{Text: "--- " + string(b.State)})
-		viewAgents(s, b, command.Flags{})
+		viewAgents(s, b, views.BackupFix(b))
 		s.Line(render.Cell{Text: "--- in status"})
 		views.BackupLine(s, b)
 	}

@@ -89,6 +89,7 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace an existing file, once the new one is complete")
 	o.AddArchiveFlags(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`, made by keygen --signing (or "+cli.SignKeyEnv+")")
+	cli.AddYesToAccess(c.Flags())
 	o.AddFlags(c.Flags())
 	return c
 }

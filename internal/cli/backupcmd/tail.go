@@ -96,6 +96,7 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.ScratchDir, "scratch-dir", "", "with --into: `DIR` for temporary files, which are encrypted (default the user's cache)")
 	flags.BoolP("follow", "f", true, "it always does")
 	flags.Lookup("follow").Hidden = true // for users of "tail -f" and "kubectl logs -f"
+	cli.AddYesToAccess(flags)
 	o.AddFlags(flags)
 	return c
 }
@@ -212,7 +213,7 @@ func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []et
 	asked := o.now()
 	head, _, err := capture.Head(ctx, sources, o.Timeout)
 	if err != nil {
-		return fmt.Errorf("%w: %w", cli.ErrLive, err)
+		return fmt.Errorf("%w:\n%w", cli.ErrLive, err)
 	}
 	if o.prefix == "" {
 		o.prefixes = facts.Prefixes(ctx, c, o.Timeout)

@@ -156,6 +156,9 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
 	case v.Bases == 0:
 		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
+	case v.Deep && !slices.ContainsFunc(v.Proofs, func(p restore.Proof) bool { return p.Proven }):
+		s.Say(2, s.State("not compared", render.Warn), render.Cell{Tone: render.Strong,
+			Text: fmt.Sprintf(": timeline %s is complete, %s, but no hash of the members confirms it", v.Timeline, how)})
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
 	}

@@ -36,7 +36,7 @@ func CheckUsage(t *testing.T, name string, err error, want string) {
 // RunError is a root whose command x ends with err.
 func RunError(ctx context.Context, err error) (code int, stderr string) {
 	s, _, errOut := NewSession(nil)
-	root := cli.NewRoot(s, &cobra.Command{Use: "x", RunE: func(*cobra.Command, []string) error { return err }})
+	root := cli.NewRoot(s, &cobra.Command{Use: "x", FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, RunE: func(*cobra.Command, []string) error { return err }})
 	code = s.Execute(ctx, root, []string{"x"})
 	return code, errOut.String()
 }

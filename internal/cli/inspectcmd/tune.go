@@ -43,6 +43,7 @@ these pods, it estimates the leader's round trips from reads, and names what it 
 --apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.
 A member that doesn't come back gets its old manifest. If it is interrupted, run it again.
 It reaches the nodes through temporary privileged pods, or by SSH with --ssh root@{node}.
+While etcd is full, --set quota-backend-bytes=SIZE needs --ssh or --on-node, and also clears the alarm.
 
 In -o json durations are seconds; etcd's flags use milliseconds.`
 
@@ -140,7 +141,10 @@ func (o *tuneOptions) advise(ctx context.Context, allowed bool, show func([]tune
 			}
 		}
 	}
-	return show(reports)
+	if err := show(reports); err != nil || slices.ContainsFunc(reports, tuneReport.measured) {
+		return err
+	}
+	return cli.Unread(ctx, reached[0], o.Timeout)
 }
 
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
@@ -149,6 +153,7 @@ func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneRepor
 	report.Cluster, report.Namespace, report.Way, report.Facts = c.Name, c.Namespace, c.Transport, &found
 	report.silent, report.canApply = unlistedSilence(collected), c.Kubernetes != nil && canApply(c.Cluster) == nil
 	report.Notes = slices.Concat(report.silent, report.Notes)
+	report.addUnsteady(unsteadiness(collected))
 	if o.version != nil {
 		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
@@ -186,6 +191,7 @@ type tuneReport struct {
 	ForVersion string            `json:"forVersion,omitempty"`
 	Removed    []memberRemovals  `json:"removedFlags,omitempty"`
 	tune.Advice
+	Unsteady        []string          `json:"unsteadyLeader,omitempty"` // leader changes and late heartbeats
 	KubeadmPatch    string            `json:"kubeadmPatch,omitempty"`
 	ManifestPatches map[string]string `json:"manifestPatches,omitempty"` // by member
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,11 +17,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -72,8 +71,8 @@ func (o *tuneOptions) completeApply() error {
 		return nil
 	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":
 		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--dry-run", "--force", "--give-up-after", "--ssh")
-	case len(o.Endpoints) > 0 || o.OnNode:
-		return cli.AgainWithout(cli.Usagef("--apply finds the nodes through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--all-members", "--on-node", "--node-root", "--yes")
+	case o.here() && o.NodeRoot != "/":
+		return cli.AgainWithout(cli.Usagef("--apply changes a running node: leave out --node-root"), "--node-root")
 	case o.giveUpAfter < shortestWait:
 		return cli.RunThis(cli.Usagef("--give-up-after must be at least %s", shortestWait), rerun.Set("--give-up-after", rerun.Duration))
 	}
@@ -82,6 +81,13 @@ func (o *tuneOptions) completeApply() error {
 		if err := o.given.Set(text); err != nil {
 			return cli.RunThis(cli.Usagef("--set %.80q: %w", text, err), rerun.Set("--set", rerun.Flag).Without(strayValue(text, o.Name)...))
 		}
+	}
+	switch {
+	case len(o.Endpoints) > 0 && len(o.ssh) == 0:
+		hints := o.withoutKubernetes("name each control plane node for SSH")
+		return cli.Usagef("--apply changes files on the nodes, which --endpoints doesn't reach").Hints(hints[0], hints[1:]...)
+	case o.here() && !o.onlyQuota():
+		return cli.Usagef("with --on-node, --apply sets only quota-backend-bytes").Hint("for other flags, name each control plane node for SSH: %s", bySSH)
 	}
 	o.Name = cmp.Or(o.Name, "main")
 	return nil
@@ -114,68 +120,33 @@ type applied struct {
 	Steps   []rollout.Step `json:"restarts"`
 	Kubeadm bool           `json:"clusterConfiguration"` // it changes too
 	DryRun  bool           `json:"dryRun,omitempty"`
+	Disarm  bool           `json:"clearsAlarm,omitempty"` // etcd is full, and its alarm is cleared at the end
+	// Remaining are the members that still need the values, after --on-node.
+	Remaining []string `json:"remainingMembers,omitempty"`
+	// NotKept says why kubeadm's configuration was not updated.
+	NotKept string `json:"clusterConfigurationError,omitempty"`
 
 	members int
+	unready string // the nodes whose API server is not ready after the alarm
 }
 
+// idle reports whether there is nothing to confirm.
+func (a applied) idle() bool { return len(a.Steps) == 0 && !a.Kubeadm && !a.Disarm }
+
 func (o *tuneOptions) runApply(ctx context.Context) error {
-	k, err := o.Find(ctx)
-	if err != nil {
-		return err
-	}
-	main, err := k.One()
-	if err != nil {
-		return err
-	}
-	if err := canApply(main); err != nil {
-		return err
-	}
-	program, err := nodeprogram.Load(o.NodeProgram(o.Program))
-	if err != nil {
-		return err
-	}
-	shells := &cli.PodShells{Session: o.Session, Image: o.HelperImage}
-	defer shells.Close(ctx)
-	targets, err := o.targets(ctx, k, main, shells)
-	if err != nil {
-		return err
-	}
-	var telling sync.Mutex
-	nodes, err := rollout.Open(ctx, targets, program, func(text string) {
-		telling.Lock()
-		defer telling.Unlock()
-		o.Noticef("%s", text)
-	})
-	switch {
-	case nodes == nil && len(o.ssh) > 0 && !errors.Is(err, nodeprogram.ErrBuild):
-		return cli.LoginHint(err, targets[0])
-	case err != nil:
-		return err
-	}
-	if err := nodes.BelongTo(main.Pods); err != nil {
-		return cli.WithHint(err, "nothing was changed; name the control plane nodes of the kubeconfig's cluster: %s", rerun.Set("--ssh", rerun.Login))
-	}
-	clusters, err := o.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer connect.Close(clusters) //nolint:errcheck // the result of the restarts counts
-	members, err := rollout.Members(targets, program)
-	for _, m := range members {
-		defer m.Client.Close() //nolint:errcheck // the result of the restarts counts
-	}
-	if err != nil {
+	s := &site{timeout: o.Timeout, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
+	defer s.close(ctx)
+	if err := o.reach(ctx, s); err != nil {
 		return err
 	}
 	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
-	held := &lock.Lock{Members: members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
+	held := &lock.Lock{Members: s.members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
 	defer held.Release(ctx)
-	if nodes.Hold = held.Hold; !o.dryRun {
-		if err := held.Hold(ctx); err != nil {
-			return err
-		}
+	s.nodes.Hold = held.Hold
+	plan, err := o.planApply(ctx, s, held)
+	if errors.Is(err, rollout.ErrUnhealthy) && s.kubernetes == nil && !o.OnNode && len(o.Endpoints) == 0 { // status would need a kubeconfig
+		return cli.WithHints(err, cli.OnNodeHint, command.Textf("when it is fixed, run this again: %s", cli.SameAgain))
 	}
-	plan, err := o.planApply(ctx, k, clusters[0], nodes, held)
 	if err != nil {
 		return err
 	}
@@ -183,68 +154,100 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		return err
 	}
 	if !o.dryRun {
-		if err := o.carryOut(ctx, k, nodes, held, &plan); err != nil {
+		if err := o.carryOut(ctx, s, held, &plan); err != nil {
 			return err
 		}
 	}
-	return o.Print(render.Object{Kind: "Rollout", Name: main.Name, Value: plan}, func(s *render.Screen) { viewApplied(s, plan) })
+	err = o.Print(render.Object{Kind: "Rollout", Name: o.Name, Value: plan}, func(s *render.Screen) { viewApplied(s, plan, o.HintFlags) })
+	if err == nil && !o.dryRun && len(plan.Remaining) > 0 {
+		return cli.ExitWith(cli.ExitFindings)
+	}
+	return err
 }
 
-// targets returns the hosts of --ssh, or else a pod for each node of a cluster.
-func (o *tuneOptions) targets(ctx context.Context, k *connect.Kubernetes, c discover.Cluster, shells *cli.PodShells) ([]node.Target, error) {
-	if len(o.ssh) > 0 {
-		return o.ssh.Targets(c.Pods), nil
+// admit refuses a cluster whose members can't be restarted, and takes the lock. It returns the members as they are then.
+func (o *tuneOptions) admit(ctx context.Context, s *site, held *lock.Lock) (overview etcd.Overview, err error) {
+	if err := s.nodes.Failure(); err != nil { // of a run that was interrupted
+		if !o.dryRun {
+			err = errors.Join(err, s.nodes.Forget(ctx))
+		}
+		return overview, errors.Join(errors.New("an earlier run has failed"), err)
 	}
-	for _, pod := range c.Pods {
-		if !pod.NodeReady {
-			return nil, fmt.Errorf("%w: node %s is not ready", rollout.ErrUnhealthy, pod.Node)
+	if !o.dryRun && slices.ContainsFunc(s.nodes.Nodes, func(n *rollout.Node) bool { return n.Quorum }) { // or else it would only time out
+		if err := held.Hold(ctx); err != nil {
+			return overview, err
 		}
 	}
-	return shells.Ask(ctx, k, c, o.yes, command.Textf("or reach the nodes by SSH: %s", rerun.Set("--ssh", rerun.Login)))
+	if err := rollout.AdmitNodes(s.nodes.Nodes); err != nil {
+		return overview, err
+	}
+	if overview, err = s.observe(ctx); err != nil { // a member that has just restarted may not answer yet: the nodes say who is healthy
+		return overview, err
+	}
+	if o.here() {
+		return overview, rollout.AdmitOne(overview, o.force)
+	}
+	return overview, rollout.Admit(s.nodes.Nodes, overview, o.force)
 }
 
 // planApply chooses the flags, and refuses what can't work.
-func (o *tuneOptions) planApply(ctx context.Context, k *connect.Kubernetes, c *connect.Cluster, nodes *rollout.Rollout, held *lock.Lock) (plan applied, err error) {
-	plan = applied{Flags: rollout.Flags{}, DryRun: o.dryRun, members: len(nodes.Nodes)}
-	if err := nodes.Failure(); err != nil { // of a run that was interrupted
-		if !o.dryRun {
-			err = errors.Join(err, nodes.Forget(ctx))
-		}
-		return plan, errors.Join(errors.New("an earlier run has failed"), err)
+func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (plan applied, err error) {
+	nodes := s.nodes
+	overview, refusal := o.admit(ctx, s, held)
+	if refusal != nil && (len(o.given) == 0 || !errors.Is(refusal, rollout.ErrNoSpare)) { // given values may need no restart
+		return plan, refusal
 	}
-	overview, err := c.Observe(ctx, o.Timeout) // a member that has just restarted may not answer yet: the nodes say who is healthy
-	if err != nil {
-		return plan, err
-	}
-	if err := rollout.Admit(nodes.Nodes, overview.Members, o.force); err != nil {
-		return plan, err
-	}
+	nodes.Full = rollout.Full(overview)
+	plan = applied{Flags: o.given, DryRun: o.dryRun, members: rollout.Count(overview)}
 	switch unfinished := nodes.Unfinished(); {
 	case unfinished != nil && (len(o.given) == 0 || maps.Equal(unfinished, o.given)):
 		o.NoticeWrapped("going on with an interrupted run, which sets %s", strings.Join(unfinished.Args(), " "))
 		plan.Flags = unfinished
 	case unfinished != nil:
 		o.NoticeWrapped("warning: an interrupted run is given up, so only some members may have %s", strings.Join(unfinished.Args(), " "))
-		plan.Flags = o.given
-	case len(o.given) > 0:
-		plan.Flags = o.given
+	case len(o.given) > 0 || nodes.Full:
+	case s.kubernetes == nil:
+		return plan, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
 	default:
 		held.Release(ctx) // measuring may ask for pods
 		if plan.Flags, err = o.suggested(ctx); err != nil || len(plan.Flags) == 0 {
 			return plan, err
 		}
 	}
-	if err := errors.Join(rollout.CheckLimits(plan.Flags, overview.Members), nodes.Check(ctx, plan.Flags)); err != nil {
+	if err := errors.Join(rollout.CheckRoom(plan.Flags, overview), rollout.CheckLimits(plan.Flags), nodes.Check(ctx, plan.Flags)); err != nil {
 		return plan, err
 	}
 	if plan.Steps, err = rollout.NewPlan(nodes.Nodes, plan.Flags); err != nil {
 		return plan, err
 	}
+	if refusal != nil && len(plan.Steps) > 0 {
+		return plan, refusal
+	}
 	if len(o.given) > 0 && rollout.ShortensTimeout(nodes.Nodes, plan.Flags) {
 		o.NoticeWrapped("warning: this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders")
 	}
-	plan.Kubeadm, err = rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, true)
+	if quota, _ := plan.Flags.Quota(); o.here() {
+		plan.Remaining = slices.DeleteFunc(rollout.Lacking(quota, overview.Members), func(name string) bool { return name == nodes.Nodes[0].Member })
+	}
+	if len(plan.Remaining) > 0 {
+		return plan, nil
+	}
+	plan.Disarm = nodes.Full
+	if plan.Kubeadm, err = s.remember(ctx, plan.Flags, true); err != nil && plan.survivesKubernetes(s) {
+		plan.Kubeadm, err = true, ctx.Err()
+	}
 	return plan, err
+}
+
+// survivesKubernetes reports whether the plan is carried out although no API server may work.
+func (a applied) survivesKubernetes(s *site) bool { return a.Disarm || s.kubernetes == nil }
+
+// remember is [rollout.Remember], with the kubeconfig or else through a node.
+func (s *site) remember(ctx context.Context, flags rollout.Flags, dryRun bool) (changed bool, err error) {
+	if s.kubernetes == nil {
+		return s.nodes.Remember(ctx, flags, dryRun)
+	}
+	return rollout.Remember(ctx, s.kubernetes.Client.CoreV1(), flags, dryRun)
 }
 
 // suggested measures the cluster, and returns what --suggest would set.
@@ -259,6 +262,7 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	screen := o.PlanScreen()
 	viewAdvice(screen, r)
 	viewUnmeasured(screen, r, o.HintFlags)
+	viewUnsteady(screen, r, o.HintFlags)
 	for _, change := range r.Changes() {
 		if rollout.Shared(change.Flag) {
 			flags[change.Flag] = change.Value
@@ -273,28 +277,65 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	return flags, errors.Join(screen.Flush(), err)
 }
 
-// carryOut asks, restarts the members, and updates kubeadm's configuration. plan then has the restarts that were done.
-func (o *tuneOptions) carryOut(ctx context.Context, k *connect.Kubernetes, nodes *rollout.Rollout, held *lock.Lock, plan *applied) (err error) {
-	if len(plan.Steps) > 0 || plan.Kubeadm {
-		question := "Restart etcd's members with these changes, one at a time?"
-		if len(plan.Steps) == 0 {
-			question = "Update kubeadm's ClusterConfiguration?"
-		}
-		held.Release(ctx) // a question that nobody answers must not keep a recovery away
-		if err := o.Agreed(ctx, question, o.yes); err != nil {
+// carryOut asks, restarts the members, clears the alarm, and updates kubeadm's configuration. plan then has what was done.
+func (o *tuneOptions) carryOut(ctx context.Context, s *site, held *lock.Lock, plan *applied) (err error) {
+	if plan.idle() {
+		return s.nodes.Forget(ctx)
+	}
+	question := "Update kubeadm's ClusterConfiguration?"
+	switch {
+	case len(plan.Steps) > 0:
+		question = "Restart etcd's members with these changes, one at a time?"
+	case plan.Disarm:
+		question = "Clear the alarm NOSPACE?"
+	}
+	held.Release(ctx) // a question that nobody answers must not keep a recovery away
+	if err := o.Agreed(ctx, question, o.yes); err != nil {
+		return err
+	}
+	if err := held.Hold(ctx); err != nil {
+		return err
+	}
+	if plan.Steps, err = s.nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
+		return o.stopped(ctx, held, err)
+	}
+	if len(plan.Remaining) == 0 {
+		if err := o.finish(ctx, s, plan); err != nil {
 			return err
-		}
-		if err := held.Hold(ctx); err != nil {
-			return err
-		}
-		if plan.Steps, err = nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
-			return o.stopped(ctx, held, err)
-		}
-		if _, err := rollout.Remember(ctx, k.Client.CoreV1(), plan.Flags, false); err != nil {
-			return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; run this again: %s", cli.SameAgain)
 		}
 	}
-	return nodes.Forget(ctx)
+	if err := s.nodes.Forget(ctx); err != nil {
+		return err
+	}
+	if plan.Disarm {
+		plan.unready = s.nodes.Unready()
+	}
+	return nil
+}
+
+// comeback is how long etcd, and then an API server, may take to work after the last restart.
+const comeback = time.Minute
+
+// finish does what needs all members to have the new values.
+func (o *tuneOptions) finish(ctx context.Context, s *site, plan *applied) error {
+	if _, set := plan.Flags.Quota(); set { // also without an alarm before: etcd may have become full meanwhile
+		if err := rollout.Reopen(ctx, s.members, comeback); err != nil {
+			return err
+		}
+	}
+	var err error
+	node.Patience{Limit: comeback, Quiet: comeback / 6, Notice: func(text string) { o.Noticef("%s", text) }}.Reconnect(ctx, "the API server", func() bool {
+		_, err = s.remember(ctx, plan.Flags, false)
+		return !rollout.MayPass(err)
+	})
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return ctx.Err()
+	case plan.survivesKubernetes(s):
+		plan.NotKept = etcd.Shorten(err)
+		return nil
+	}
+	return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; when that is fixed, run this again: %s", cli.SameAgain)
 }
 
 // stopped returns the error that has ended the restarts. It leaves the lock in place if a restart may be going on.

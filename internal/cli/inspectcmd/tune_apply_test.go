@@ -28,7 +28,7 @@ func TestApplyAsksWithoutTheLock(t *testing.T) {
 	}
 	s, _, _ := clitest.NewSession(nil)
 	o := &tuneOptions{Target: cli.NewTarget(s)}
-	clitest.CheckUsage(t, "the question", o.carryOut(t.Context(), nil, nil, held, &applied{Kubeadm: true}), "this needs confirmation")
+	clitest.CheckUsage(t, "the question", o.carryOut(t.Context(), nil, held, &applied{Kubeadm: true}), "this needs confirmation")
 	wantHolder("at the question", 0)
 	if err := held.Hold(t.Context()); err != nil {
 		t.Error(err)

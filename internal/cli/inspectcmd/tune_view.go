@@ -72,6 +72,7 @@ func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags)
 	}
 	viewUnmeasured(s, r, flags)
 	viewNext(s, r, suggest || s.Wide, flags)
+	viewUnsteady(s, r, flags)
 }
 
 func viewAdvice(s *render.Screen, r tuneReport) {

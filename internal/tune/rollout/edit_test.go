@@ -111,3 +111,11 @@ func TestExtraArgs(t *testing.T) {
 		}
 	}
 }
+
+func TestEditKeepsJSON(t *testing.T) {
+	const manifest = `{"kind": "Pod", "spec": {"containers": [{"command": ["etcd", "--a=1"]}]}}`
+	e, err := edit(manifest, Flags{"a": "2", "b": "3"})
+	if want := strings.Replace(manifest, `"--a=1"`, `"--a=2", "--b=3"`, 1); err != nil || e.after != want || e.Rewritten {
+		t.Errorf("got %s, %v", e.after, err)
+	}
+}

@@ -20,6 +20,7 @@ type Job struct {
 	RunBegan      time.Time // by the caller's clock
 	Before, After string
 	GiveUpAfter   time.Duration
+	Full          bool // etcd takes no writes, without which an API server can't start
 
 	Received   time.Time
 	Begun      bool      // the new manifest may have been written
@@ -121,7 +122,7 @@ func (j *Job) look(ctx context.Context, m machine, manifest string) (pid int, tr
 		trouble = "etcd did not start with the new settings"
 	case !works.Quorum:
 		trouble = "etcd did not become healthy with the new settings"
-	case j.Answered && !works.Answers:
+	case j.Answered && !j.Full && !works.Answers:
 		trouble = "the API server did not become ready with the new settings"
 	}
 	return pid, trouble

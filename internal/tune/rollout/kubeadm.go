@@ -7,12 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // Where kubeadm keeps the settings from which an upgrade writes new manifests.
@@ -45,6 +50,53 @@ func Remember(ctx context.Context, client coreclient.ConfigMapsGetter, flags Fla
 		return false, fmt.Errorf("update kubeadm's %s: %w", configKey, err)
 	}
 	return changed, nil
+}
+
+// errAPIAway means that a node's API server doesn't work at the moment.
+var errAPIAway = errors.New("no API server works")
+
+// remembrance is the result of [Remember] on a node.
+type remembrance struct {
+	Changed bool
+	Failure string
+	MayPass bool
+}
+
+// Remember is [Remember] for a caller without a kubeconfig. It tries one node after the other.
+func (r *Rollout) Remember(ctx context.Context, flags Flags, dryRun bool) (changed bool, err error) {
+	for _, n := range r.Nodes {
+		if err := r.ask(ctx, n, request{Remember: flags, DryRun: dryRun}, patience); err != nil {
+			return false, err
+		}
+		switch result := n.Remembered; {
+		case result.Failure == "":
+			return result.Changed, nil
+		case result.MayPass:
+			err = errAPIAway
+		case err == nil:
+			err = errors.New(result.Failure)
+		}
+	}
+	return false, err
+}
+
+// rememberHere asks the node's own API server, as its administrator.
+func rememberHere(ctx context.Context, n *recover.Node, flags Flags, dryRun bool) remembrance {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	config, err := clientcmd.BuildConfigFromFlags("https://"+n.APIServer, filepath.Join(n.Kubernetes, "admin.conf"))
+	if err != nil {
+		return remembrance{Failure: err.Error()}
+	}
+	client, err := coreclient.NewForConfig(config)
+	if err != nil {
+		return remembrance{Failure: err.Error()}
+	}
+	changed, err := Remember(ctx, client, flags, dryRun)
+	if err != nil {
+		return remembrance{Failure: err.Error(), MayPass: MayPass(err)}
+	}
+	return remembrance{Changed: changed}
 }
 
 // object is a part of the configuration. It keeps the fields that we don't know.

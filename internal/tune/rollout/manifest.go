@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -92,9 +93,15 @@ func edit(manifest string, flags Flags) (Edit, error) {
 		return e, fmt.Errorf("it can't be written again without loss: %w", err)
 	}
 	text, err := yaml.Marshal(pod)
+	if isJSON(manifest) {
+		text, err = json.MarshalIndent(pod, "", "  ")
+	}
 	e.after, e.Rewritten = string(text), true
 	return e, err
 }
+
+// isJSON reports whether a manifest is in JSON. It stays so, because whatever has written it may read it again.
+func isJSON(manifest string) bool { return json.Valid([]byte(manifest)) }
 
 // flagOf returns the name of the flag in an argument, or "".
 func flagOf(arg string) string {
@@ -123,6 +130,13 @@ func replace(list *[]string, name, arg string) (removed []string) {
 
 // editLine writes arg instead of the list item old, or after it. It returns the text unchanged if it finds no such line.
 func editLine(text, old, arg string, instead bool) string {
+	if isJSON(text) {
+		item, added := strconv.Quote(old), strconv.Quote(arg) // edit notices if JSON quotes them otherwise
+		if !instead {
+			added = item + ", " + added
+		}
+		return strings.Replace(text, item, added, 1)
+	}
 	lines := strings.SplitAfter(text, "\n")
 	for i, line := range lines {
 		var item []string

@@ -77,4 +77,8 @@ func TestOpenBySSH(t *testing.T) {
 			t.Errorf("if the kubeconfig's node0 has %s: %v", peerURL, err)
 		}
 	}
+	r.Nodes = append(r.Nodes, &Node{State: State{Host: "10.0.0.2"}})
+	if err := r.BelongTo([]discover.Pod{{Node: "node0", PeerURLs: []string{"https://10.0.0.1:2380"}}}); err != nil {
+		t.Errorf("if Kubernetes lacks the pod of node1: %v", err)
+	}
 }

@@ -20,6 +20,8 @@ import (
 var (
 	// ErrUnhealthy means that a member doesn't work, so no other one is restarted.
 	ErrUnhealthy = errors.New("all members must be healthy before one is restarted")
+	// ErrNodes means that the nodes are not those of etcd's members.
+	ErrNodes = errors.New("the node of each member is needed once")
 	// ErrNoSpare means that etcd loses its quorum while a member restarts.
 	ErrNoSpare = errors.New("etcd would lose its quorum while a member restarts")
 	// ErrSingle is ErrNoSpare for the only member.
@@ -41,9 +43,8 @@ type Step struct {
 	Edit
 }
 
-// Admit returns an error unless the nodes are those of all members, and etcd can lose one of them. force allows a single
-// member.
-func Admit(nodes []*Node, members []etcd.MemberView, force bool) error {
+// AdmitNodes returns an error if a node's member doesn't work, or would not start again.
+func AdmitNodes(nodes []*Node) error {
 	for _, n := range nodes {
 		if len(n.Obstacles) > 0 {
 			return &recover.ObstacleError{Obstacles: n.Obstacles}
@@ -52,31 +53,71 @@ func Admit(nodes []*Node, members []etcd.MemberView, force bool) error {
 			return fmt.Errorf("%w on %s: %w", ErrManifest, n.Member, err)
 		}
 	}
-	voters := 0
-	for _, m := range members {
-		if m.Member == nil {
-			continue
+	return allHealthy(nodes)
+}
+
+// Admit returns an error unless the nodes are those of all members, and etcd can lose one of them. force allows a single
+// member.
+func Admit(nodes []*Node, o etcd.Overview, force bool) error {
+	for _, m := range o.Members {
+		if m.Member != nil && !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == m.Name }) {
+			return fmt.Errorf("%w: that of %s was not reached", ErrNodes, m.Name)
 		}
-		if !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == m.Name }) {
-			return fmt.Errorf("%w: the node of %s was not reached", ErrUnhealthy, m.Name)
+	}
+	if Count(o) > 0 && Count(o) != len(nodes) {
+		return fmt.Errorf("%w: etcd lists %d members, but %d nodes run one", ErrNodes, Count(o), len(nodes))
+	}
+	return canSpare(o, force)
+}
+
+// AdmitOne is [Admit] for a restart on one node, from which the other nodes can't be asked.
+func AdmitOne(o etcd.Overview, force bool) error {
+	for _, m := range o.Members {
+		if m.Member != nil && !m.Healthy {
+			return fmt.Errorf("%w: etcd doesn't work on %s", ErrUnhealthy, m.Name)
 		}
-		if m.Member.Learner {
+	}
+	return canSpare(o, force)
+}
+
+// Count returns the number of members. Several nodes may lead to the same one.
+func Count(o etcd.Overview) int {
+	names := map[string]bool{}
+	for _, m := range o.Members {
+		if m.Member != nil {
+			names[m.Name] = true
+		}
+	}
+	return len(names)
+}
+
+// canSpare returns an error unless a member may be restarted. A full etcd takes no writes anyway, so it may lose its
+// quorum meanwhile.
+func canSpare(o etcd.Overview, force bool) error {
+	var cluster etcd.ID
+	for _, m := range o.Members {
+		if m.Status != nil {
+			cluster = cmp.Or(cluster, m.Status.ClusterID)
+		}
+		switch {
+		case m.Status != nil && m.Status.ClusterID != cluster:
+			return fmt.Errorf("%w: these belong to different clusters", ErrNodes)
+		case m.Member != nil && m.Member.Learner:
 			return fmt.Errorf("%w: %s is a learner", ErrUnhealthy, m.Name)
-		}
-		if slices.Contains(m.Alarms, "CORRUPT") {
+		case slices.Contains(m.Alarms, "CORRUPT"):
 			return fmt.Errorf("%w: %s has the alarm CORRUPT", ErrUnhealthy, m.Name)
 		}
-		voters++
 	}
-	switch {
-	case voters != len(nodes):
-		return fmt.Errorf("%w: etcd lists %d members, but %d nodes run one", ErrUnhealthy, voters, len(nodes))
-	case voters == 1 && !force:
+	switch members := Count(o); {
+	case members == 0:
+		return fmt.Errorf("%w: no member answers", ErrUnhealthy)
+	case Full(o):
+	case members == 1 && !force:
 		return ErrSingle
-	case voters == 2:
+	case members == 2:
 		return fmt.Errorf("%w: it has two, and needs both", ErrNoSpare)
 	}
-	return allHealthy(nodes)
+	return nil
 }
 
 func allHealthy(nodes []*Node) error {
@@ -96,19 +137,10 @@ func allHealthy(nodes []*Node) error {
 var leastLimits = map[string]int64{"max-request-bytes": 3 << 19, "max-txn-ops": 128}
 
 // CheckLimits returns ErrValue if etcd would refuse writes with the goal.
-func CheckLimits(goal Flags, members []etcd.MemberView) error {
+func CheckLimits(goal Flags) error {
 	for name, least := range leastLimits {
 		if value, err := strconv.ParseInt(goal[name], 0, 64); err == nil && value < least {
 			return fmt.Errorf("%w: Kubernetes needs a %s of at least %d", ErrValue, name, least)
-		}
-	}
-	quota, err := strconv.ParseInt(goal[quotaFlag], 0, 64)
-	if quota = cmp.Or(quota, etcd.DefaultQuota); err != nil || quota < 0 { // it is not set, or there is no limit
-		return nil
-	}
-	for _, m := range members {
-		if m.Status != nil && m.Status.DBSize+m.Status.DBSize/10 >= quota {
-			return fmt.Errorf("%w: the database of %s has %d bytes, so a quota of %d bytes leaves it no room", ErrValue, m.Name, m.Status.DBSize, quota)
 		}
 	}
 	return nil

@@ -54,6 +54,8 @@ type Rollout struct {
 	Nodes []*Node
 	// Hold is called before each restart. It returns an error unless this command has the lock on the members.
 	Hold func(context.Context) error
+	// Full means that etcd takes no writes, so an API server may not become ready after a restart.
+	Full bool
 
 	notice func(string)
 	every  time.Duration // between two looks
@@ -70,7 +72,7 @@ func Open(ctx context.Context, targets []node.Target, program *nodeprogram.Progr
 	// The API server may fail meanwhile, if an interrupted run is still restarting its member.
 	node.Patience{Limit: patience, Notice: notice}.Reconnect(ctx, "the nodes", func() bool {
 		err = errors.Join(program.Install(ctx, targets, program.Path(), notice, func(int) error { return nil })...)
-		return !mayPass(err)
+		return !MayPass(err)
 	})
 	if err != nil {
 		return nil, err
@@ -78,15 +80,15 @@ func Open(ctx context.Context, targets []node.Target, program *nodeprogram.Progr
 	return r, r.begin(ctx)
 }
 
-// mayPass reports whether an error is one of those that an API server causes while its etcd is away.
-func mayPass(err error) bool {
+// MayPass reports whether an error is one of those that an API server causes while its etcd is away.
+func MayPass(err error) bool {
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return status.ErrStatus.Code >= http.StatusInternalServerError || status.ErrStatus.Code == http.StatusTooManyRequests
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		return false
 	}
-	return errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, tunnel.ErrDropped) || errors.As(err, new(net.Error)) ||
+	return errors.Is(err, errAPIAway) || errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, tunnel.ErrDropped) || errors.As(err, new(net.Error)) ||
 		errors.Is(err, relay.ErrLate) // the kubelet can't report the pod
 }
 
@@ -110,9 +112,17 @@ func (r *Rollout) begin(ctx context.Context) error {
 }
 
 // BelongTo returns an error if a node doesn't run one of these pods. The names of members repeat in other clusters.
+// Kubernetes may lack pods, because a full etcd can't store those of restarted members. One node is then enough: [Admit]
+// compares the others with it.
 func (r *Rollout) BelongTo(pods []discover.Pod) error {
+	runsOne := func(n *Node) bool {
+		return n.Host == "" || slices.ContainsFunc(pods, func(p discover.Pod) bool { return restore.Target{PeerURLs: p.PeerURLs}.Host() == n.Host })
+	}
+	if len(pods) == 0 || len(pods) < len(r.Nodes) && slices.ContainsFunc(r.Nodes, runsOne) {
+		return nil
+	}
 	return r.each(func(n *Node) error {
-		if n.Host == "" || slices.ContainsFunc(pods, func(p discover.Pod) bool { return restore.Target{PeerURLs: p.PeerURLs}.Host() == n.Host }) {
+		if runsOne(n) {
 			return nil
 		}
 		return fmt.Errorf("this is a node of another cluster: no member has its address %s", n.Host)
@@ -129,7 +139,7 @@ func Members(targets []node.Target, program *nodeprogram.Program) (members []etc
 		if err != nil {
 			return members, err
 		}
-		members = append(members, etcd.Source{Name: t.Name, Client: client})
+		members = append(members, etcd.Source{Name: t.Name, Reader: client, Client: client})
 	}
 	return members, nil
 }
@@ -262,7 +272,7 @@ func (r *Rollout) Run(ctx context.Context, goal Flags, giveUpAfter time.Duration
 			return done, err
 		}
 		step = steps[0]
-		last = &Job{ID: rand.Text(), Goal: goal, RunBegan: began, Before: step.before, After: step.after, GiveUpAfter: giveUpAfter}
+		last = &Job{ID: rand.Text(), Goal: goal, RunBegan: began, Before: step.before, After: step.after, GiveUpAfter: giveUpAfter, Full: r.Full}
 		r.known = append(r.known, last.ID)
 		r.notice(fmt.Sprintf("restarting %s (%d of %d)", step.Member, len(done)+1, len(done)+len(steps)))
 		n := r.Nodes[slices.IndexFunc(r.Nodes, func(n *Node) bool { return n.Member == step.Member })]

@@ -201,30 +201,42 @@ func TestRefusals(t *testing.T) {
 	_, r := newPlane().open(t)
 	var members []etcd.MemberView
 	for _, n := range r.Nodes {
-		members = append(members, etcd.MemberView{Name: n.Member, Member: &etcd.Member{}, Status: &etcd.Status{DBSize: 3 << 30}})
+		members = append(members, etcd.MemberView{Name: n.Member, Member: &etcd.Member{}, Status: &etcd.Status{DBSize: 3 << 30, ClusterID: 1}})
 	}
 	learner := append(slices.Clone(members[:2]), etcd.MemberView{Name: "node2", Member: &etcd.Member{Learner: true}})
 	if !ShortensTimeout(r.Nodes, Flags{electionFlag: "999"}) || ShortensTimeout(r.Nodes, Flags{electionFlag: "1000", heartbeatFlag: "50"}) {
 		t.Error("only a lower election timeout is shorter")
 	}
+	of := func(members []etcd.MemberView) etcd.Overview { return etcd.Overview{Members: members} }
+	full := func(members []etcd.MemberView) etcd.Overview {
+		return etcd.Overview{Members: members, Alarms: []etcd.Alarm{{Type: noSpace}}}
+	}
+	foreign := append(slices.Clone(members[:2]), etcd.MemberView{Name: "node2", Member: &etcd.Member{}, Status: &etcd.Status{ClusterID: 2}})
 	plan := func(goal Flags) error { _, err := NewPlan(r.Nodes, goal); return err }
 	for name, test := range map[string]struct{ got, want error }{
-		"three":                {Admit(r.Nodes, members, false), nil},
-		"two":                  {Admit(r.Nodes[:2], members[:2], true), ErrNoSpare},
-		"one":                  {Admit(r.Nodes[:1], members[:1], false), ErrSingle},
-		"one, by force":        {Admit(r.Nodes[:1], members[:1], true), nil},
-		"a member has no node": {Admit(r.Nodes[:1], members, true), ErrUnhealthy},
-		"no list":              {Admit(r.Nodes, nil, true), ErrUnhealthy},
-		"a learner":            {Admit(r.Nodes, learner, true), ErrUnhealthy},
-		"a large quota":        {CheckLimits(Flags{quotaFlag: "4294967296"}, members), nil},
-		"no quota":             {CheckLimits(Flags{"a": "b"}, members), nil},
-		"a small quota":        {CheckLimits(Flags{quotaFlag: "8"}, members), ErrValue},
-		"the default quota":    {CheckLimits(Flags{quotaFlag: "0"}, members), ErrValue},
-		"small requests":       {CheckLimits(Flags{"max-request-bytes": "10"}, members), ErrValue},
-		"a forced cluster":     {Admit([]*Node{{State: State{Obstacles: []recover.Obstacle{{Kind: recover.ForcedCluster}}}}}, members, true), recover.ErrRefused},
-		"a script":             {Admit([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}, members[:1], true), ErrManifest},
-		"a long heartbeat":     {plan(Flags{heartbeatFlag: "300"}), ErrValue},
-		"a negative timeout":   {plan(Flags{electionFlag: "-1"}), ErrValue},
+		"three":                       {Admit(r.Nodes, of(members), false), nil},
+		"two":                         {Admit(r.Nodes[:2], of(members[:2]), true), ErrNoSpare},
+		"one":                         {Admit(r.Nodes[:1], of(members[:1]), false), ErrSingle},
+		"one, by force":               {Admit(r.Nodes[:1], of(members[:1]), true), nil},
+		"a member has no node":        {Admit(r.Nodes[:1], of(members), true), ErrNodes},
+		"no list":                     {Admit(r.Nodes, of(nil), true), ErrUnhealthy},
+		"a learner":                   {Admit(r.Nodes, of(learner), true), ErrUnhealthy},
+		"a large quota":               {CheckRoom(Flags{quotaFlag: "4294967296"}, of(members)), nil},
+		"no quota":                    {CheckRoom(Flags{"a": "b"}, of(members)), nil},
+		"a small quota":               {CheckRoom(Flags{quotaFlag: "8"}, of(members)), ErrValue},
+		"the default quota":           {CheckRoom(Flags{quotaFlag: "0"}, of(members)), ErrValue},
+		"small requests":              {CheckLimits(Flags{"max-request-bytes": "10"}), ErrValue},
+		"a forced cluster":            {AdmitNodes([]*Node{{State: State{Obstacles: []recover.Obstacle{{Kind: recover.ForcedCluster}}}}}), recover.ErrRefused},
+		"a script":                    {AdmitNodes([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}), ErrManifest},
+		"one that is full":            {Admit(r.Nodes[:1], full(members[:1]), false), nil},
+		"two that are full":           {Admit(r.Nodes[:2], full(members[:2]), false), nil},
+		"another cluster's node":      {Admit(r.Nodes, of(foreign), false), ErrNodes},
+		"nodes that ask one member":   {Admit(r.Nodes, of(append(members[:1:1], members...)), false), nil},
+		"on a node, with others down": {AdmitOne(of(members), false), ErrUnhealthy},
+		"full, and another flag":      {CheckRoom(Flags{"a": "b"}, full(members)), ErrValue},
+		"full, and no limit":          {CheckRoom(Flags{quotaFlag: "-1"}, full(members)), nil},
+		"a long heartbeat":            {plan(Flags{heartbeatFlag: "300"}), ErrValue},
+		"a negative timeout":          {plan(Flags{electionFlag: "-1"}), ErrValue},
 	} {
 		if !errors.Is(test.got, test.want) {
 			t.Errorf("%s: %v, want %v", name, test.got, test.want)
@@ -263,6 +275,7 @@ func TestJob(t *testing.T) {
 		"it keeps crashing":        {"old", "", func() int { pids++; return pids }, works, "kept restarting", "old"},
 		"it finds no leader":       {"old", "", func() int { return 7 }, recover.Probe{Answers: true}, "did not become healthy", "old"},
 		"it breaks the API server": {"old", "", func() int { return 7 }, recover.Probe{Quorum: true}, "API server", "old"},
+		"etcd is full":             {"old", "", func() int { return 7 }, recover.Probe{Quorum: true}, "", "new"},
 		"killed while going back":  {"new", "earlier", func() int { return 7 }, works, "earlier", "old"},
 		"undone by hand":           {"old", "", func() int { return 7 }, works, "interrupted", "old"},
 		"found days later":         {"old", "", func() int { return 7 }, works, "before it began", "old"},
@@ -273,6 +286,7 @@ func TestJob(t *testing.T) {
 		var saved Job
 		job := &Job{Before: "old", After: "new", GiveUpAfter: time.Second, Answered: true, Failure: test.failure, Received: time.Now()}
 		job.Begun = test.file == "new" || name == "undone by hand"
+		job.Full = name == "etcd is full"
 		if name == "found days later" {
 			job.Received = job.Received.AddDate(0, 0, -2)
 		}

@@ -40,6 +40,9 @@ type request struct {
 	Check  Flags `json:",omitempty"`
 	Start  *Job  `json:",omitempty"`
 	Forget bool  `json:",omitempty"`
+	// Remember are flags for kubeadm's configuration; with DryRun, it is not changed.
+	Remember Flags `json:",omitempty"`
+	DryRun   bool  `json:",omitempty"`
 }
 
 // State is what a node reports.
@@ -52,6 +55,7 @@ type State struct {
 	Obstacles      []recover.Obstacle
 	Job            *Job   // the last one; nil if there is none
 	Rejected       string // what etcd says about the flags to check, if it doesn't accept them
+	Remembered     remembrance
 	Refusal        string // why the request was not carried out
 }
 
@@ -100,6 +104,8 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	switch s.Manifest, s.Running = string(text), host.EtcdProcess(string(text)) != 0; {
 	case r.Check != nil:
 		s.Rejected = rejected(ctx, host.EtcdProcess(s.Manifest), r.Check)
+	case r.Remember != nil:
+		s.Remembered = rememberHere(ctx, here, r.Remember, r.DryRun)
 	case r.Forget && s.Job != nil && !s.Job.running():
 		s.Job, err = nil, os.Remove(jobFile)
 	case r.Start == nil, s.Job != nil && s.Job.ID == r.Start.ID:
