@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -115,6 +116,8 @@ func (w *world) repair(ctx context.Context) error {
 	})
 }
 
+var harmlessLine = regexp.MustCompile(`"level":"(info|warn)"`)
+
 // end stops everything. After a failure, it adds the judge's view and the last words of each etcd to the transcript.
 func (w *world) end(ctx context.Context, failed bool) {
 	if failed {
@@ -132,7 +135,7 @@ func (w *world) end(ctx context.Context, failed bool) {
 			continue
 		}
 		log := strings.Split(n.lab.Log(), "\n")
-		log = slices.DeleteFunc(log[min(1, len(log)):], func(line string) bool { return line == "" || strings.Contains(line, `"level":"info"`) })
+		log = slices.DeleteFunc(log[min(1, len(log)):], func(line string) bool { return line == "" || harmlessLine.MatchString(line) })
 		if failed && len(log) > 0 {
 			w.say("etcd's log on %s: %.400s", n.name, log[len(log)-1])
 		}

@@ -125,9 +125,14 @@ func (w *world) defragment(ctx context.Context) error {
 	})
 }
 
-// logins returns the value of --ssh for all running nodes.
+// logins returns the value of --ssh for the nodes of all members.
 func (w *world) logins() string {
-	return strings.ReplaceAll(names(w.running(), func(n judge.Node) string { return "root@" + n.Name }), " ", "")
+	var all []string
+	for _, m := range w.judge.Last().Members {
+		all = append(all, "root@"+m.Node)
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
 }
 
 // withSSH lets somebody who has SSH run a command on the laptop.

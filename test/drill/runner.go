@@ -23,7 +23,7 @@ import (
 )
 
 // drillLimit ends a drill that hangs in spite of the limits of its parts.
-const drillLimit = 15 * time.Minute
+const drillLimit = 20 * time.Minute
 
 // insideFlag begins the command line of the process of one drill. An order follows.
 const insideFlag = "-inside"

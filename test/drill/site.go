@@ -168,11 +168,16 @@ func (w *world) Do(ctx context.Context, deed operator.Deed) (changed bool, err e
 // doOn does a deed on one node, if there is something to do.
 func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool, err error) {
 	switch on, action := n.PID() != 0, deed.Action; {
-	case action == operator.Join && n.lab != nil && !slices.ContainsFunc(w.judge.Last().Members, func(m judge.Member) bool { return m.Node == n.name && !m.Learner }):
+	case action == operator.Join && w.mayJoin(n):
 		if err := errors.Join(n.SwitchOff(ctx), w.install(n)); err != nil {
 			return false, err
 		}
 		return true, w.join(ctx, n)
+	case action == operator.StartEmpty && w.mayJoin(n) && slices.Contains(deed.Flags, "--name="+n.name):
+		if err := errors.Join(n.SwitchOff(ctx), w.install(n)); err != nil {
+			return false, err
+		}
+		return true, errors.Join(n.lab.WriteManifests(n.version, w.flags(deed.Flags...)...), n.SwitchOn(ctx))
 	case n.gone:
 	case action == operator.Start:
 		return n.start(ctx)
@@ -197,9 +202,16 @@ func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool
 		defer func() { n.mend = nil }()
 		return true, lab.Edit(n.manifest(), n.mend)
 	case action == operator.SetFlag:
-		return true, lab.Edit(n.manifest(), func(etcd *corev1.Pod) { lab.SetFlags(etcd, deed.Flag) })
+		return true, lab.Edit(n.manifest(), func(etcd *corev1.Pod) { lab.SetFlags(etcd, deed.Flags...) })
 	}
 	return false, nil
+}
+
+// mayJoin reports whether kubeadm join would work in a node's place: etcd takes writes, and has no voter there.
+func (w *world) mayJoin(n *node) bool {
+	members := w.judge.Last().Members
+	return n.lab != nil && len(members) > 0 &&
+		!slices.ContainsFunc(members, func(m judge.Member) bool { return !m.Learner && (m.Node == n.name || m.PeerURL == n.lab.PeerURL()) })
 }
 
 // start starts an etcd that is merely stopped. One that crashes is restarted all the time, and one that works

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -83,8 +84,8 @@ func troubleNamed(name string) trouble {
 // fill writes large objects into the namespace ci until etcd is full. After so many, it begins with the first again.
 func (w *world) fill(ctx context.Context, objects int) error {
 	return w.writer().at(ctx, "fill etcd", func(ctx context.Context, client *clientv3.Client) error {
-		for i := 0; ; i++ {
-			key, value := w.configMap("ci", fmt.Sprint("build-", i%objects), largeObject)
+		for ; ; w.builds++ {
+			key, value := w.configMap("ci", fmt.Sprint("build-", w.builds%objects), largeObject)
 			if _, err := w.judge.Put(ctx, client, key, value); errors.Is(err, rpctypes.ErrNoSpace) {
 				return nil
 			} else if err != nil {
@@ -97,7 +98,17 @@ func (w *world) fill(ctx context.Context, objects int) error {
 
 func (w *world) fillWithHistory(ctx context.Context, _ []*node) error { return w.fill(ctx, 3) }
 
-func (w *world) fillWithData(ctx context.Context, _ []*node) error { return w.fill(ctx, 1<<20) }
+// fillWithData fills etcd twice, because the first time leaves enough free pages for a defragmentation to help.
+func (w *world) fillWithData(ctx context.Context, _ []*node) error {
+	fill := func(ctx context.Context) error { return w.fill(ctx, math.MaxInt) }
+	disarm := func(ctx context.Context) error {
+		return w.writer().at(ctx, "disarm", func(ctx context.Context, client *clientv3.Client) error {
+			_, err := client.AlarmDisarm(ctx, &clientv3.AlarmMember{})
+			return err
+		})
+	}
+	return inOrder(ctx, fill, w.defragment, disarm, fill)
+}
 
 func (w *world) fillWithJunk(ctx context.Context, hit []*node) error {
 	w.unneeded = true

@@ -67,8 +67,9 @@ type world struct {
 	operator *operator.Operator
 
 	quota    int64 // 0 is etcd's default
-	objects  int
-	unneeded bool // the objects in the namespace ci may be deleted
+	objects  int   // written to the namespace shop
+	builds   int   // written to the namespace ci
+	unneeded bool  // the objects in the namespace ci may be deleted
 	backup   backup
 
 	printing sync.Mutex

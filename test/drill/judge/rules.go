@@ -34,8 +34,8 @@ const (
 	MaxCommands = 4
 	// stallLimit is the 30 s of [GivesUp], and the time to begin the way back on a busy machine.
 	stallLimit = 45 * time.Second
-	// commandLimit is how long an operator waits for a command.
-	commandLimit = 150 * time.Second
+	// commandLimit is how long an operator waits for a command. To defragment five members takes half of that.
+	commandLimit = 5 * time.Minute
 )
 
 // Breach is a broken rule.

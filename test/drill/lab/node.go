@@ -25,6 +25,7 @@ type Node struct {
 
 	lab     *Lab
 	index   int
+	cable   string
 	kubelet *exec.Cmd // the first process; nil while it is switched off
 }
 
@@ -110,9 +111,10 @@ func (n *Node) SwitchOn(context.Context) error {
 		return fmt.Errorf("boot %s: %w", n.Name, err)
 	}
 	n.lab.cables++ // the kernel removes the last one in its own time
-	cable, pid := fmt.Sprint("cable", n.lab.cables), []byte(fmt.Sprintln(n.PID()))
+	n.cable = fmt.Sprint("cable", n.lab.cables)
+	pid := []byte(fmt.Sprintln(n.PID()))
 	return errors.Join(
-		ip(0, fmt.Sprintf("link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", cable, n.index, n.PID()), "link set "+cable+" master br0 up"),
+		ip(0, fmt.Sprintf("link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", n.cable, n.index, n.PID()), "link set "+n.cable+" master br0 up"),
 		ip(n.PID(), "link set lo up", "link set eth0 up", "address add "+n.Address+"/24 dev eth0"),
 		write(filepath.Join(hosts, n.Name), pid, 0o644), write(filepath.Join(hosts, n.Address), pid, 0o644), plugged.Close(),
 	)
@@ -125,6 +127,8 @@ func (n *Node) SwitchOff(context.Context) error {
 	}
 	cmd := n.kubelet
 	n.kubelet = nil
+	// Its network lasts as long as any socket in it, and would go on answering. Otherwise the cable is already gone.
+	defer func() { _ = ip(0, "link set "+n.cable+" down") }()
 	return errors.Join(
 		os.Remove(filepath.Join(hosts, n.Name)), os.Remove(filepath.Join(hosts, n.Address)), cmd.Process.Signal(syscall.SIGTERM), cmd.Wait(),
 	)

@@ -108,6 +108,20 @@ func commandLength(text string) int {
 	return len(text)
 }
 
+var (
+	setting        = regexp.MustCompile(`(?m)^ +ETCD_([A-Z_]+)=(\S+)$`)
+	commandOnALine = regexp.MustCompile(`(?m)^ +(kubectl[ -]etcd .*)`)
+)
+
+// settings returns etcd's variables in an output as flags, and the command that follows them, or "".
+func settings(output string) (flags []string, then string) {
+	for _, at := range setting.FindAllStringSubmatchIndex(output, -1) {
+		name := strings.ReplaceAll(strings.ToLower(output[at[2]:at[3]]), "_", "-")
+		flags, then = append(flags, "--"+name+"="+output[at[4]:at[5]]), strings.TrimSpace(commandOnALine.FindString(output[at[1]:]))
+	}
+	return flags, then
+}
+
 // step is a numbered step in a program's output.
 type step struct {
 	title, where string

@@ -23,6 +23,7 @@ const (
 	DeleteUnused Action = "delete the objects that are not needed"
 	ReadLog      Action = "read etcd's log"
 	Join         Action = "join a new machine with kubeadm"
+	StartEmpty   Action = "start etcd on a new machine, with the printed settings"
 	Wait         Action = "wait"
 )
 
@@ -30,7 +31,7 @@ const (
 type Deed struct {
 	Action Action
 	Nodes  []string // those that the advice names; without any, the person looks at all
-	Flag   string   // for SetFlag: "--name=value"
+	Flags  []string // for SetFlag and StartEmpty, each as "--name=value"
 	Seen   string   // all that the program has printed so far
 }
 
@@ -45,7 +46,7 @@ var phrases = []phrase{
 	{Join, regexp.MustCompile(`kubeadm (token create|join)|\bjoin\b.*\bkubeadm\b`)},
 	{DeleteUnused, regexp.MustCompile(`kubectl delete |\bdelete\b.*\b(what|objects|configmaps|them|those|some)\b`)},
 	{MendDataDir, regexp.MustCompile(`\b(back|correct|change|set|mount|point|put|add|give|make)\b.*(--data-dir|\bvolume|hostpath)|(--data-dir|\bvolume|hostpath).*\bback\b`)},
-	{SetFlag, regexp.MustCompile(`\b(set|add|write)\b.*--[a-z-]+=\S`)},
+	{SetFlag, regexp.MustCompile(`\b(set|add|write|restart)\b.*--[a-z-]+=\S`)},
 	{FreeDisk, regexp.MustCompile(`\b(free|make room|enlarge)\b.*\b(disk|space|volume)\b`)},
 	{OldAddress, regexp.MustCompile(`\b(old|previous|former|that) address\b.*\b(back|again)\b|\bgive\b.*\b(address|\d+\.\d+\.\d+\.\d+)\b`)},
 	{NewAddress, regexp.MustCompile(`\b(write|put|set|change|replace|use)\b.*\baddress\b.*\b(manifests?|etcd\.yaml)\b`)},
@@ -65,5 +66,5 @@ func deedIn(words string) (Deed, bool) {
 	if at < 0 {
 		return Deed{}, false
 	}
-	return Deed{Action: phrases[at].action, Flag: flagValue.FindString(words)}, true
+	return Deed{Action: phrases[at].action, Flags: flagValue.FindAllString(words, -1)}, true
 }

@@ -231,7 +231,7 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 		case !c.Changes() && c.Exit == 0 && o.Referee.Last().Well():
 		case c.Exit != 0 && (c.Changes() || c.Exit != findings || !more):
 			return true, o.follow(ctx, c, here)
-		case len(steps(c.Output)) > 0 || asksToJoin.MatchString(c.Output):
+		case hasSteps(c.Output):
 			err = o.takeSteps(ctx, c, here)
 		case !more && len(options(c.Output)) > 0 && !o.Referee.Last().Well():
 			err = o.follow(ctx, c, here)
@@ -310,7 +310,7 @@ func (o *Operator) watch(ctx context.Context, group []task, c judge.Command) (ju
 		}
 		start(group)
 		running.Wait()
-		c.Last = c.Last && len(steps(c.Output))+len(options(c.Output)) == 0
+		c.Last = c.Last && !hasSteps(c.Output) && len(options(c.Output)) == 0
 		return c
 	})
 	o.seen.WriteString(c.Output)
@@ -329,7 +329,12 @@ func (o *Operator) companions(line, here string) (tasks []task) {
 
 var asksToJoin = regexp.MustCompile(`(?m)^\s+kubeadm (token create|join) `)
 
-// takeSteps carries out numbered steps. If they are for a machine that is gone, a new one joins, if the command says how.
+func hasSteps(output string) bool {
+	return len(steps(output)) > 0 || asksToJoin.MatchString(output) || setting.MatchString(output)
+}
+
+// takeSteps carries out numbered steps. If there are none, or their machine is gone, it takes another way that the command
+// offers for a new machine.
 func (o *Operator) takeSteps(ctx context.Context, c judge.Command, here string) error {
 	if err := o.count("a list of steps"); err != nil {
 		return err
@@ -346,13 +351,24 @@ func (o *Operator) takeSteps(ctx context.Context, c judge.Command, here string) 
 		}
 	}
 	if len(tasks) == 0 || slices.ContainsFunc(tasks, func(t task) bool { return len(t.nodes) == 0 || !o.reaches(t) }) {
-		if !asksToJoin.MatchString(c.Output) {
+		flags, then := settings(c.Output)
+		switch {
+		case asksToJoin.MatchString(c.Output):
+			return o.do(ctx, Deed{Action: Join, Nodes: o.named(strings.Join(c.Args, " "))})
+		case len(flags) == 0:
 			return &deadEnd{fmt.Sprintf("the steps of %s can't be carried out", c.Name()), true}
 		}
-		return o.do(ctx, Deed{Action: Join, Nodes: o.named(strings.Join(c.Args, " "))})
+		tasks = []task{{deed: &Deed{Action: StartEmpty, Flags: flags}}}
+		if t, ok := o.commandTask(then, nil, here); ok {
+			tasks = append(tasks, t)
+		}
 	}
 	for _, t := range tasks {
-		if t.script != "" {
+		if t.deed != nil {
+			if _, err := o.Site.Do(ctx, *t.deed); err != nil { // the next command waits for it
+				return err
+			}
+		} else if t.script != "" {
 			if err := o.shell(ctx, t.nodes, t.script); err != nil {
 				return &deadEnd{fmt.Sprintf("a step of %s %s", c.Name(), err), true}
 			}

@@ -112,6 +112,10 @@ func TestFollowsAdvice(t *testing.T) {
 			"status":               "Fix: kubectl etcd member replace node2",
 			"member replace node2": "1. Stop (node node2)\n     rm a\n\nor, for a new machine:\n     kubeadm token create --print-join-command\n",
 		}, []string{"node0$ member replace node2", string(Join) + " [node2]"}},
+		{map[string]string{
+			"status":               "Fix: kubectl etcd member replace node2",
+			"member replace node2": "start etcd with:\n  ETCD_NAME=node2\nthen give it a vote:\n  kubectl etcd member promote 2 --yes\n",
+		}, []string{"node0$ member replace node2", string(StartEmpty) + " []", "node0$ member promote 2"}},
 	} {
 		p := &play{prints: c.prints, cure: c.want[len(c.want)-1]}
 		if err := p.repair(t, true); err != nil || !slices.Equal(p.did, c.want) {

@@ -53,9 +53,9 @@ func (o *Operator) plan(opt option, here string) (tasks []task) {
 		default:
 			deed, ok := deedIn(c.command)
 			if !ok {
-				deed, ok = deedIn(c.words)
+				deed, ok = deedIn(o.fillAll(c.words))
 			}
-			if deed.Nodes, deed.Flag = o.named(c.words), o.fillAll(deed.Flag); ok {
+			if deed.Nodes = o.named(c.words); ok {
 				tasks = append(tasks, task{deed: &deed})
 			}
 		}
