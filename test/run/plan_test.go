@@ -52,7 +52,7 @@ func TestChoose(t *testing.T) {
 }
 
 func TestWhatCIRuns(t *testing.T) {
-	const everyChange = "unit race tools cluster"
+	const everyChange = "unit race tools drills cluster"
 	for file, more := range map[string]string{
 		"README.md":                       "",
 		"pkg/recover/plan.go":             " recover",

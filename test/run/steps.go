@@ -32,6 +32,9 @@ func packageSteps() []step {
 		{name: "tools", about: "the tests that need helm, kubectl, Prometheus, a storage server or root", calls: []call{
 			{flags: []string{"-tags=tools", "-parallel=8", "-run=^TestTool"}, packages: toolPackages(), cluster: true, servers: true},
 		}},
+		{name: "drills", about: "a few drills with fixed seeds", calls: []call{
+			{flags: []string{"-tags=drills", "-run=^TestFixedSeeds$"}, packages: []string{"./test/drill"}, cluster: true},
+		}},
 	}
 }
 
