@@ -6,21 +6,24 @@ import (
 	"strings"
 )
 
-// mergeMembers chooses the member list that most members have. Only members at the highest raft term
-// count. If two lists are equally common, it prefers the leader's, or else the first. disagree is true
+// mergeMembers chooses the member list that most members have. Only members of the largest cluster, at
+// its highest raft term, count. If two lists are equally common, it prefers the leader's, or else the first. disagree is true
 // if members have different lists or different cluster IDs.
 func mergeMembers(readings []reading) (list []Member, disagree bool) {
 	var term uint64
-	clusters, keys := map[ID]bool{}, map[string]bool{}
+	clusters, keys, largest := map[ID]int{}, map[string]bool{}, 0
 	for _, r := range readings {
 		if r.status == nil {
 			continue
 		}
-		clusters[r.status.ClusterID] = true
-		if len(r.members) == 0 {
-			continue
+		clusters[r.status.ClusterID]++
+		if len(r.members) > 0 {
+			keys[identity(r.members)] = true
+			largest = max(largest, clusters[r.status.ClusterID])
 		}
-		keys[identity(r.members)] = true
+	}
+	readings = slices.DeleteFunc(slices.Clone(readings), func(r reading) bool { return len(r.members) == 0 || clusters[r.status.ClusterID] < largest })
+	for _, r := range readings {
 		term = max(term, r.status.RaftTerm)
 	}
 	return mostCommon(readings, term), len(clusters) > 1 || len(keys) > 1
@@ -56,6 +59,9 @@ func identity(members []Member) string {
 	for i, m := range members {
 		ids[i] = fmt.Sprintf("%s/%t", m.ID, m.Learner)
 	}
+	if len(members) == 1 { // with etcdutl's defaults, every restored member has the same ID
+		ids = append(ids, members[0].Name)
+	}
 	slices.Sort(ids)
 	return strings.Join(ids, ",")
 }
@@ -70,7 +76,9 @@ func matchMembers(readings []reading, list []Member) []row {
 		rows[i].reading = &readings[i]
 		if status := readings[i].status; status != nil {
 			rows[i].member = memberOf(&readings[i], list)
-			taken[status.MemberID] = true
+			if len(readings[i].members) != 1 || len(list) == 1 { // or else it has left the cluster, where its seat is empty
+				taken[status.MemberID] = true
+			}
 		}
 	}
 	for _, match := range []func(Source, Member) bool{samePeer, sameClient, sameName} {
@@ -90,6 +98,9 @@ func matchMembers(readings []reading, list []Member) []row {
 
 // memberOf returns the member that answered, from the common list or else from its own.
 func memberOf(r *reading, list []Member) *Member {
+	if len(r.members) == 1 { // it may be a cluster of its own, with the ID of another member
+		list = r.members
+	}
 	for _, members := range [][]Member{list, r.members} {
 		for i := range members {
 			if members[i].ID == r.status.MemberID {

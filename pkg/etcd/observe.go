@@ -90,6 +90,9 @@ func (r *reading) readRest(ctx context.Context) {
 		if reader, ok := r.source.Reader.(HealthReader); ok {
 			asked.Go(func() {
 				r.health = deadlineError(ctx, reader.Health(ctx))
+				if r.health != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && !errors.Is(r.health, context.DeadlineExceeded) {
+					r.health = context.DeadlineExceeded // a tunnel has its own words for our timeout
+				}
 				r.passed = r.health == nil
 			})
 		}

@@ -154,6 +154,6 @@ type Verdict struct {
 	// JSON, if the quorum is lost or unknown.
 	CanLose *int `json:"canLose,omitempty"`
 	// HasQuorum says whether a linearizable read succeeded. It is nil if that is unknown: if no
-	// voter could be reached, or if a quorum of voters answers but their reads timed out.
+	// voter could be reached, or if only our own timeouts speak against a quorum.
 	HasQuorum *bool `json:"hasQuorum,omitempty"`
 }

@@ -2,6 +2,8 @@ package etcd
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -57,6 +59,7 @@ type judgement struct {
 	passed   bool   // at least one linearizable read succeeded
 	open     int    // voters that answered, but whose linearizable read neither succeeded nor failed
 	answer   int    // voters that answered
+	late     int    // voters that were not asked, or for which our time ran out
 }
 
 // problem is a problem with its fix.
@@ -137,6 +140,9 @@ func (j *judgement) count(members []MemberView) {
 func (j *judgement) countRead(m MemberView) {
 	switch {
 	case m.Status == nil:
+		if m.NotAsked || errors.Is(m.Err, context.DeadlineExceeded) {
+			j.late++
+		}
 		return
 	case m.passed:
 		j.passed = true
@@ -148,9 +154,10 @@ func (j *judgement) countRead(m MemberView) {
 }
 
 // hasQuorum decides from linearizable reads, since each successful one proves a quorum. It returns nil
-// if no voter answered, or if a quorum of voters answered but their reads timed out.
+// if no voter answered, or if only our own timeouts speak against a quorum: some voter knows a leader, and
+// enough others may just be slow.
 func (j *judgement) hasQuorum() *bool {
-	if !j.passed && (!j.reached || j.open >= j.Quorum) {
+	if !j.passed && (!j.reached || j.open > 0 && j.open+j.late >= j.Quorum) {
 		return nil
 	}
 	has := j.passed
@@ -224,6 +231,8 @@ func (j *judgement) judgeQuorum(members []MemberView) {
 		j.add(Unknown, LevelCritical, command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node")), "no member answers")
 	case !*j.HasQuorum && j.answer >= j.Quorum:
 		j.add(Down, LevelCritical, seeHealth, "no quorum: %d of %d members answer, but can't agree; nothing can be changed", j.answer, j.Voters)
+	case !*j.HasQuorum && slices.ContainsFunc(members, func(m MemberView) bool { return m.NotAsked }):
+		j.add(Down, LevelCritical, askAll, "no quorum among the members that were asked; nothing can be changed through them")
 	case !*j.HasQuorum:
 		j.add(Down, LevelCritical, RegainQuorum(members), "quorum lost, %d of %d members left; nothing can be changed", j.answer, j.Voters)
 	}

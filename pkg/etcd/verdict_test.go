@@ -198,6 +198,10 @@ func TestVerdictOnQuorum(t *testing.T) {
 			lost, "no quorum: 3 of 3 members answer, but can't agree; nothing can be changed"},
 		{"refused by all", []reading{unread(1, 3, refused), unread(2, 3, refused), unread(3, 3, refused)},
 			lost, "no quorum: 3 of 3 members answer, but can't agree; nothing can be changed"},
+		{"one is late, and so are the others' statuses", []reading{unread(1, 3, timedOut), {source: Source{Name: "etcd-b"}, err: timedOut}, silent("etcd-c")},
+			nil, late},
+		{"one is late, the others are gone", []reading{unread(1, 3, timedOut), silent("etcd-b"), silent("etcd-c")},
+			lost, "quorum lost, 1 of 3 members left; nothing can be changed"},
 		{"a stranger's read says nothing", []reading{leaderless(1, 3), leaderless(2, 3), leaderless(3, 3), unlisted(7)},
 			lost, "no quorum: 3 of 3 members answer, but can't agree; nothing can be changed"},
 	}
@@ -230,6 +234,8 @@ func TestMergeMembers(t *testing.T) {
 		{"all the same", []reading{healthy(1, 3), healthy(2, 3), healthy(3, 3)}, 3, false},
 		{"most common", []reading{healthy(1, 2), healthy(2, 3), healthy(3, 3)}, 3, true},
 		{"highest term before most common", []reading{at(healthy(1, 4), 6), healthy(2, 3), healthy(3, 3)}, 4, true},
+		{"the larger cluster before the highest term", []reading{healthy(1, 3), healthy(2, 3), change(at(healthy(3, 1), 6), func(r *reading) { r.status.ClusterID = 8 })}, 3, true},
+		{"two with etcdutl's defaults", []reading{healthy(1, 1), change(healthy(1, 1), func(r *reading) { r.members[0].Name = "b" })}, 1, true},
 		{"tie: the leader's", []reading{healthy(2, 3), healthy(1, 2)}, 2, true},
 		{"only one has a list", []reading{silent("x"), healthy(2, 3), change(healthy(3, 3), func(r *reading) { r.members = nil })}, 3, false},
 		{"none", []reading{silent("x")}, 0, false},
@@ -272,6 +278,14 @@ func TestRowsFindTheirMembers(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("rows (-want +got):\n%s", diff)
+	}
+}
+
+// A member that has started anew has its old ID, but is not the member that the others list.
+func TestStrayLeavesItsSeat(t *testing.T) {
+	stray := change(healthy(1, 1), func(r *reading) { r.status.ClusterID = 8 })
+	if rows := compose([]reading{stray, healthy(2, 3), healthy(3, 3)}, time.Now()).Members; len(rows) != 4 {
+		t.Errorf("%d rows, want one for the stray and three for the members", len(rows))
 	}
 }
 
