@@ -85,6 +85,9 @@ func (c *Cluster) Sources() []etcd.Source {
 // it returns an error, since that says nothing about etcd.
 func (c *Cluster) Observe(ctx context.Context, timeout time.Duration) (etcd.Overview, error) {
 	overview := etcd.Observe(ctx, c.Sources(), timeout)
+	if c.learnQuotas(ctx, overview, timeout) {
+		overview = etcd.Observe(ctx, c.Sources(), timeout)
+	}
 	if err := ctx.Err(); err != nil {
 		return overview, err
 	}
@@ -92,6 +95,23 @@ func (c *Cluster) Observe(ctx context.Context, timeout time.Duration) (etcd.Over
 		return overview, nil
 	}
 	return overview, c.Refused(ctx)
+}
+
+// learnQuotas reads from their metrics URLs the quotas that an overview lacks, and reports whether it found one.
+func (c *Cluster) learnQuotas(ctx context.Context, overview etcd.Overview, timeout time.Duration) (learned bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for _, m := range c.Members {
+		lacks := func(v etcd.MemberView) bool { return v.Source == m.Name && v.Status != nil && v.Quota == 0 }
+		if m.MetricsPage == nil || !slices.ContainsFunc(overview.Members, lacks) {
+			continue
+		}
+		metrics, _ := m.Metrics(ctx) // nil has no values
+		if quota, _ := metrics.Value("etcd_server_quota_backend_bytes"); quota != 0 {
+			m.Quota, learned = int64(quota), true
+		}
+	}
+	return learned
 }
 
 // Reader returns the client of a voting member that answers in time, and that most others agree with. It prefers

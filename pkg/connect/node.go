@@ -75,7 +75,7 @@ func (o *opener) openFromNode(ctx context.Context, local *discover.Local, cluste
 	if err := c.Close(); err != nil {
 		return nil, err
 	}
-	c = n.open(members)
+	c = n.open(slices.Concat(members, n.strays(ctx, members, known)))
 	c.Notes = append(notes, n.checkOwn(ctx, c.Members[0], members)...)
 	return c, nil
 }

@@ -1,0 +1,50 @@
+package connect
+
+import (
+	"context"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// strayLimit is how long strays waits for an address. Most belong to machines that were removed long ago.
+const strayLimit = 2 * time.Second
+
+// strays returns the members of other clusters that answer where the node's manifest or data expect one of its own. A member
+// that was wiped, or restored alone, lists only itself.
+func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (strays []etcd.Member) {
+	peers, own := slices.Clip(n.cluster.Peers), n.cluster.Pods[0]
+	// The manifest of kubeadm's first node names no others, but they keep calling. With TLS, only a member can answer us.
+	if len(members) == 1 && own.TLS && own.PeerPort != 0 && filepath.Clean(n.root) == "/" {
+		for _, address := range callers(own.PeerPort) {
+			peers = append(peers, discover.Peer{Name: address.String(), URLs: []string{"https://" + netip.AddrPortFrom(address, uint16(own.PeerPort)).String()}})
+		}
+	}
+	for _, peer := range peers {
+		known = append(slices.Clip(known), etcd.Member{Name: peer.Name, PeerURLs: peer.URLs, ClientURLs: n.guessClients(peer)})
+	}
+	among := func(list []etcd.Member, m etcd.Member) bool {
+		return slices.ContainsFunc(list, func(other etcd.Member) bool { return share(other.ClientURLs, m.ClientURLs) })
+	}
+	known = slices.DeleteFunc(slices.Clone(known), func(m etcd.Member) bool {
+		return among(members, m) || slices.ContainsFunc(members, func(listed etcd.Member) bool { return share(listed.PeerURLs, m.PeerURLs) })
+	})
+	c := n.open(known)
+	defer c.Close() //nolint:errcheck // it was only asked
+	for _, list := range parallel.Map(c.Members[1:], func(m *Member) []etcd.Member {
+		_, list, _ := m.list(ctx, min(n.timeout, strayLimit)) // no answer is normal
+		return list
+	}) {
+		for _, m := range list {
+			if len(m.ClientURLs) > 0 && !among(members, m) && !among(strays, m) {
+				strays = append(strays, m)
+			}
+		}
+	}
+	return strays
+}
