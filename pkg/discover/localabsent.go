@@ -14,7 +14,7 @@ import (
 // which command works instead.
 func (d disk) notOnNode(manifests []manifest, servers []APIServer, looked, notes []string) *NotFoundError {
 	places := strings.Join(looked, ", ")
-	for _, reason := range []*NotFoundError{d.k3s(), d.systemService(), d.apiServersEtcd(manifests, servers)} {
+	for _, reason := range []*NotFoundError{d.k3s(), d.systemService(), d.lostManifest(notes), d.apiServersEtcd(manifests, servers)} {
 		if reason != nil {
 			return reason
 		}
@@ -34,6 +34,26 @@ func (d disk) notOnNode(manifests []manifest, servers []APIServer, looked, notes
 	return &NotFoundError{
 		Reason:  "there is no static pod in " + places + ": this is not a control plane node, or its manifests were moved away",
 		Instead: command.Textf("run it on a control plane node, as root: %s; if its disk is mounted in a folder here: %s", command.New(command.Nothing, "status", "--on-node"), rerun.Set("--node-root", rerun.Dir)),
+	}
+}
+
+// lostManifest returns an error if kubeadm's manifest for etcd can't be parsed, or if it is gone from a node that has a member's
+// data and certificate, else nil. notes are about the files that are no pods.
+func (d disk) lostManifest(notes []string) *NotFoundError {
+	name := d.at(kubeadmManifests + "/etcd.yaml")
+	const write = "write it anew, on this node: kubeadm init phase etcd local"
+	if at := slices.IndexFunc(notes, func(note string) bool { return strings.Contains(note, name) }); at >= 0 {
+		return &NotFoundError{
+			Reason:  "the kubelet can't start etcd from its manifest: " + notes[at],
+			Instead: command.Textf("fix that manifest; or " + write),
+		}
+	}
+	if !d.exists("/var/lib/etcd/member") || !d.exists("/etc/kubernetes/pki/etcd/peer.crt") || d.exists(kubeadmManifests+"/etcd.yaml") {
+		return nil
+	}
+	return &NotFoundError{
+		Reason:  "etcd's manifest " + name + " was moved away or deleted, which stops this node's member; its data is in " + d.at("/var/lib/etcd"),
+		Instead: command.Textf("put it back, and so start etcd; or "+write+"; or %s", elsewhere),
 	}
 }
 

@@ -49,7 +49,7 @@ func (d disk) stopped(s sighting, name, dir string) *NotFoundError {
 	}
 	return &NotFoundError{
 		Reason: "etcd's manifest was moved away, which stops this node's member: it is at " + name + ", not in " + d.at(dir) + where,
-		Instead: command.Textf("%s; to start this member again: mv %s %s",
-			elsewhere, command.Quote(name), command.Quote(d.at(dir)+"/")),
+		Instead: command.Textf("start this member again, on this node: mv %s %s; or %s",
+			command.Quote(name), command.Quote(d.at(dir)+"/"), elsewhere),
 	}
 }

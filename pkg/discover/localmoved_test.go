@@ -63,3 +63,24 @@ func TestManifestsBeside(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// The API server's manifest must not hide what happened to etcd's.
+func TestLostManifest(t *testing.T) {
+	for manifest, want := range map[string]string{"": "was moved away or deleted", "{ nonsense": "can't start etcd from its manifest"} {
+		root := t.TempDir()
+		if err := os.CopyFS(root, os.DirFS(onNode+"moved")); err != nil {
+			t.Fatal(err)
+		}
+		for name, content := range map[string]string{"var/lib/etcd/member/x": "x", "etc/kubernetes/pki/etcd/peer.crt": "x", "etc/kubernetes/manifests/etcd.yaml": manifest} {
+			if name = filepath.Join(root, name); content != "" {
+				if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(content), 0o600)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		_, err := ReadNode(root)
+		if lost, ok := errors.AsType[*NotFoundError](err); !ok || !strings.Contains(lost.Reason, want) || !strings.Contains(lost.Instead.String(), "kubeadm init phase etcd local") {
+			t.Errorf("%q: %v", manifest, err)
+		}
+	}
+}
