@@ -28,6 +28,7 @@ const (
 // Shares of the quota.
 const (
 	nearlyFull = 0.85 // as in the verdict of package etcd
+	mostlyFree = 0.6  // with less in use, it doesn't matter how much of that is history
 	roomy      = 0.8  // a fix must bring the database below this
 )
 
@@ -60,14 +61,14 @@ func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
 		return Unknown
 	case !full:
 		return AlarmOnly
-	case inUse > 0 && float64(inUse) < roomy*quota:
+	case inUse > 0 && float64(inUse) <= mostlyFree*quota:
 		return FreePages
 	case contents == nil:
 		return Unknown
-	case float64(contents.Stored) >= roomy*quota:
-		return LiveData
-	case contents.HasHistory:
+	case contents.HasHistory && float64(contents.Stored) < roomy*quota:
 		return History
+	case inUse > 0 && float64(inUse) < roomy*quota:
+		return FreePages
 	case contents.Exact && 2*contents.Stored < inUse: // etcd counts freed pages as in use until later writes
 		return FreePages
 	}

@@ -37,6 +37,8 @@ func TestOf(t *testing.T) {
 		{"history", member(101, 99, 100, alarm), &Contents{Stored: 20, HasHistory: true}, History},
 		{"live data beside some history", member(101, 99, 100, alarm), &Contents{Stored: 90, HasHistory: true}, LiveData},
 		{"the sample missed it, but there is no history", member(101, 99, 100, alarm), &Contents{Stored: 20}, LiveData},
+		{"history beside some free pages", member(101, 77, 100, alarm), &Contents{Stored: 5, HasHistory: true}, History},
+		{"live data that fits without the free pages", member(101, 77, 100, alarm), &Contents{Stored: 77}, FreePages},
 		{"just compacted", member(101, 99, 100, alarm), &Contents{Stored: 20, Exact: true}, FreePages},
 	} {
 		o := etcd.Overview{Members: []etcd.MemberView{member(1, 1, 100), test.member, {Name: "silent"}}}
