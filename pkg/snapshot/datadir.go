@@ -15,6 +15,7 @@ type DataDir struct {
 	Database string        // the path of its database
 	Members  []etcd.Member // the last member list that this member knew
 	Revision int64         // of the last record in the database; the write-ahead log may have later ones
+	Version  string        // of the cluster, such as "3.6.0"; an older etcd can't start on this data
 }
 
 // MemberDir returns the folder member of a data directory. That folder is also accepted itself, under any name.
@@ -78,6 +79,11 @@ func (d *DataDir) readState(ctx context.Context, r io.ReaderAt, size int64) erro
 		return err
 	}
 	d.Revision = db.Revision
+	cluster, err := db.small(ctx, clusterBucket)
+	if err != nil {
+		return err
+	}
+	d.Version = string(cluster[clusterVersionKey])
 	d.Members, err = db.members(ctx)
 	return err
 }

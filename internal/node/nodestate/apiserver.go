@@ -1,0 +1,96 @@
+package nodestate
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// APIServer is the API server on the node.
+type APIServer struct {
+	Manifest string
+	Servers  []string // --etcd-servers
+	Prefix   string   // --etcd-prefix, without a slash at its end
+	// Refused is why it can connect to none of Servers. It is nil if it can, and before Connect.
+	Refused error
+
+	ca, cert, key string
+}
+
+// readAPIServer reads the manifest that kubeadm writes next to that of the main etcd.
+func readAPIServer(root string, c discover.LocalCluster) *APIServer {
+	name := filepath.Join(filepath.Dir(c.Manifest), "kube-apiserver.yaml")
+	pod, err := staticpod.Read(name)
+	if err != nil || c.Pods[0].Manifest != "etcd" {
+		return nil
+	}
+	flags := map[string]string{}
+	for _, arg := range slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args) {
+		if flag, value, ok := strings.Cut(arg, "="); ok {
+			flags[flag] = value
+		}
+	}
+	if servers := flags["--etcd-servers"]; servers == "" || strings.Contains(servers, "$") {
+		return nil
+	}
+	return &APIServer{
+		Manifest: name, Servers: strings.Split(flags["--etcd-servers"], ","),
+		Prefix: "/" + strings.Trim(cmp.Or(flags["--etcd-prefix"], "registry"), "/"),
+		ca:     onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
+	}
+}
+
+// onNode returns where this process finds a file of a pod's container, or "" if it is not from the node's disk.
+func onNode(root string, pod *corev1.Pod, name string) (found string) {
+	longest := 0
+	for _, container := range pod.Spec.Containers {
+		for _, mount := range container.VolumeMounts {
+			inside, err := filepath.Rel(mount.MountPath, name)
+			at := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.HostPath != nil })
+			if err == nil && filepath.IsLocal(inside) && at >= 0 && len(mount.MountPath) > longest {
+				longest, found = len(mount.MountPath), filepath.Join(root, pod.Spec.Volumes[at].HostPath.Path, mount.SubPath, inside)
+			}
+		}
+	}
+	return found
+}
+
+// Connect connects to etcd as the API server does, and sets Refused.
+func (a *APIServer) Connect(ctx context.Context, timeout time.Duration) {
+	pair, err := tls.LoadX509KeyPair(a.cert, a.key)
+	roots := readAuthority(a.ca)
+	if err != nil || roots == nil {
+		return // the files are judged as certificates
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	options := etcd.Options{TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{pair}}}
+	errs := parallel.Map(a.Servers, func(server string) error {
+		client, err := etcd.Open(etcd.Endpoint{Name: server, URL: server}, options)
+		if err != nil {
+			return nil // a Unix socket, or an address without a scheme
+		}
+		defer client.Close() //nolint:errcheck // it only read
+		if _, err = client.Status(ctx); err == nil {
+			cancel() // one is enough
+		}
+		return err
+	})
+	if !slices.ContainsFunc(errs, func(err error) bool {
+		return err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, etcd.ErrLogin) || errors.Is(err, etcd.ErrPermission)
+	}) {
+		a.Refused = errs[0]
+	}
+}

@@ -1,0 +1,199 @@
+package nodestate
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Role is what a certificate is for. The values are kubeadm's names.
+type Role string
+
+// The roles.
+const (
+	Server    Role = "etcd-server"
+	Peer      Role = "etcd-peer"
+	APIClient Role = "apiserver-etcd-client"
+	OwnClient Role = "etcd-healthcheck-client"
+)
+
+// Certificate is a certificate on the node, with what it has to fit.
+type Certificate struct {
+	Role          Role
+	File, KeyFile string
+	Err           error               // why it can't be loaded with its key
+	Chain         []*x509.Certificate // its own first
+	Authority     *x509.CertPool      // that the other side trusts; nil if it is not known
+	Hosts         []string            // at which others reach it
+}
+
+func readCertificates(root string, s *State) (all []Certificate) {
+	pod, err := staticpod.Read(s.Manifest)
+	if err != nil {
+		return nil
+	}
+	own := s.Pods[0]
+	file := func(flag string) string { return onNode(root, pod, own.Settings[flag].Value) }
+	clients := readAuthority(file("trusted-ca-file"))
+	wanted := []Certificate{
+		{Role: Server, File: file("cert-file"), KeyFile: file("key-file"), Hosts: hostsOf(own.ClientURLs)},
+		{Role: Peer, File: file("peer-cert-file"), KeyFile: file("peer-key-file"), Hosts: hostsOf(own.PeerURLs), Authority: readAuthority(file("peer-trusted-ca-file"))},
+	}
+	if a := s.APIServer; a != nil {
+		wanted[0].Authority = readAuthority(a.ca)
+		wanted = append(wanted, Certificate{Role: APIClient, File: a.cert, KeyFile: a.key, Authority: clients})
+	}
+	if known := s.LocalCluster.Certificates; len(known) > 0 && strings.HasSuffix(known[0].Cert, "healthcheck-client.crt") {
+		wanted = append(wanted, Certificate{Role: OwnClient, File: known[0].Cert, KeyFile: known[0].Key, Authority: clients})
+	}
+	for _, c := range wanted {
+		if c.File == "" || c.KeyFile == "" {
+			continue
+		}
+		c.Chain, c.Err = readPair(c.File, c.KeyFile)
+		// On a mounted disk, a symbolic link may lead nowhere.
+		optional := errors.Is(c.Err, fs.ErrNotExist) && (!s.Live || c.Role == OwnClient)
+		if !optional && !errors.Is(c.Err, fs.ErrPermission) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// readPEM refuses a pipe, because reading one could block for ever.
+func readPEM(name string) ([]byte, error) {
+	if info, err := os.Stat(name); err == nil && (!info.Mode().IsRegular() || info.Size() > 1<<20) {
+		return nil, fmt.Errorf("%s is no PEM file", name)
+	}
+	return os.ReadFile(name)
+}
+
+func readPair(certFile, keyFile string) (chain []*x509.Certificate, err error) {
+	cert, err := readPEM(certFile)
+	if err != nil {
+		return nil, err
+	}
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, err
+	}
+	return x509.ParseCertificates(slices.Concat(pair.Certificate...))
+}
+
+func readAuthority(name string) *x509.CertPool {
+	pool := x509.NewCertPool()
+	if data, err := readPEM(name); err != nil || !pool.AppendCertsFromPEM(data) {
+		return nil
+	}
+	return pool
+}
+
+// flaw is what is wrong with a certificate.
+type flaw struct {
+	text      string // the end of a sentence about it; empty if nothing is wrong
+	renewable bool   // only its dates are wrong
+	early     bool   // it is not valid yet
+	misnamed  bool   // only a name is missing
+}
+
+func (c Certificate) flaw(now time.Time) flaw {
+	if c.Err != nil {
+		return flaw{text: "can't be loaded: " + strings.TrimPrefix(c.Err.Error(), "tls: ")}
+	}
+	leaf, intermediates := c.Chain[0], x509.NewCertPool()
+	for _, other := range c.Chain[1:] {
+		intermediates.AddCert(other)
+	}
+	if c.Authority != nil {
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.Authority, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		if errors.As(err, new(x509.UnknownAuthorityError)) {
+			return flaw{text: "is not signed by etcd's CA"}
+		}
+	}
+	switch {
+	case now.After(leaf.NotAfter):
+		return flaw{text: "expired at " + leaf.NotAfter.UTC().Format(time.RFC3339), renewable: true}
+	case now.Before(leaf.NotBefore):
+		return flaw{text: "is not valid before " + leaf.NotBefore.UTC().Format(time.RFC3339), renewable: true, early: true}
+	case len(c.Hosts) > 0 && !slices.ContainsFunc(c.Hosts, func(host string) bool { return leaf.VerifyHostname(host) == nil }):
+		return flaw{text: "is not for this node's address " + c.Hosts[0], misnamed: true}
+	}
+	return flaw{}
+}
+
+// certificateFault returns one fault for all certificates, because they are usually copied, and expire, together.
+func (s *State) certificateFault(now time.Time) (faults []Fault) {
+	var first Certificate
+	var broken []Certificate
+	var worst flaw
+	f := Fault{Kind: Certificates}
+	for _, c := range s.Certificates {
+		found := c.flaw(now)
+		if found.text == "" {
+			continue
+		}
+		if len(broken) == 0 || worst.renewable && !found.renewable {
+			first, worst = c, found
+		}
+		broken = append(broken, c)
+		f.Stops = f.Stops || c.Role == Server || c.Role == Peer
+		switch {
+		case c.Role == OwnClient: // only tools such as this one use it
+		case found.misnamed:
+			f.Level = cmp.Or(f.Level, etcd.LevelWarning)
+		default:
+			f.Level = etcd.LevelCritical
+		}
+	}
+	if len(broken) == 0 {
+		return nil
+	}
+	f.Cause = fmt.Sprintf("the certificate %s %s", first.File, worst.text)
+	if first.Role == APIClient {
+		f.Cause = "the API server on this node can't use etcd: " + f.Cause
+	}
+	switch {
+	case worst.early:
+		f.Fix = command.Textf("correct this node's clock, which shows %s; if it is right, renew the certificates on this node: kubeadm certs renew all", now.UTC().Format(time.RFC3339))
+	case s.Distro != "kubeadm":
+		f.Fix = command.Textf("create a new certificate for this node, and restart etcd")
+	case worst.renewable:
+		f.Fix = command.Textf("renew the certificates on this node: kubeadm certs renew all")
+	default:
+		f.Fix = recreate(broken)
+	}
+	return []Fault{f}
+}
+
+// recreate returns the commands that replace certificates. A renewal would keep their names, and kubeadm keeps files that exist.
+func recreate(certificates []Certificate) command.Text {
+	remove, create := []string{"rm", "-f"}, ""
+	for _, c := range certificates {
+		remove = append(remove, c.File, c.KeyFile)
+		create += " && kubeadm init phase certs " + command.Quote(string(c.Role))
+	}
+	return command.Textf("create new certificates on this node: %s", command.Join(remove)+create)
+}
+
+// OtherAuthority returns the fault of a node whose certificates fit its own CA, but not that of the member called other.
+func (s *State) OtherAuthority(other string) Fault {
+	return Fault{
+		Kind: Certificates, Level: etcd.LevelCritical, Stops: true, Cause: "this node has another CA for etcd than " + other,
+		Fix: command.Textf("copy etcd's ca.crt and ca.key from %s to this node; then %s; then restart etcd on this node", other, recreate(s.Certificates)),
+	}
+}

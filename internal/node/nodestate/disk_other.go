@@ -1,0 +1,5 @@
+//go:build !linux
+
+package nodestate
+
+func readDisk(string) *Disk { return nil }

@@ -1,0 +1,195 @@
+package nodestate
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Kind is a kind of fault.
+type Kind int
+
+// The kinds.
+const (
+	Other Kind = iota
+	NoKubelet
+	Frozen
+	Address
+	PortTaken
+	DiskFull
+	DiskReadOnly
+	Leftover
+	Certificates
+	Flags
+	ImageTooOld
+	MovedData
+	NoData
+	Damaged
+	Removed
+	OtherCluster
+)
+
+// Fault is something that is wrong on the node.
+type Fault struct {
+	Kind  Kind
+	Cause string
+	// Fix is empty if the member needs other data. Where that comes from depends on the other members.
+	Fix command.Text
+	// Level is how serious it is while etcd works. It is empty if it only explains why etcd does not.
+	Level etcd.Level
+	Stops bool // it can keep etcd from working
+}
+
+// Faults returns what is wrong, the most basic cause first.
+func (s *State) Faults(now time.Time) []Fault {
+	return slices.Concat(s.processFaults(), s.addressFaults(), s.diskFaults(), s.certificateFault(now), s.imageFaults(), s.logFaults(false), s.DataFaults(), s.logFaults(true))
+}
+
+func (s *State) processFaults() []Fault {
+	switch {
+	case s.Process.Stopped:
+		return []Fault{{Kind: Frozen, Stops: true, Cause: "etcd's process on this node is frozen",
+			Fix: command.Textf("let it continue, on this node: kill -CONT %d", s.Process.PID)}}
+	case s.Process.PID == 0 && s.NoKubelet && s.Distro == "kubeadm":
+		return []Fault{{Kind: NoKubelet, Stops: true, Cause: "the kubelet, which starts etcd, does not run on this node",
+			Fix: command.Textf("start it on this node: systemctl start kubelet; if it ends again, read its log: journalctl -u kubelet -n 50")}}
+	}
+	return nil
+}
+
+func (s *State) addressFaults() []Fault {
+	if s.LostAddress == "" {
+		return nil
+	}
+	cause := fmt.Sprintf("etcd's manifest has the address %s, which this node no longer has", s.LostAddress)
+	if len(s.Addresses) == 1 {
+		cause += "; it has " + s.Addresses[0]
+	}
+	return []Fault{{Kind: Address, Level: etcd.LevelCritical, Stops: true, Cause: cause,
+		Fix: command.Textf("give this node its old address back; or write the new address into the manifest %s", s.Manifest)}}
+}
+
+// Free bytes on the disk.
+const (
+	noRoom     = 16 << 20
+	logSegment = 64_000_000 // etcd allocates its log in files of this size (server/v3 storage/wal, SegmentSizeBytes)
+	plenty     = 2 << 30    // above it, the share doesn't matter
+)
+
+func (s *State) diskFaults() (faults []Fault) {
+	free := command.Textf("free space on this node's disk, but delete nothing in %s", filepath.Join(s.DataDir, "member"))
+	switch d := s.Disk; {
+	case d == nil:
+	case d.ReadOnly && s.Live:
+		faults = []Fault{{Kind: DiskReadOnly, Level: etcd.LevelCritical, Stops: true, Cause: "the disk of " + s.DataDir + " is read-only",
+			Fix: command.Textf("repair its file system, and mount it for writing; the kernel's log has the reason: dmesg")}}
+	case d.Free < noRoom:
+		faults = []Fault{{Kind: DiskFull, Level: etcd.LevelCritical, Stops: true, Fix: free,
+			Cause: fmt.Sprintf("the disk of %s is full (%s free)", s.DataDir, etcd.Size(d.Free))}}
+	case d.Free < logSegment || d.Free < min(d.Size/20, plenty):
+		faults = []Fault{{Kind: DiskFull, Level: etcd.LevelWarning, Stops: d.Free < logSegment, Fix: free,
+			Cause: fmt.Sprintf("the disk of %s is nearly full (%s free)", s.DataDir, etcd.Size(d.Free))}}
+	}
+	if s.Data.Leftover == 0 {
+		return faults
+	}
+	remove := command.Textf("delete what the defragmentation left, on this node: rm %s/db.tmp*", command.Quote(filepath.Join(s.DataDir, "member/snap")))
+	if len(faults) > 0 && faults[0].Kind == DiskFull {
+		faults[0].Fix = command.Textf("%s; then %s", remove, free)
+	}
+	return append(faults, Fault{Kind: Leftover, Level: etcd.LevelWarning, Fix: remove,
+		Cause: fmt.Sprintf("a defragmentation that failed has left %s on this node's disk", etcd.Size(s.Data.Leftover))})
+}
+
+var minorVersion = regexp.MustCompile(`(?:^|:)v?3\.(\d+)\.\d[^/]*$`)
+
+// minorOf returns x of a version 3.x.y, or of an image with such a tag. It returns 0 for anything else.
+func minorOf(text string) (minor int) {
+	if match := minorVersion.FindStringSubmatch(text); match != nil {
+		minor, _ = strconv.Atoi(match[1]) // 0 if it is too large
+	}
+	return minor
+}
+
+func (s *State) imageFaults() []Fault {
+	if s.Data.Database == nil {
+		return nil
+	}
+	image, data := minorOf(s.Pods[0].Image), minorOf(s.Data.Database.Version)
+	if image == 0 || image >= data {
+		return nil
+	}
+	return []Fault{{Kind: ImageTooOld, Stops: true,
+		Cause: fmt.Sprintf("the manifest starts etcd 3.%d, which can't read this node's data of version 3.%d", image, data),
+		Fix:   command.Textf("set the image in %s back to etcd 3.%d", s.Manifest, data)}}
+}
+
+// DataFaults returns what is wrong with the data directory.
+func (s *State) DataFaults() []Fault {
+	switch {
+	case s.Data.Damaged && !s.Data.Blank():
+		return []Fault{{Kind: Damaged, Stops: true, Cause: "etcd's database in " + s.DataDir + " is damaged"}}
+	case !s.Data.Blank() && s.Data.Database == nil && s.Data.Dir != "" && s.Process.PID == 0:
+		return []Fault{{Kind: Damaged, Stops: true, Cause: "etcd's database in " + s.DataDir + " is missing, or can't be read"}}
+	case !s.Data.Blank():
+		return nil
+	case s.Elsewhere.Dir != "":
+		return []Fault{s.Moved()}
+	}
+	return []Fault{{Kind: NoData, Stops: true, Cause: "etcd's data in " + s.DataDir + " is gone"}}
+}
+
+// Moved returns the fault of a manifest that doesn't lead to the data in Elsewhere.
+func (s *State) Moved() Fault {
+	return Fault{Kind: MovedData, Stops: true,
+		Cause: fmt.Sprintf("etcd's manifest leads to %s, but the data is in %s, last written at %s", s.DataDir, s.Elsewhere.Dir, s.Elsewhere.Written.UTC().Format(time.RFC3339)),
+		Fix:   command.Textf("change --data-dir and its volume in %s back to %s", s.Manifest, s.Elsewhere.Dir)}
+}
+
+// logFaults returns the fault in the log if it is, or is not, about the data. An etcd that can't start has no data yet,
+// so the second kind comes before the faults of the data directory.
+func (s *State) logFaults(aboutData bool) []Fault {
+	if s.Log == nil || aboutData != slices.Contains([]Kind{Other, NoData, Damaged, Removed, OtherCluster}, s.Log.Kind) {
+		return nil
+	}
+	f := s.Log.Fault("this node", s.Manifest)
+	over := f.Kind == Address && s.Live && s.LostAddress == "" ||
+		f.Kind == DiskFull && s.Disk != nil && s.Disk.Free > 4*logSegment || f.Kind == DiskReadOnly && s.Live && s.Disk != nil && !s.Disk.ReadOnly
+	if over {
+		f.Cause += "; that is no longer so"
+		f.Fix = command.Textf("start etcd now, without the kubelet's pause, on this node: systemctl restart kubelet")
+	}
+	return []Fault{f}
+}
+
+// Fault returns the fault of an etcd that logged e on node, and that manifest starts.
+func (e Exit) Fault(node, manifest string) Fault {
+	f := Fault{Kind: e.Kind, Stops: true, Cause: fmt.Sprintf("etcd's log on %s says: %s", node, e.Text)}
+	switch e.Kind {
+	case DiskFull:
+		f.Fix = command.Textf("free space on the disk of %s", node)
+	case DiskReadOnly:
+		f.Fix = command.Textf("repair the file system of etcd's disk on %s, and mount it for writing", node)
+	case Address:
+		f.Fix = command.Textf("give %s its old address back; or write the new address into the manifest %s", node, manifest)
+	case PortTaken:
+		f.Fix = command.Textf("stop the program that has etcd's port on %s; this shows it: ss -ltnp", node)
+	case Flags:
+		f.Fix = command.Textf("correct that flag in %s on %s", manifest, node)
+		if _, flag, ok := strings.Cut(e.Text, "not defined: -"); ok {
+			f.Fix = command.Textf("remove the flag --%s from %s on %s", strings.TrimLeft(flag, "-"), manifest, node)
+		}
+	case ImageTooOld:
+		f.Fix = command.Textf("set the image in %s on %s back to the version of etcd that ran before", manifest, node)
+	case Certificates:
+		f.Fix = command.Textf("create a new certificate for etcd on %s, or correct its path in %s", node, manifest)
+	}
+	return f
+}

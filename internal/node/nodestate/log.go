@@ -1,0 +1,151 @@
+package nodestate
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Exit is the error in etcd's log that keeps it from working.
+type Exit struct {
+	Kind Kind   // Other if we don't know this error
+	Text string // etcd's words, in one short line
+}
+
+// LogBytes is how much of a log is read.
+const LogBytes = 512 << 10
+
+// Errors that etcd logs only as warnings.
+const (
+	removed  = "permanently removed from the cluster"
+	mismatch = "cluster ID mismatch"
+)
+
+// plainErrors begin the lines about errors that are not in JSON: those of Go, and of etcd's flags.
+var plainErrors = regexp.MustCompile(`^(panic: |fatal error: |flag provided but not defined|invalid (boolean )?value )`)
+
+// signs are parts of etcd's errors, the most specific first.
+var signs = []struct {
+	kind  Kind
+	match *regexp.Regexp
+}{
+	{DiskFull, regexp.MustCompile(`no space left on device|disk quota exceeded`)},
+	{DiskReadOnly, regexp.MustCompile(`read-only file system`)},
+	{Address, regexp.MustCompile(`cannot assign requested address`)},
+	{PortTaken, regexp.MustCompile(`address already in use`)},
+	{Flags, regexp.MustCompile(`flag provided but not defined|invalid (boolean )?value|failed to verify flags|is not a valid flag|conflicting environment variable`)},
+	{ImageTooOld, regexp.MustCompile(`invalid downgrade|cannot be downgraded|downgrades are not supported|version "[\d.]+" is not supported`)},
+	{Removed, regexp.MustCompile(removed)},
+	{OtherCluster, regexp.MustCompile(mismatch)},
+	{NoData, regexp.MustCompile(`has already been bootstrapped|tocommit\(\d+\) is out of range`)},
+	{Certificates, regexp.MustCompile(`x509: |tls: |\.(crt|key|pem): `)},
+	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|freepages|page \d+|page expected|checksum|data inconsistency|checkInitialHashKV`)},
+}
+
+// criPrefix is what the container runtime puts before each line (kubelet, pkg/logs, parseCRILog).
+var criPrefix = regexp.MustCompile(`^\S+ std(out|err) [FP] `)
+
+// ReadLog returns the error that ended etcd's last run in a log, or nil if there is none. The log may be plain, or in the
+// format of CRI or Docker.
+func ReadLog(log io.Reader) (found *Exit) {
+	lines := bufio.NewScanner(io.LimitReader(log, LogBytes))
+	lines.Buffer(nil, LogBytes+1)
+	ended := false
+	for lines.Scan() {
+		text, fatal := parseLine(lines.Text())
+		switch {
+		case strings.HasPrefix(text, "Running: "), strings.HasPrefix(text, "ready to serve client requests"):
+			found, ended = nil, false
+		case ended: // Go repeats a panic, and then prints its stack
+		case fatal, strings.Contains(text, removed), strings.Contains(text, mismatch):
+			kind := kindOf(text)
+			found, ended = &Exit{kind, etcd.Shorten(errors.New(text))}, kind != OtherCluster
+		}
+	}
+	return found
+}
+
+func parseLine(line string) (text string, fatal bool) {
+	var entry struct{ Log, Level, Msg, Error string }
+	line = criPrefix.ReplaceAllString(line, "")
+	if json.Unmarshal([]byte(line), &entry) != nil {
+		return line, plainErrors.MatchString(line)
+	}
+	if entry.Log != "" {
+		return parseLine(strings.TrimSpace(entry.Log))
+	}
+	text = entry.Msg
+	if entry.Error != "" {
+		text += ": " + entry.Error
+	}
+	text = strings.TrimPrefix(text, "discovery failed: ") // etcd says so of every error at its start
+	return text, entry.Level == "fatal" || entry.Level == "panic" || strings.HasPrefix(text, "failed to verify flags")
+}
+
+func kindOf(text string) Kind {
+	for _, sign := range signs {
+		if sign.match.MatchString(text) {
+			return sign.kind
+		}
+	}
+	return Other
+}
+
+// longestBackOff is a little more than the kubelet waits before it starts a container again.
+const longestBackOff = 6 * time.Minute
+
+// readLogs reads the kubelet's logs of the pod. The newest run may not have failed yet, so the one before counts too.
+func readLogs(root string, pod discover.Pod) *Exit {
+	// The node's name in Kubernetes, which ends the pod's name, may not be its host name.
+	files := newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_"+pod.Name+"_*", pod.Container, "*.log"))
+	if len(files) == 0 && pod.Manifest == "etcd" {
+		files = slices.DeleteFunc(newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_etcd-*", pod.Container, "*.log")),
+			func(f file) bool { return strings.Contains(f.path, "_etcd-events-") })
+	}
+	for _, f := range files[:min(len(files), 2)] {
+		if files[0].ModTime().Sub(f.ModTime()) > longestBackOff {
+			break
+		}
+		if exit := f.exit(); exit != nil {
+			return exit
+		}
+	}
+	return nil
+}
+
+type file struct {
+	fs.FileInfo
+	path string
+}
+
+func (f file) exit() *Exit {
+	log, err := os.Open(f.path)
+	if err != nil {
+		return nil
+	}
+	defer log.Close() //nolint:errcheck // it was only read
+	return ReadLog(io.NewSectionReader(log, max(f.Size()-LogBytes, 0), LogBytes))
+}
+
+// newest returns the regular files that match pattern, the most recently changed first.
+func newest(pattern string) (files []file) {
+	paths, _ := filepath.Glob(pattern) // a bad pattern matches nothing
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			files = append(files, file{info, path})
+		}
+	}
+	slices.SortStableFunc(files, func(a, b file) int { return b.ModTime().Compare(a.ModTime()) })
+	return files
+}
