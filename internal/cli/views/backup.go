@@ -1,6 +1,7 @@
 package views
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -100,7 +102,7 @@ func BackupLine(s *render.Screen, b agent.Backup) {
 		return
 	}
 	if len(b.Reasons) > 0 {
-		summary += "; " + b.Reasons[0]
+		summary += "; " + etcd.Shorten(errors.New(b.Reasons[0])) // agent status has all of it
 	}
 	s.Say(2, label, state, render.Cell{Text: ": " + summary})
 }
