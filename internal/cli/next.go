@@ -8,7 +8,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -50,11 +49,6 @@ var (
 	RecoverySteps  = command.New(command.Nothing, "help", "recovery")
 	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
 )
-
-// FixFor returns the fix of a verdict in a form that works with the user's access to c.
-func (t *Target) FixFor(c *connect.Cluster, _ etcd.State, fix command.Text) command.Text {
-	return fix.With(t.HintFlagsFor(c.Cluster))
-}
 
 // UndeleteCommand returns the command that brings back an object, with more flags.
 func UndeleteCommand(o registry.Object, flags ...string) command.Command {

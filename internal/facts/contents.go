@@ -2,7 +2,6 @@ package facts
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
@@ -29,11 +28,11 @@ func Contents(ctx context.Context, c *connect.Cluster, overview etcd.Overview, t
 // keyReader returns a way to read a healthy voter, a follower if there is one, and its status. It returns nil if there is none.
 func keyReader(c *connect.Cluster, overview etcd.Overview) (read fullness.Reader, status *etcd.Status) {
 	for _, view := range overview.Members {
-		at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == view.Source })
-		if at < 0 || !view.Healthy || view.Status.Learner || view.Agreement != etcd.Agrees || read != nil && view.Leads() {
+		m := memberOf(c, view)
+		if m == nil || !view.Healthy || view.Status.Learner || view.Agreement != etcd.Agrees || read != nil && view.Leads() {
 			continue
 		}
-		if m := c.Members[at]; m.Client != nil {
+		if m.Client != nil {
 			read, status = fullness.GRPC(m.Client), view.Status
 		} else if m.Etcdctl != nil {
 			read, status = fullness.Etcdctl(m.Etcdctl), view.Status

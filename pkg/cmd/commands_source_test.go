@@ -162,6 +162,8 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
+	values["m.Argument()"], values["stray.Argument()"] = []string{member.Name}, []string{member.Name}
+	values["hosts"], values[`strings.Join(peers, ",")`] = []string{"root@127.0.0.1"}, []string{"https://10.0.0.3:2380"}
 	values["previous"] = []string{"1"}
 	values["step.ID.String()"], values["raise"] = []string{member.ID().String()}, []string{"tune", "--apply", "--set", "quota-backend-bytes=4GiB", "--dry-run"}
 	values["setting"] = []string{"quota-backend-bytes=8GiB"}

@@ -22,7 +22,7 @@ func TestPrintedFixWorks(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"read-only: the database is full", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE) }, []string{"--yes", "--settle", "0"}, cli.ExitOK, "disarmed"},
+		{"read-only: the database is full", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE) }, []string{"--yes"}, cli.ExitOK, "disarmed"},
 		{"at risk: members hold different data", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_CORRUPT) }, nil, cli.ExitFindings, "CORRUPT, raised by b"},
 		{"is down; no further member may fail", func(c *etcdtest.Cluster) { c.Members[c.Follower()].Stop() }, []string{"--dry-run"}, cli.ExitOK, "nothing was changed"},
 	} {

@@ -9,6 +9,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -101,7 +102,29 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 		return cmp.Or(b.Level.rank()-a.Level.rank(), cmp.Compare(a.ID, b.ID))
 	})
 	report.conclude(facts.Overview.Verdict)
+	report.leadOn(facts.Deep)
 	return report
+}
+
+// leadOn replaces a fix that only says to run health, as was just done, by the remedy of the worst finding.
+func (r *Report) leadOn(deep bool) {
+	self := command.New(command.Nothing, "health").String()
+	repeats := func(fix command.Text) bool {
+		return strings.HasSuffix(fix.String(), self) || deep && strings.Contains(fix.String(), self+" --check")
+	}
+	if !repeats(r.Fix) {
+		return
+	}
+	r.Fix = command.Textf("read etcd's log; with kubeadm: kubectl logs -n kube-system -l component=etcd --tail=100")
+	if r.State == etcd.Unknown {
+		r.Fix = command.Textf("etcd may be overloaded: check the load on its nodes and their disks, or allow it more time with --timeout")
+	}
+	for _, result := range r.Results {
+		if result.Level.AtLeast(Warning) && !result.Remedy.IsZero() && !repeats(result.Remedy) {
+			r.Fix = result.Remedy
+			return
+		}
+	}
 }
 
 // conclude sets the verdict to that of status, or to the worst result if that is worse.

@@ -25,7 +25,7 @@ func raftChecks() []Check {
 			ID: "H10", Title: "leader", Category: Raft, judge: judgeLeader,
 			Measures: "the leader that each member reported last, and etcd_server_has_leader of members that don't answer",
 			Source:   etcdMixin + "etcdNoLeader",
-			Remedy:   command.Textf("see which members are down: %s; start those, or, if all run, open port 2380 between their nodes", command.New(command.Cluster, "status")),
+			Remedy:   command.Textf("start the members that are down; if all run, open port 2380 between their nodes"),
 		},
 		{
 			ID: "H11", Title: "leader changes", Category: Raft, judge: judgeLeaderChanges,

@@ -158,6 +158,9 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	case !*v.HasQuorum:
 		o.critical("quorum is lost: writes are refused")
 		o.fix("%s", etcd.RegainQuorum(f.Overview.Members))
+		if v.State == etcd.Down && slices.ContainsFunc(f.Members, func(m Member) bool { return m.View.Status == nil }) {
+			o.fix("%s", v.Fix)
+		}
 	case notAsked > 0 && v.Healthy+notAsked == v.Voters: // the margin is not known, and no member is known to be down
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))

@@ -56,7 +56,7 @@ func spaceCases() []checkCase {
 func sizeCases() []checkCase {
 	return []checkCase{
 		{id: "H20", name: "none", change: resize(3), level: OK, says: "no alarm"},
-		{id: "H20", name: "no space", level: Critical, says: "NOSPACE, raised by etcd-node1: etcd takes only reads", fix: "delete old history: kubectl etcd compact --keep 5m; then free the space, which also disarms the alarm: kubectl etcd defrag", change: func(f *Facts) {
+		{id: "H20", name: "no space", level: Critical, says: "NOSPACE, raised by etcd-node1: etcd takes only reads", fix: "kubectl etcd defrag --compact", change: func(f *Facts) {
 			alarm(f, 1, "NOSPACE")
 		}},
 		{id: "H20", name: "corrupt", level: Critical, says: "CORRUPT, raised by etcd-node1", fix: "don't disarm", change: func(f *Facts) { alarm(f, 1, "CORRUPT") }},

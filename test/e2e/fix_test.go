@@ -9,12 +9,17 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// printedFix returns the arguments of the command in the only "Fix:" of a status with this headline.
+// printedFix returns the arguments of the command in the only "Fix:" of a status with this headline. Of several
+// alternatives, it takes the first that does more than show the status.
 func printedFix(t *testing.T, status result, headline string) []string {
 	t.Helper()
 	_, fix, _ := strings.Cut(status.stdout, "Fix: ")
 	fix, _, _ = strings.Cut(fix, "\n")
+	if _, rest, ok := strings.Cut(fix, "status --on-node; "); ok {
+		fix = rest
+	}
 	_, args, ok := strings.Cut(fix, "kubectl etcd ")
+	args, _, _ = strings.Cut(args, "; ")
 	if !ok || !strings.Contains(status.stdout, headline) || strings.Count(status.stdout, "Fix: ") != 1 {
 		t.Fatalf("want %q and one fix with a command:\n%s%s", headline, status.stdout, status.stderr)
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -63,6 +65,8 @@ type clusterHealth struct {
 	Way       connect.Transport `json:"way"`
 	health.Report
 	Notes []string `json:"notes,omitempty"`
+
+	verdict etcd.Verdict // that of status
 }
 
 // NewHealthCommand builds "kubectl etcd health".
@@ -163,22 +167,37 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 	}
 	for i, c := range reached { // a few checks pass without a login, which must not look like health
 		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 {
-			return c.Obstacle(ctx, o.Timeout)
+			if err := c.Obstacle(ctx, o.Timeout); err != nil {
+				return err
+			}
 		}
+	}
+	if slices.ContainsFunc(clusters, o.failsAsStatus) {
+		return cli.ExitWith(cli.ExitFindings)
 	}
 	return nil
 }
 
+// failsAsStatus reports whether the verdict of status fails, although no check does. With --check or --skip, only an etcd
+// that doesn't answer counts.
+func (o *healthOptions) failsAsStatus(c clusterHealth) bool {
+	if len(o.checks)+len(o.skip) > 0 {
+		return c.verdict.HasQuorum == nil
+	}
+	return c.verdict.Level != etcd.LevelOK && health.Level(c.verdict.Level).AtLeast(o.level)
+}
+
 func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {
-	facts := health.Collect(ctx, o.sources(c))
-	report := health.Judge(facts, o.chosen, o.limits)
+	found := health.Collect(ctx, o.sources(c))
+	found.Overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, found.Overview, o.NodeRoot, o.Timeout))
+	report := health.Judge(found, o.chosen, o.limits)
 	for i, result := range report.Results {
 		report.Results[i].Remedy = result.Remedy.With(o.HintFlagsFor(c.Cluster))
 	}
-	report.Fix = o.FixFor(c, report.State, report.Fix)
+	report.Fix = report.Fix.With(o.HintFlagsFor(c.Cluster))
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
-		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(facts)),
+		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found)), verdict: found.Overview.Verdict,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -26,6 +27,8 @@ func viewHealth(s *render.Screen, clusters []clusterHealth, short bool) {
 func viewFindings(s *render.Screen, c clusterHealth, named bool) {
 	if c.Level == health.Unmeasured { // nothing could be measured
 		s.Say(2, s.State(string(c.Level), healthTone(c.Level)), render.Cell{Text: " " + strings.Join(slices.Concat([]string{c.Summary}, c.Notes), "; ")})
+	} else if c.verdict.Level == etcd.LevelCritical && c.Level != health.Critical { // no check shows it
+		s.Say(2, s.State(string(health.Critical), render.Bad), render.Cell{Text: " " + c.Summary})
 	}
 	for _, r := range c.Results {
 		if !r.Level.AtLeast(health.Info) {
@@ -40,7 +43,16 @@ func viewFindings(s *render.Screen, c clusterHealth, named bool) {
 }
 
 func viewClusterHealth(s *render.Screen, c clusterHealth) {
-	viewVerdict(s, c.State, healthTone(c.Level), c.Summary)
+	tone := healthTone(c.Level)
+	if c.verdict.State == c.State && c.verdict.Level != etcd.LevelOK && !c.Level.AtLeast(health.Critical) {
+		tone = levelTone(c.verdict.Level)
+	}
+	viewVerdict(s, c.State, tone, c.Summary)
+	if c.verdict.Summary == c.Summary {
+		for _, reason := range c.verdict.Reasons {
+			s.Item(reason, render.Plain)
+		}
+	}
 	views.Fix(s, c.Fix)
 	s.Text(0, healthCounts(c.Report), render.Plain)
 	for _, r := range c.Results {

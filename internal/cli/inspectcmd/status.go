@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -47,7 +48,8 @@ A certificate that expires within 30 days is a warning, within 7 days critical. 
 that is late, stopped or damaged is a warning.
 
 With --on-node the API server is not needed: the members are found through the files on the node
-(kubeadm and RKE2).
+(kubeadm and RKE2). That node's disk, addresses and certificates are checked too, and etcd's log if it
+is down.
 
 In -o json durations are seconds, and sizes are bytes.`
 
@@ -174,7 +176,8 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 			backups := make(chan []agent.Backup, 1)
 			group.Go(func() error { backups <- facts.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
 			overview, err := c.Observe(ctx, o.Timeout)
-			overview.Verdict.Fix = o.FixFor(c, overview.Verdict.State, overview.Verdict.Fix)
+			overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, overview, o.NodeRoot, o.Timeout))
+			overview.Verdict.Fix = overview.Verdict.Fix.With(o.HintFlagsFor(c.Cluster))
 			clusters[i] = newClusterStatus(c, overview)
 			clusters[i].Backups = <-backups
 			return err
@@ -248,7 +251,7 @@ func (o *statusOptions) print(clusters []clusterStatus, watching bool) error {
 // share one cause.
 func (o *statusOptions) hint(clusters []clusterStatus) {
 	for _, c := range clusters {
-		if c.answers() > 0 {
+		if c.answers() > 0 || c.Way == connect.OnNode && len(c.Verdict.Reasons) > 0 { // the fix already fits the cause
 			continue
 		}
 		for _, m := range c.Members {

@@ -36,7 +36,7 @@ func readMembers(t *cli.Target, c *connect.Cluster, overview etcd.Overview) (_ m
 	list := memberList{
 		Cluster: c.Name, Namespace: c.Namespace, Shape: maintain.ShapeOf(overview),
 		HasQuorum: overview.Verdict.HasQuorum, Members: overview.Members, Notes: c.Notes,
-		Fix: t.FixFor(c, overview.Verdict.State, overview.Verdict.Fix),
+		Fix: overview.Verdict.Fix.With(t.HintFlagsFor(c.Cluster)),
 	}
 	if overview.Disagree {
 		list.Notes = append(list.Notes, "the members disagree about the member list, or belong to different clusters")

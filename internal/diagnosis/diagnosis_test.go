@@ -1,0 +1,156 @@
+package diagnosis
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// kubeadm returns the facts of n healthy members, as a kubeconfig shows them.
+func kubeadm(n int) *Facts {
+	f := &Facts{Kubeadm: true, Kubernetes: true, Pods: map[string]*discover.Pod{}, Etcdctl: []string{"etcdctl"}}
+	f.Verdict = etcd.Verdict{Level: etcd.LevelOK, State: etcd.Healthy, Summary: "fine", Voters: n, Healthy: n, Quorum: n/2 + 1, HasQuorum: new(true)}
+	for i := range n {
+		name, peers := fmt.Sprint("node", i), []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}
+		f.Members = append(f.Members, etcd.MemberView{
+			Name: name, Node: name, Source: name, Healthy: true, Lag: new(uint64), Quota: 100 << 20,
+			Member: &etcd.Member{ID: etcd.ID(i + 1), Name: name, PeerURLs: peers},
+			Status: &etcd.Status{ClusterID: 9, MemberID: etcd.ID(i + 1), Leader: 1, Revision: 50, RaftIndex: 900},
+		})
+		f.Pods[name] = &discover.Pod{Node: name, Manifest: "etcd", DataDir: "/var/lib/etcd", PeerURLs: peers, Settings: discover.Settings{"name": {Value: name, From: discover.FromFlag}}}
+		f.ControlPlane = append(f.ControlPlane, ControlNode{Name: name})
+	}
+	return f
+}
+
+// onNode makes f the facts of node0.
+func (f *Facts) onNode() *nodestate.State {
+	f.Kubernetes, f.Own = false, "node0"
+	f.Node = &nodestate.State{Live: true, Data: nodestate.Data{Dir: "/var/lib/etcd", Written: time.Unix(1, 0), Database: &snapshot.DataDir{Revision: 50}}}
+	f.Node.Pods, f.Node.Manifest, f.Node.MemberName, f.Node.Distro = []discover.Pod{*f.Pods["node0"]}, kubeadmManifest, "node0", "kubeadm"
+	return f.Node
+}
+
+// stop silences members, and gives f the state that package etcd would.
+func (f *Facts) stop(members ...int) {
+	for _, i := range members {
+		f.Members[i].Status, f.Members[i].Healthy = nil, false
+		f.Verdict.Healthy--
+	}
+	switch v := &f.Verdict; {
+	case v.Healthy >= v.Quorum:
+		v.Level, v.State = etcd.LevelWarning, etcd.Degraded
+	case v.Healthy == 0:
+		v.Level, v.State, v.HasQuorum = etcd.LevelCritical, etcd.Unknown, nil
+	default:
+		v.Level, v.State, v.HasQuorum = etcd.LevelCritical, etcd.Down, new(false)
+		for i := range f.Members {
+			if m := &f.Members[i]; m.Status != nil {
+				m.Healthy, m.Status.Leader = false, 0
+			}
+		}
+	}
+}
+
+func (f *Facts) fill(contents fullness.Contents) {
+	f.Verdict.Level, f.Verdict.State, f.Contents = etcd.LevelCritical, etcd.ReadOnly, &contents
+	f.Members[0].Alarms, f.Members[0].Status.DBSize, f.Members[0].Status.DBSizeInUse = []string{"NOSPACE"}, 101<<20, 100<<20
+}
+
+func (f *Facts) learner(running time.Duration, lag uint64) {
+	m := &f.Members[3]
+	m.Status.Learner, m.Lag, f.Verdict.Voters, f.Running = true, &lag, 3, map[string]time.Duration{m.Source: running}
+}
+
+func TestJudge(t *testing.T) {
+	const ok, warning, critical = etcd.LevelOK, etcd.LevelWarning, etcd.LevelCritical
+	for _, test := range []struct {
+		name      string
+		members   int
+		change    func(*Facts)
+		level     etcd.Level
+		says, fix string
+	}{
+		{"fine", 3, func(*Facts) {}, ok, "fine", ""},
+		{"fine on a node", 3, func(f *Facts) { f.onNode() }, ok, "fine", ""},
+		{"an old crash in the log", 3, func(f *Facts) { f.onNode().Log = &nodestate.Exit{Kind: nodestate.Damaged} }, ok, "fine", ""},
+		{"a DNS name in the list", 3, func(f *Facts) { f.Members[1].Member.PeerURLs = []string{"https://node1.example:2380"} }, ok, "fine", ""},
+		{"members not named after nodes", 1, func(f *Facts) { f.ControlPlane = []ControlNode{{Name: "a"}, {Name: "b"}} }, ok, "fine", ""},
+		{"a leader change", 3, func(f *Facts) { f.Members[2].Status.Leader = 3 }, ok, "fine", ""},
+		{"a learner joins", 4, func(f *Facts) { f.learner(time.Second, 0) }, ok, "node3 is joining", ""},
+		{"a learner catches up", 4, func(f *Facts) { f.learner(5*time.Minute, 5000) }, ok, "node3 is joining", ""},
+		{"a forgotten learner", 4, func(f *Facts) { f.learner(time.Hour, 0) }, warning, "still a learner", "member promote node3"},
+		{"a learner stays behind", 4, func(f *Facts) { f.learner(time.Hour, 5000) }, warning, "does not catch up", "member replace node3 --force"},
+
+		{"etcdutl's defaults", 1, func(f *Facts) { f.Members[0].Member.PeerURLs = []string{"http://localhost:2380"} },
+			warning, "at http://localhost:2380", "etcdctl member update 1 --peer-urls=https://10.0.0.1:2380"},
+		{"etcdutl's defaults, by endpoints", 1, func(f *Facts) {
+			f.Kubeadm, f.Kubernetes, f.Pods, f.Members[0].Member.PeerURLs = false, false, nil, []string{"http://localhost:2380"}
+			f.Flags = map[string]map[string]string{"node0": {"initial-advertise-peer-urls": "https://10.0.0.1:2380"}}
+		}, warning, "at http://localhost:2380", "on node0: kubectl etcd status --on-node"},
+		{"no volume", 3, func(f *Facts) { f.Pods["node1"].DataDir = "" }, critical, "node1 is on no volume", "hostPath"},
+		{"force-new-cluster", 3, func(f *Facts) { f.Pods["node1"].Settings["force-new-cluster"] = discover.Setting{Value: "true"} }, critical, "drops all other members", "=false"},
+		{"a node without a member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b"}) }, warning, "b has no etcd member", "member add b"},
+		{"a node with its own etcd", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true}) }, critical, "not in this cluster", "stop etcd on b"},
+		{"empty", 1, func(f *Facts) { f.onNode(); f.Empty = true }, critical, "objects are not in it", "recover FILE --on-node"},
+		{"empty, with data elsewhere", 1, func(f *Facts) { f.onNode().Elsewhere.Dir, f.Empty = "/data", true }, critical, "the data is in /data", "back to /data"},
+		{"the API server can't connect", 3, func(f *Facts) {
+			f.onNode().APIServer = &nodestate.APIServer{Servers: []string{"https://x"}, Refused: errors.New("refused")}
+		}, critical, "can't use etcd at https://x", "--etcd-servers"},
+		{"a full disk", 3, func(f *Facts) { f.onNode().Disk = &nodestate.Disk{Size: 1 << 30} }, critical, "is full", "free space"},
+
+		{"two cluster IDs", 3, func(f *Facts) {
+			f.Disagree, f.Members[2].Status.ClusterID = true, 8
+			f.Members = append(f.Members, etcd.MemberView{Name: "node2", Member: f.Members[2].Member})
+		}, critical, "2 separate clusters: node0+node1, node2", "member replace node2"},
+		{"a cluster of its own with the same ID", 3, func(f *Facts) { f.Disagree, f.Members[2].Status.Leader = true, 3 }, critical, "node0+node1, node2", "stop etcd on node2"},
+		{"each restored alone", 3, func(f *Facts) {
+			f.Disagree, f.Members[1].Status.MemberID, f.Members[2].Status.MemberID = true, 1, 1
+		}, critical, "3 separate clusters", "recover FILE"},
+
+		{"history", 3, func(f *Facts) { f.fill(fullness.Contents{HasHistory: true}) }, critical, "history fills it", "defrag --compact"},
+		{"live data", 3, func(f *Facts) { f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --ssh 'root@{node}'"},
+		{"live data, on a node", 3, func(f *Facts) { f.onNode(); f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --on-node"},
+
+		{"another is down", 3, func(f *Facts) { f.stop(2) }, warning, "", "on node2: kubectl etcd status --on-node; or replace it: kubectl etcd member replace node2"},
+		{"its log says why", 3, func(f *Facts) {
+			f.stop(2)
+			f.Exits = map[string]*nodestate.Exit{"node2": {Kind: nodestate.DiskFull, Text: "no space left"}}
+		}, warning, "no space left", "free space on the disk of node2"},
+		{"removed", 3, func(f *Facts) { f.onNode(); f.stop(0); f.Members[0].Member = nil }, warning, "not in the member list", "member add node0 --peer-urls https://10.0.0.1:2380"},
+		{"wiped, with a quorum", 3, func(f *Facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) }, warning, "is gone", "member replace node0"},
+		{"wiped, with a survivor", 3, func(f *Facts) { f.onNode().Data.Written = time.Time{}; f.stop(0, 1) }, critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
+		{"the only one is damaged", 1, func(f *Facts) { f.onNode().Data.Damaged = true; f.stop(0) }, critical, "damaged", "recover FILE --on-node"},
+		{"the survivor", 3, func(f *Facts) { f.onNode(); f.stop(1, 2) }, critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or, without SSH, on this node"},
+		{"it waits for the others", 3, func(f *Facts) { f.onNode().Process.PID = 7; f.stop(0, 1, 2) }, critical, "", "start etcd on node1 and node2"},
+		{"no log", 1, func(f *Facts) { f.onNode(); f.stop(0) }, critical, "no log shows why", "journalctl"},
+		{"another CA", 3, func(f *Facts) {
+			f.onNode()
+			f.stop(1, 2)
+			f.Members[1].Err = etcd.ErrUntrusted
+		}, critical, "another CA", "from node1"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			f := kubeadm(test.members)
+			test.change(f)
+			v := Judge(*f)
+			says, fix := strings.Join(append(v.Reasons, v.Summary), "\n"), v.Fix.String()
+			if v.Level != test.level || !strings.Contains(says, test.says) || !strings.Contains(fix, test.fix) || (fix == "") != (test.fix == "") {
+				t.Errorf("%s: %s\nFix: %s\nwant %s, %q and %q", v.Level, says, fix, test.level, test.says, test.fix)
+			}
+			for clause := range strings.SplitSeq(fix, "; ") {
+				if f.Node != nil && strings.Contains(clause, "status --on-node") && !strings.Contains(clause, "on node1") && !strings.Contains(clause, "on node2") {
+					t.Errorf("the fix is the command that was just run: %s", clause)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,239 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// emptiness finds an etcd that has started anew. It answers like a healthy one.
+func (f Facts) emptiness() []finding {
+	if !f.Empty {
+		return nil
+	}
+	found := finding{etcd.AtRisk, etcd.LevelCritical, "etcd runs, but the cluster's objects are not in it",
+		command.Textf("see where its data is, as root on %s: %s", nodeOf(f.Members[0]), statusOnNode)}
+	if f.Node == nil {
+		return []finding{found}
+	}
+	found.fix = command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
+	switch pod := &f.Node.Pods[0]; {
+	case onNoVolume(pod):
+		found.text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
+		found.fix = command.Textf("change --data-dir and its volume in %s back to where the data is", f.Node.Manifest)
+	case f.Node.Elsewhere.Dir != "":
+		moved := f.Node.Moved()
+		found.text = "etcd is empty: " + moved.Cause
+		found.fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, found.fix)
+	}
+	return []finding{found}
+}
+
+// nodeFindings returns what is wrong on this node, whether or not etcd works.
+func (f Facts) nodeFindings() (all []finding) {
+	own, ok := f.own()
+	if !ok {
+		return nil
+	}
+	explained := false
+	for _, fault := range f.Node.Faults(f.At) {
+		// A member that is being defragmented answers no read.
+		if fault.Level == "" || fault.Kind == nodestate.Leftover && !own.Healthy && f.Node.Process.PID != 0 {
+			continue
+		}
+		explained = explained || fault.Kind == nodestate.Certificates
+		all = append(all, finding{etcd.AtRisk, fault.Level, fault.Cause, fault.Fix})
+	}
+	if api := f.Node.APIServer; api != nil && api.Refused != nil && own.Healthy && !explained {
+		all = append(all, finding{etcd.AtRisk, etcd.LevelCritical,
+			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
+			command.Textf("set --etcd-servers=%s in %s, and check its other flags for etcd", f.Node.URL, api.Manifest)})
+	}
+	return all
+}
+
+// How long a learner may run before it counts as stuck. kubeadm promotes one as soon as it has caught up.
+const (
+	joinTime    = 30 * time.Second
+	catchUpTime = 10 * time.Minute
+)
+
+// learners finds learners that have caught up, and that nothing promotes.
+func (f Facts) learners() (all []finding) {
+	for _, m := range f.Members {
+		if m.Member == nil || !m.Healthy || !m.Status.Learner || !f.hasQuorum() {
+			continue
+		}
+		running, known := f.Running[m.Source]
+		caughtUp := *m.Lag <= m.Status.RaftIndex/9 // etcd promotes from 90% of the leader's index on
+		promote := command.New(command.Cluster, "member", "promote", m.Argument())
+		switch {
+		case known && running < joinTime && f.Verdict.Voters%2 == 1: // an even number of voters is a warning anyway
+		case caughtUp:
+			all = append(all, finding{etcd.Degraded, etcd.LevelWarning, m.Name + " is still a learner: it has no vote, and serves no API server",
+				command.Textf("promote it: %s", promote)})
+		case known && running > catchUpTime:
+			all = append(all, finding{etcd.Degraded, etcd.LevelWarning, m.Name + " is a learner that does not catch up", replace(m)})
+		}
+	}
+	return all
+}
+
+// placement finds members that are not what, or where, their static pods say.
+func (f Facts) placement() (all []finding) {
+	for _, m := range f.Members {
+		pod := f.Pods[m.Source]
+		if pod == nil || pod.Manifest == "" {
+			all = append(all, f.placementByFlags(m)...)
+			continue
+		}
+		node, manifest := nodeOf(m), "its manifest"
+		if f.Node != nil {
+			manifest = f.Node.Manifest
+		} else if f.Kubeadm {
+			manifest = kubeadmManifest
+		}
+		if forcesNewCluster(pod) {
+			all = append(all, f.forcedAnew(node, manifest))
+		}
+		if f.Kubeadm && onNoVolume(pod) && !f.Empty {
+			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "the data directory of " + node + " is on no volume, so each restart loses its data",
+				command.Textf("back it up: %s; then mount a hostPath volume at --data-dir in %s on %s", command.New(command.Cluster, "backup", "-f", "FILE"), manifest, node)})
+		}
+		if m.Member == nil || m.Status == nil || !f.Kubeadm {
+			continue
+		}
+		listens := slices.Contains(strings.Split(pod.Settings["listen-peer-urls"].Value, ","), strings.Join(m.Member.PeerURLs, ","))
+		if differ(m.Member.PeerURLs, pod.PeerURLs) && !listens {
+			all = append(all, f.misplaced(m, pod.PeerURLs))
+		}
+		// A member publishes its name and client URLs when it starts. Only on the node is the manifest sure to be current.
+		name := pod.Settings["name"].Value
+		if f.Node != nil && f.Node.Live && m.Healthy && (differ(m.Member.ClientURLs, pod.ClientURLs) || name != "" && !strings.Contains(name, "$") && name != m.Member.Name) {
+			all = append(all, finding{etcd.Attention, etcd.LevelWarning,
+				fmt.Sprintf("this node's etcd runs as %s at %s, which is not what its manifest says", m.Member.Name, strings.Join(m.Member.ClientURLs, ",")),
+				command.Textf("make the kubelet read the manifest again, on this node: systemctl restart kubelet")})
+		}
+	}
+	return all
+}
+
+// placementByFlags is placement for a member of which only the command line is known. Its peer URL may have been changed on
+// purpose since then, but not to a loopback address, which is etcdutl's default.
+func (f Facts) placementByFlags(m etcd.MemberView) (all []finding) {
+	flags := f.Flags[m.Source]
+	if on, _ := strconv.ParseBool(flags["force-new-cluster"]); on {
+		all = append(all, f.forcedAnew(nodeOf(m), "its manifest or service"))
+	}
+	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
+	if m.Member == nil || len(m.Member.PeerURLs) == 0 || peers[0] == "" {
+		return all
+	}
+	listed, _ := addressOf(m.Member.PeerURLs[0])
+	if wanted, _ := addressOf(peers[0]); !listed.IsLoopback() || wanted.IsLoopback() {
+		return all
+	}
+	found := f.misplaced(m, peers)
+	if f.Node == nil && f.onNodes() {
+		found.fix = command.Textf("get the command that corrects it, as root on %s: %s", nodeOf(m), statusOnNode)
+	}
+	return append(all, found)
+}
+
+func (f Facts) misplaced(m etcd.MemberView, peers []string) finding {
+	update := slices.Concat(f.Etcdctl, []string{"member", "update", m.Member.ID.String(), "--peer-urls=" + strings.Join(peers, ",")})
+	return finding{etcd.AtRisk, etcd.LevelWarning, fmt.Sprintf("the member list has %s at %s, but its flags say %s", m.Name, m.Member.PeerURLs[0], peers[0]),
+		command.Textf("correct the member list: %s", command.Join(update))}
+}
+
+func (f Facts) forcedAnew(node, manifest string) finding {
+	level := etcd.LevelWarning
+	if f.Verdict.Voters > 1 {
+		level = etcd.LevelCritical
+	}
+	return finding{etcd.AtRisk, level, "etcd on " + node + " has --force-new-cluster, so each restart drops all other members",
+		command.Textf("set --force-new-cluster=false in %s on %s", manifest, node)}
+}
+
+func forcesNewCluster(pod *discover.Pod) bool {
+	on, _ := strconv.ParseBool(pod.Settings["force-new-cluster"].Value)
+	return on
+}
+
+func onNoVolume(pod *discover.Pod) bool {
+	return pod.DataDir == "" && pod.Settings["name"].From == discover.FromFlag && !strings.Contains(pod.Settings["data-dir"].Value, "$")
+}
+
+// differ reports whether two lists of URLs are sure to have no address in common. A DNS name may lead to any but a loopback address.
+func differ(some, others []string) bool {
+	for _, a := range some {
+		for _, b := range others {
+			x, xPort := addressOf(a)
+			y, yPort := addressOf(b)
+			if xPort == yPort && (x == y || x.IsLoopback() == y.IsLoopback() && (!x.IsValid() || !y.IsValid())) {
+				return false
+			}
+		}
+	}
+	return len(some) > 0 && len(others) > 0
+}
+
+// addressOf returns the host and port of a URL. The host is not valid if it is a name other than localhost.
+func addressOf(text string) (host netip.Addr, port string) {
+	u, err := url.Parse(text)
+	if err != nil {
+		return host, ""
+	}
+	host, _ = netip.ParseAddr(strings.Replace(u.Hostname(), "localhost", "127.0.0.1", 1))
+	return host, u.Port()
+}
+
+// Outsiders returns the control plane's nodes that have no member. It returns none if the members are not named after nodes.
+func (f Facts) Outsiders() []ControlNode {
+	has := func(m etcd.MemberView, n ControlNode) bool {
+		return m.Member != nil && (n.Name == m.Name || n.Name == m.Node)
+	}
+	for _, m := range f.Members {
+		if m.Member != nil && !slices.ContainsFunc(f.ControlPlane, func(n ControlNode) bool { return has(m, n) }) {
+			return nil
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(f.ControlPlane), func(n ControlNode) bool {
+		return slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return has(m, n) || m.Node == n.Name })
+	})
+}
+
+// outsiders finds control plane nodes that don't use this cluster.
+func (f Facts) outsiders() (all []finding) {
+	if !f.hasQuorum() {
+		return nil
+	}
+	for _, n := range f.Outsiders() {
+		add := addAgain(n.Name, []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")})
+		if n.RunsEtcd {
+			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "control plane node " + n.Name + " runs an etcd that is not in this cluster",
+				command.Textf("stop etcd on %s: "+stopEtcd+"; then, on this node, %s", n.Name, add)})
+			continue
+		}
+		all = append(all, finding{etcd.Degraded, etcd.LevelWarning, "control plane node " + n.Name + " has no etcd member",
+			command.Textf("%s; if the node is gone for good: kubectl delete node %s", add, command.Quote(n.Name))})
+	}
+	for _, n := range f.ControlPlane {
+		if n.Refused != "" {
+			all = append(all, finding{etcd.AtRisk, etcd.LevelWarning, "the API server on " + n.Name + " can't use etcd: " + n.Refused,
+				command.Textf("check the certificates, as root on %s: %s", n.Name, statusOnNode)})
+		}
+	}
+	return all
+}

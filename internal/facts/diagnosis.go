@@ -1,0 +1,259 @@
+package facts
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Diagnosis collects what the access to c shows around an overview of it. root is where a node's disk is. What can't be
+// read in time is left out.
+func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, root string, timeout time.Duration) diagnosis.Facts {
+	f := diagnosis.Facts{
+		Overview: overview, Kubernetes: c.Kubernetes != nil, Pods: map[string]*discover.Pod{},
+		Kubeadm: c.Distro == "kubeadm" && len(c.Pods) > 0 && c.Pods[0].Manifest == "etcd",
+	}
+	for _, m := range c.Members {
+		if m.Pod != nil {
+			f.Pods[m.Name] = m.Pod
+		}
+	}
+	bounded, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var asked sync.WaitGroup
+	asked.Go(func() { f.Contents = Contents(ctx, c, overview, timeout) })
+	asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
+	asked.Go(func() { f.Flags = runningFlags(bounded, c, overview) })
+	if c.Kubernetes != nil && f.Kubeadm {
+		asked.Go(func() { f.Exits = exits(bounded, c, overview) })
+		asked.Go(func() { f.ControlPlane = controlPlane(bounded, c.Kubernetes.Client) })
+	}
+	asked.Wait()
+	if c.Node != nil {
+		f.Node, f.Own = nodestate.Read(ctx, root, *c.Node, timeout), c.Members[0].Name
+		readStored(ctx, c, &f, timeout)
+	} else if c.Transport == connect.Direct {
+		f.Empty = stackedAndEmpty(ctx, c, f, timeout)
+	}
+	f.Etcdctl = etcdctlLine(c)
+	return f
+}
+
+// memberOf returns the connection to the member in a row, or nil.
+func memberOf(c *connect.Cluster, view etcd.MemberView) *connect.Member {
+	if at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == view.Source }); at >= 0 {
+		return c.Members[at]
+	}
+	return nil
+}
+
+// runningFlags returns the command lines of the members that answer, and whose pods are not known.
+func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for i, flags := range parallel.Map(overview.Members, func(view etcd.MemberView) map[string]string {
+		m := memberOf(c, view)
+		if m == nil || m.Pod != nil || m.Client == nil || view.Status == nil {
+			return nil
+		}
+		page, _ := m.Client.Page(ctx, "/debug/vars") // Vars refuses what is no answer
+		vars, err := page.Vars()
+		if err != nil || len(vars.Argv) == 0 {
+			return nil
+		}
+		return discover.EtcdFlags(vars.Argv)
+	}) {
+		all[overview.Members[i].Source] = flags
+	}
+	return all
+}
+
+// stackedAndEmpty reports whether etcd has no namespace, although it has the flags of kubeadm's etcd on a control plane node.
+func stackedAndEmpty(ctx context.Context, c *connect.Cluster, f diagnosis.Facts, timeout time.Duration) bool {
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
+		flags := f.Flags[m.Source]
+		return m.Healthy && m.Leads() && flags["cert-file"] == "/etc/kubernetes/pki/etcd/server.crt" && strings.Contains(flags["listen-client-urls"], "//127.0.0.1:2379")
+	})
+	if at < 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	client := memberOf(c, f.Members[at]).Client
+	return lacks(ctx, client, "/registry/namespaces/") && lacks(ctx, client, keyPrefix(ctx, c, client)+"/namespaces/")
+}
+
+// lacks reports whether etcd is seen to have no key with a prefix.
+func lacks(ctx context.Context, client *etcd.Client, prefix string) bool {
+	found := false
+	return client.Scan(ctx, prefix, 1, 1, func(etcd.KeyValue) bool { found = true; return false }) == nil && !found
+}
+
+func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]time.Duration {
+	running := map[string]time.Duration{}
+	for _, view := range overview.Members {
+		m := memberOf(c, view)
+		if m == nil || view.Status == nil || !view.Status.Learner {
+			continue
+		}
+		metrics, _ := m.Metrics(ctx) // nil has no values
+		if started, ok := metrics.Value("process_start_time_seconds"); ok {
+			running[m.Name] = metrics.Since(time.Unix(int64(started), 0))
+		} else if m.Pod != nil && !m.Pod.Started.IsZero() {
+			running[m.Name] = overview.At.Sub(m.Pod.Started)
+		}
+	}
+	return running
+}
+
+// exits reads the logs of the pods that don't answer, on nodes that do.
+func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]*nodestate.Exit {
+	found := map[string]*nodestate.Exit{}
+	for _, view := range overview.Members {
+		m := memberOf(c, view)
+		if m == nil || m.Pod == nil || view.Status != nil || !m.Pod.NodeReady || m.Pod.Ready {
+			continue
+		}
+		client := c.Kubernetes.Client
+		found[m.Name] = nodestate.ReadLog(strings.NewReader(logOf(ctx, client, m.Pod.Namespace, m.Pod.Name, corev1.PodLogOptions{Container: m.Pod.Container})))
+		if found[m.Name] == nil && overview.At.Sub(m.Pod.LastEnd) < 6*time.Minute { // this run may not have failed yet
+			found[m.Name] = nodestate.ReadLog(strings.NewReader(logOf(ctx, client, m.Pod.Namespace, m.Pod.Name, corev1.PodLogOptions{Container: m.Pod.Container, Previous: true})))
+		}
+	}
+	return found
+}
+
+// logOf returns the end of a pod's log, or as much as it can read.
+func logOf(ctx context.Context, client connect.Client, namespace, pod string, options corev1.PodLogOptions) string {
+	options.TailLines = new(int64(500))
+	stream, err := client.CoreV1().Pods(namespace).GetLogs(pod, &options).Stream(ctx)
+	if err != nil {
+		return ""
+	}
+	defer stream.Close() //nolint:errcheck // it was only read
+	text, _ := io.ReadAll(io.LimitReader(stream, nodestate.LogBytes))
+	return string(text)
+}
+
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
+// refusedByEtcd matches gRPC's line about a failed handshake in an API server's log.
+var refusedByEtcd = regexp.MustCompile(`createTransport failed.*?((?:tls|x509): [^"\\]+)`)
+
+// controlPlane returns the control plane's nodes, from the API server's cache.
+func controlPlane(ctx context.Context, client connect.Client) (all []diagnosis.ControlNode) {
+	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: controlPlaneLabel, ResourceVersion: "0"})
+	if err != nil {
+		return nil
+	}
+	for _, node := range nodes.Items {
+		all = append(all, controlNode(node))
+	}
+	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "component=kube-apiserver", ResourceVersion: "0"})
+	if err != nil {
+		return all
+	}
+	for _, pod := range pods.Items {
+		at := slices.IndexFunc(all, func(n diagnosis.ControlNode) bool { return n.Name == pod.Spec.NodeName })
+		if at < 0 || !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return !s.Ready }) {
+			continue
+		}
+		if match := refusedByEtcd.FindStringSubmatch(logOf(ctx, client, pod.Namespace, pod.Name, corev1.PodLogOptions{})); match != nil {
+			all[at].Refused = match[1]
+		}
+	}
+	return all
+}
+
+// mostNodes is how many Nodes are read from etcd to find those of the control plane.
+const mostNodes = 500
+
+// readStored adds what this node's member shows if it works: whether it is empty, whether the API server can connect, and
+// the control plane's Nodes.
+func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, timeout time.Duration) {
+	own, api := c.Members[0], f.Node.APIServer
+	works := slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == own.Name && m.Healthy && !m.Status.Learner })
+	if api == nil || !f.Kubeadm || !works {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	// An API server creates namespaces by itself.
+	f.Empty = lacks(ctx, own.Client, api.Prefix+"/namespaces/") || f.Node.Registered && lacks(ctx, own.Client, api.Prefix+"/minions/")
+	if f.Node.Live {
+		api.Connect(ctx, timeout)
+	}
+	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, func(kv etcd.KeyValue) bool {
+		if !bytes.Contains(kv.Value, []byte(controlPlaneLabel)) { // decoding takes longer
+			return true
+		}
+		var node corev1.Node
+		object, err := registry.Decode(kv.Value)
+		if err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &node) == nil && metav1.HasLabel(node.ObjectMeta, controlPlaneLabel) {
+			f.ControlPlane = append(f.ControlPlane, controlNode(node))
+		}
+		return true
+	})
+	if err != nil || !f.Node.Live {
+		return
+	}
+	outsiders := f.Outsiders()
+	f.ControlPlane = parallel.Map(f.ControlPlane, func(n diagnosis.ControlNode) diagnosis.ControlNode {
+		if n.Address == "" || !slices.Contains(outsiders, n) {
+			return n
+		}
+		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(n.Address, strconv.Itoa(c.Pods[0].ClientPort)))
+		if n.RunsEtcd = err == nil; n.RunsEtcd {
+			_ = conn.Close() // nothing was sent
+		}
+		return n
+	})
+}
+
+func controlNode(node corev1.Node) diagnosis.ControlNode {
+	n := diagnosis.ControlNode{Name: node.Name}
+	for _, a := range node.Status.Addresses {
+		if a.Type == corev1.NodeInternalIP {
+			n.Address = cmp.Or(n.Address, a.Address)
+		}
+	}
+	return n
+}
+
+// etcdctlLine returns a command line that runs etcdctl: the node's own if it has one, or else that in a pod.
+func etcdctlLine(c *connect.Cluster) []string {
+	at := slices.IndexFunc(c.Pods, func(pod discover.Pod) bool { return pod.Exec != nil && (pod.Ready || c.Node != nil) })
+	if at < 0 {
+		return []string{"etcdctl"}
+	}
+	pod := c.Pods[at]
+	inPod := append([]string{"exec", "-n", pod.Namespace, pod.Name, "--"}, pod.Exec...)
+	if c.Node == nil {
+		return append([]string{"kubectl"}, inPod...)
+	}
+	if _, err := exec.LookPath("etcdctl"); err != nil || len(c.Node.Certificates) == 0 {
+		return append([]string{"kubectl", "--kubeconfig", "/etc/kubernetes/admin.conf"}, inPod...)
+	}
+	files := c.Node.Certificates[0]
+	return []string{"etcdctl", "--endpoints", c.Node.URL, "--cacert", files.CA, "--cert", files.Cert, "--key", files.Key}
+}
