@@ -19,6 +19,7 @@ func (r *run) begin(ctx context.Context) error {
 	if r.journal == nil {
 		r.journal = &Journal{State: State{Member: r.Member}}
 	}
+	id, dir := r.journal.undoable() // before the node is updated: its data directory may have changed since
 	r.journal.Node, r.journal.State.CantUndo = *r.Node, false
 	if r.journal.State.finished() && !r.Unattended {
 		r.journal.State.Broken = "" // the user was told, and may have repaired it
@@ -35,7 +36,6 @@ func (r *run) begin(ctx context.Context) error {
 	case r.Back && !r.Abandon && r.journal.State.Undone():
 		return ErrUndone
 	case r.Back && !r.Abandon && plan != nil && (phase == Done || phase == Returned && r.journal.Before != "" && (r.Unattended || plan.Undoes != "")):
-		id, dir := r.journal.undoable()
 		r.Back, r.undoing = false, id // undoing is a recovery too: others have seen the new data
 		if err := r.salvage(ctx, dir, &Plan{Undoes: id}); errors.Is(err, restore.ErrNoSpace) {
 			return err
