@@ -90,10 +90,12 @@ func Named(source Source, binding bool, names []string) List {
 }
 
 // Bind returns the lists of a backup as binding, for nodes that know no newer members.
-func Bind(lists []List) []List {
+func Bind(lists []List) []List { return bound(lists, Backup) }
+
+func bound(lists []List, source Source) []List {
 	lists = slices.Clone(lists)
 	for i := range lists {
-		lists[i].Binding = lists[i].Binding || lists[i].Source == Backup
+		lists[i].Binding = lists[i].Binding || lists[i].Source == source
 	}
 	return lists
 }
@@ -240,7 +242,13 @@ func Alone(ctx context.Context, host node.Host, lists []List, own Member, lost [
 
 func choose(lists []List, own Member, lost []string, answers Answers) (planned []Member, unknown []string) {
 	planned = []Member{own}
-	for _, o := range Compare(lists, planned, lost, answers) {
+	others := Compare(lists, planned, lost, answers)
+	if slices.ContainsFunc(others, func(o Other) bool { return o.Moved && o.Binding }) {
+		// The node has a new address, so its manifest is newer than its data.
+		newer := slices.DeleteFunc(slices.Clone(lists), func(l List) bool { return l.Source != Manifest })
+		lists = slices.Concat(bound(newer, Manifest), lists)
+	}
+	for _, o := range others {
 		switch {
 		case !o.Missing():
 		case o.Name == "" || len(o.PeerURLs) == 0:

@@ -80,6 +80,10 @@ func TestChoose(t *testing.T) {
 	}) || !slices.Equal(unknown, []string{"e"}) {
 		t.Errorf("planned %v, unknown %v", planned, unknown)
 	}
+	renumbered := []List{list(Data, true, "a=8 b=9"), list(Manifest, false, "a=1 b=2")}
+	if planned, _ := choose(renumbered, own, nil, nil); len(planned) != 2 || planned[1].PeerURLs[0] != peer("2") {
+		t.Errorf("with new addresses: %v", planned)
+	}
 }
 
 func TestAsk(t *testing.T) {
