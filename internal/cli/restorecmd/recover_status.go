@@ -1,6 +1,7 @@
 package restorecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -47,6 +49,9 @@ func (o *recoverOptions) status() error {
 		s.Line(render.Cell{Text: fmt.Sprintf("%s: %s; recovery to revision %d, from %s", journal.State.Member, journal.State.Phase, plan.Revision, plan.From), Tone: render.Strong})
 		for _, event := range journal.Events {
 			s.Line(render.Cell{Text: event.Time.Format(time.RFC3339) + "  " + strings.TrimSpace(event.Phase.String()+" "+string(event.Vote))})
+		}
+		if why := cmp.Or(journal.State.Refusal, journal.State.Broken, journal.State.Cause); why != "" {
+			views.Fact(s, "cause", "%s", why)
 		}
 	})
 }
