@@ -201,6 +201,12 @@ func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool
 	case action == operator.MendDataDir && n.mend != nil:
 		defer func() { n.mend = nil }()
 		return true, lab.Edit(n.manifest(), n.mend)
+	case action == operator.AddVolume && w.Trouble == "data-dir-changed" && n.mend != nil:
+		return true, lab.Edit(n.manifest(), func(etcd *corev1.Pod) {
+			mounts := etcd.Spec.Containers[0].VolumeMounts
+			mounts[slices.IndexFunc(mounts, func(m corev1.VolumeMount) bool { return m.Name == dataVolume })].MountPath = wrongDir
+			n.mend = nil
+		})
 	case action == operator.SetFlag:
 		return true, lab.Edit(n.manifest(), func(etcd *corev1.Pod) { lab.SetFlags(etcd, deed.Flags...) })
 	}

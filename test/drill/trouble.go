@@ -304,6 +304,11 @@ func (w *world) leaveRunningLearner(ctx context.Context, _ []*node) error {
 	return errors.Join(n.lab.WriteManifests(n.version, flags...), n.SwitchOn(ctx))
 }
 
+const (
+	dataVolume = "etcd-data"
+	wrongDir   = "/var/lib/etcd-new"
+)
+
 // misedit changes etcd's manifest, so that etcd doesn't find its data.
 func (w *world) misedit(ctx context.Context, n *node, set func(etcd *corev1.Pod, dir string)) error {
 	if len(w.nodes) == 1 {
@@ -312,7 +317,7 @@ func (w *world) misedit(ctx context.Context, n *node, set func(etcd *corev1.Pod,
 		}
 	}
 	n.mend = func(etcd *corev1.Pod) { set(etcd, "/var/lib/etcd") }
-	return n.edit(ctx, func(etcd *corev1.Pod) { set(etcd, "/var/lib/etcd-new") })
+	return n.edit(ctx, func(etcd *corev1.Pod) { set(etcd, wrongDir) })
 }
 
 // changeDataDir leaves the volume as it is, so the data is in the container.
@@ -322,7 +327,7 @@ func (w *world) changeDataDir(ctx context.Context, hit []*node) error {
 
 func (w *world) changeVolume(ctx context.Context, hit []*node) error {
 	return w.misedit(ctx, hit[0], func(etcd *corev1.Pod, dir string) {
-		etcd.Spec.Volumes[slices.IndexFunc(etcd.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == "etcd-data" })].HostPath.Path = dir
+		etcd.Spec.Volumes[slices.IndexFunc(etcd.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == dataVolume })].HostPath.Path = dir
 	})
 }
 

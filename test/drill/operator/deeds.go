@@ -20,6 +20,7 @@ const (
 	NewAddress   Action = "write the new address into manifests and certificates"
 	SetFlag      Action = "set a flag in etcd's manifest"
 	MendDataDir  Action = "point etcd at its data again"
+	AddVolume    Action = "mount etcd's volume at its data directory"
 	DeleteUnused Action = "delete the objects that are not needed"
 	ReadLog      Action = "read etcd's log"
 	Join         Action = "join a new machine with kubeadm"
@@ -45,7 +46,8 @@ type phrase struct {
 var phrases = []phrase{
 	{Join, regexp.MustCompile(`kubeadm (token create|join)|\bjoin\b.*\bkubeadm\b`)},
 	{DeleteUnused, regexp.MustCompile(`kubectl delete |\bdelete\b.*\b(what|objects|configmaps|them|those|some)\b`)},
-	{MendDataDir, regexp.MustCompile(`\b(back|correct|change|set|mount|point|put|add|give|make)\b.*(--data-dir|\bvolume|hostpath)|(--data-dir|\bvolume|hostpath).*\bback\b`)},
+	{AddVolume, regexp.MustCompile(`\b(mount|add) an? (hostpath )?volume\b`)},
+	{MendDataDir, regexp.MustCompile(`\b(correct|change|set|point|put)\b.*(--data-dir|\bvolume|hostpath)|(--data-dir|\bvolume|hostpath).*\bback\b`)},
 	{SetFlag, regexp.MustCompile(`\b(set|add|write|restart)\b.*--[a-z-]+=\S`)},
 	{FreeDisk, regexp.MustCompile(`\b(free|make room|enlarge)\b.*\b(disk|space|volume)\b`)},
 	{OldAddress, regexp.MustCompile(`\b(old|previous|former|that) address\b.*\b(back|again)\b|\bgive\b.*\b(address|\d+\.\d+\.\d+\.\d+)\b`)},

@@ -178,6 +178,8 @@ func (o *Operator) fill(words []string) (args []string, ok bool) {
 				logins = append(logins, "root@"+name)
 			}
 			args = append(args, strings.Replace(word, "USER@NODE", cmp.Or(strings.Join(logins, ","), "USER@NODE"), 1))
+		case word == "FILE" && words[0] == "backup": // a new one
+			args = append(args, o.Scratch+".db")
 		case word == "FILE" && o.Snapshot == "" && o.Archive != "" && words[0] == "recover": // the backup that it has
 			args = append(slices.DeleteFunc(args, func(arg string) bool { return arg == "--from-file" }), "--archive", o.Archive, "--latest")
 		default:
