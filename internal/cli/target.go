@@ -340,6 +340,9 @@ func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string
 	if err != nil {
 		return nil, err
 	}
+	if c.Transport == connect.Exec && !t.Given("timeout") { // a slow start of etcdctl must not stop a change halfway
+		t.Timeout *= 2
+	}
 	if err := c.Obstacle(ctx, t.Timeout); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}

@@ -100,11 +100,15 @@ func Defrag(ctx context.Context, members Members, plan DefragPlan, run DefragRun
 	began := time.Now()
 	d.lock = &lock.Lock{Members: members, Work: lock.Defrag, Timeout: run.Timeout, Notice: func(text string) { d.report.Unlocked = text }}
 	defer d.lock.Release(ctx)
-	for i, step := range plan.Steps {
+	for i := 0; i < len(d.plan.Steps); i++ {
+		step := d.plan.Steps[i]
 		if err := d.turn(ctx, i, step); err != nil {
 			d.report.Duration = time.Since(began)
 			d.report.Progress = d.progress(i)
-			return d.report, fmt.Errorf("step %d of %d, %s: %w", i+1, len(plan.Steps), describe(step), err)
+			return d.report, fmt.Errorf("step %d of %d, %s: %w", i+1, len(d.plan.Steps), describe(step), err)
+		}
+		if d.full && count(d.plan.Steps, ActionDisarm) == 0 { // etcd has reached its quota since the plan was made
+			d.plan.Steps = append(slices.Clip(d.plan.Steps), DefragStep{Action: ActionDisarm})
 		}
 	}
 	d.report.Done, d.report.Duration = true, time.Since(began)
@@ -119,6 +123,7 @@ type defrag struct {
 	leader  etcd.ID // the expected leader
 	report  DefragReport
 	lock    *lock.Lock
+	full    bool    // at the last observation
 	note    string  // the state of the member at which the run ended
 	speed   float64 // of the slowest member so far, in bytes per second; 0 before the first
 }

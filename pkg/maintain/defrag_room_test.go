@@ -72,3 +72,15 @@ func TestFullDiskIsNamed(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A nearly full etcd may become full while its members are defragmented.
+func TestDefragDisarmsAnAlarmSinceThePlan(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	m := membersOf(c)
+	plan := planOf(t, m, DefragOptions{Force: true})
+	c.RaiseAlarm(c.Members[0].ID(), pb.AlarmType_NOSPACE)
+	if report, err := Defrag(t.Context(), m, plan, DefragRun{Timeout: patience}); err != nil || len(report.Disarmed) != 1 {
+		t.Errorf("got %+v, %v", report, err)
+	}
+}

@@ -46,7 +46,7 @@ func (d *defrag) asPlanned(overview etcd.Overview) error {
 		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", errChanged), planAgain)
 	}
 	leader, _ := leaderOf(overview)
-	d.report.Leader = nameOf(leader)
+	d.report.Leader, d.full = nameOf(leader), isFull(overview)
 	if leader.ID() != d.leader {
 		return withNext(fmt.Errorf("%w: the leader has changed to %s", errChanged, nameOf(leader)), planAgain)
 	}

@@ -133,7 +133,7 @@ func viewDefragReport(s *render.Screen, done defragmentation) {
 	for _, alarm := range r.Disarmed {
 		s.Item(fmt.Sprintf("disarmed %s of %s", alarm.Type, alarm.MemberID), render.Plain)
 	}
-	if r.Done && includes(done.Plan, maintain.ActionDisarm) {
+	if r.Done && len(r.Disarmed) > 0 {
 		s.Item("etcd takes writes again", render.Strong)
 	}
 	if r.Progress != "" {
