@@ -89,7 +89,7 @@ func writeUntilFull(t *testing.T, n *cluster.Node, key func(i int) string) *clie
 	t.Helper()
 	client := member(t, "etcd-"+n.Name).Raw()
 	for i := 0; ; i++ {
-		_, err := client.Put(t.Context(), key(i), strings.Repeat("x", 256<<10))
+		_, err := client.Put(t.Context(), key(i), strings.Repeat("x", 64<<10)) // larger values leave a tenth of the file free
 		if errors.Is(err, rpctypes.ErrNoSpace) {
 			return client
 		}
