@@ -135,7 +135,7 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 	}
 	if b.plan.trims() {
 		b.taken, err = trim(ctx, first, b.plan, identity)
-	} else if err := b.takeSnapshot(ctx, first); err != nil {
+	} else if err = b.takeSnapshot(ctx, first); err != nil {
 		return err
 	} else {
 		err = edit(first, b.plan, identity)
