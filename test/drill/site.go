@@ -137,11 +137,11 @@ func (w *world) Do(ctx context.Context, deed operator.Deed) (changed bool, err e
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !slices.Contains(deed.Nodes, n.name) })
 	}
 	var done []string
-	switch {
-	case deed.Action == operator.Wait:
+	switch deed.Action {
+	case operator.Wait:
 		time.Sleep(5 * time.Second)
 		done = []string{"5s"}
-	case deed.Action == operator.DeleteUnused:
+	case operator.DeleteUnused:
 		if w.unneeded && (strings.Contains(deed.Seen, "configmaps") || slices.Contains(strings.Fields(deed.Seen), "ci")) {
 			w.unneeded, done = false, []string{"namespace ci"}
 			err = w.writer().at(ctx, "delete", func(ctx context.Context, client *clientv3.Client) error {
