@@ -63,28 +63,26 @@ func (f Facts) nodeFindings() (all []finding) {
 	return all
 }
 
-// How long a learner may run before it counts as stuck. kubeadm promotes one as soon as it has caught up.
-const (
-	joinTime    = 30 * time.Second
-	catchUpTime = 10 * time.Minute
-)
+// catchUpTime is how long a learner may be behind before it counts as stuck.
+const catchUpTime = 10 * time.Minute
 
-// learners finds learners that have caught up, and that nothing promotes.
+// learners finds learners that wait for their vote, or that don't catch up.
 func (f Facts) learners() (all []finding) {
 	for _, m := range f.Members {
 		if m.Member == nil || !m.Healthy || !m.Status.Learner || !f.hasQuorum() {
 			continue
 		}
-		running, known := f.Running[m.Source]
 		caughtUp := *m.Lag <= m.Status.RaftIndex/9 // etcd promotes from 90% of the leader's index on
 		promote := command.New(command.Cluster, "member", "promote", m.Argument())
 		switch {
-		case known && running < joinTime && f.Verdict.Voters%2 == 1: // an even number of voters is a warning anyway
 		case caughtUp:
 			all = append(all, finding{etcd.Degraded, etcd.LevelWarning, m.Name + " is still a learner: it has no vote, and serves no API server",
 				command.Textf("promote it: %s", promote)})
-		case known && running > catchUpTime:
+		case f.Running[m.Source] > catchUpTime:
 			all = append(all, finding{etcd.Degraded, etcd.LevelWarning, m.Name + " is a learner that does not catch up", replace(m)})
+		case f.Verdict.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
+			all = append(all, finding{etcd.Degraded, etcd.LevelWarning, m.Name + " is a learner that is catching up",
+				command.Textf("wait for it, and promote it: %s", promote)})
 		}
 	}
 	return all
