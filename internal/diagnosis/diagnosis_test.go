@@ -98,6 +98,8 @@ func TestJudge(t *testing.T) {
 			f.Flags = map[string]map[string]string{"node0": {"initial-advertise-peer-urls": "https://10.0.0.1:2380"}}
 		}, warning, "at http://localhost:2380", "on node0: kubectl etcd status --on-node"},
 		{"no volume", 3, func(f *Facts) { f.Pods["node1"].DataDir = "" }, critical, "node1 is on no volume", "hostPath"},
+		{"no volume, and it crashes", 3, func(f *Facts) { f.Pods["node0"].DataDir = ""; f.onNode().Elsewhere.Dir = "/data"; f.stop(0) },
+			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},
 		{"force-new-cluster", 3, func(f *Facts) { f.Pods["node1"].Settings["force-new-cluster"] = discover.Setting{Value: "true"} }, critical, "drops all other members", "=false"},
 		{"a node without a member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b"}) }, warning, "b has no etcd member", "member add b"},
 		{"a node with its own etcd", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true}) }, critical, "not in this cluster", "stop etcd on b"},

@@ -31,7 +31,7 @@ func (f Facts) emptiness() []finding {
 	switch pod := &f.Node.Pods[0]; {
 	case onNoVolume(pod):
 		found.text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
-		found.fix = command.Textf("change --data-dir and its volume in %s back to where the data is", f.Node.Manifest)
+		found.fix = command.Textf("change --data-dir and its volume in %s back to %s", f.Node.Manifest, cmp.Or(f.Node.Elsewhere.Dir, "where the data is"))
 	case f.Node.Elsewhere.Dir != "":
 		moved := f.Node.Moved()
 		found.text = "etcd is empty: " + moved.Cause
@@ -106,8 +106,7 @@ func (f Facts) placement() (all []finding) {
 			all = append(all, f.forcedAnew(node, manifest))
 		}
 		if f.Kubeadm && onNoVolume(pod) && !f.Empty {
-			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "the data directory of " + node + " is on no volume, so each restart loses its data",
-				command.Textf("back it up: %s; then mount a hostPath volume at --data-dir in %s on %s", command.New(command.Cluster, "backup", "-f", "FILE"), manifest, node)})
+			all = append(all, f.withoutVolume(m, manifest))
 		}
 		if m.Member == nil || m.Status == nil || !f.Kubeadm {
 			continue
@@ -125,6 +124,21 @@ func (f Facts) placement() (all []finding) {
 		}
 	}
 	return all
+}
+
+// withoutVolume is the finding for a member whose data is in its container. Only one that runs has data there to save.
+func (f Facts) withoutVolume(m etcd.MemberView, manifest string) finding {
+	node, where := nodeOf(m), "where the data is"
+	found := finding{etcd.AtRisk, etcd.LevelCritical, "the data directory of " + node + " is on no volume, so each restart loses its data",
+		command.Textf("back it up: %s; then mount a hostPath volume at --data-dir in %s on %s", command.New(command.Cluster, "backup", "-f", "FILE"), manifest, node)}
+	if m.Status != nil {
+		return found
+	}
+	if f.Node != nil {
+		where = cmp.Or(f.Node.Elsewhere.Dir, where)
+	}
+	found.fix = command.Textf("change --data-dir and its volume in %s on %s back to %s; if that data is out of date, %s", manifest, node, where, replace(m))
+	return found
 }
 
 // placementByFlags is placement for a member of which only the command line is known. Its peer URL may have been changed on
