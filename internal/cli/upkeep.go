@@ -79,17 +79,6 @@ func (t *Target) Place(c *connect.Cluster) string {
 	return fmt.Sprintf("etcd %q of context %q", c.Name, t.ContextName())
 }
 
-// NodeFlags returns the flags with which tune reaches the nodes of c while etcd is full, or nil if it can't change them.
-func NodeFlags(c *connect.Cluster) []string {
-	switch {
-	case c.Distro != "kubeadm" || c.Name != "main" || c.Owner.Managed:
-		return nil
-	case c.Node != nil:
-		return []string{"--on-node"}
-	}
-	return []string{"--ssh", "root@{node}"}
-}
-
 // ContextName returns the kubeconfig context that is used.
 func (s *Session) ContextName() string {
 	if name := *s.Kube.Context; name != "" {

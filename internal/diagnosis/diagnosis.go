@@ -21,6 +21,7 @@ type Facts struct {
 	etcd.Overview
 	Kubeadm    bool // its members are the static pods of kubeadm's main etcd
 	Kubernetes bool // it was reached through an API server
+	Managed    bool // another tool owns its settings
 
 	Pods    map[string]*discover.Pod
 	Exits   map[string]*nodestate.Exit   // from the logs of pods that don't answer
@@ -107,7 +108,7 @@ func (f Facts) explain(v *etcd.Verdict) (cause string) {
 	case v.State == etcd.Degraded:
 		cause, fix = f.bringBack()
 	case full != fullness.None && (v.State == etcd.ReadOnly || v.State == etcd.AtRisk && v.Level == etcd.LevelWarning):
-		cause, fix = fullness.Describe(full, f.Contents), fullness.Fix(full, f.Overview, f.tuneFlags()...)
+		cause, fix = fullness.Describe(full, f.Contents), fullness.Fix(full, f.Overview, f.TuneFlags()...)
 	}
 	if cause != "" {
 		v.Reasons = slices.Insert(v.Reasons, 0, cause)
@@ -118,9 +119,10 @@ func (f Facts) explain(v *etcd.Verdict) (cause string) {
 	return cause
 }
 
-// tuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
-func (f Facts) tuneFlags() []string {
+// TuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
+func (f Facts) TuneFlags() []string {
 	switch hosts := f.sshHosts(); {
+	case f.Managed:
 	case f.Node != nil && f.Kubeadm:
 		return []string{"--on-node"}
 	case f.Kubernetes && f.Kubeadm:

@@ -121,6 +121,7 @@ func TestJudge(t *testing.T) {
 
 		{"history", 3, func(f *Facts) { f.fill(fullness.Contents{HasHistory: true}) }, critical, "history fills it", "defrag --compact"},
 		{"live data", 3, func(f *Facts) { f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --ssh 'root@{node}'"},
+		{"live data, with an owner", 3, func(f *Facts) { f.Managed = true; f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "with --quota-backend-bytes="},
 		{"live data, on a node", 3, func(f *Facts) { f.onNode(); f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --on-node"},
 
 		{"another is down", 3, func(f *Facts) { f.stop(2) }, warning, "", "on node2: kubectl etcd status --on-node; or replace it: kubectl etcd member replace node2"},

@@ -27,11 +27,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Diagnosis collects what the access to c shows around an overview of it. root is where a node's disk is. What can't be
-// read in time is left out.
-func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, root string, timeout time.Duration) diagnosis.Facts {
+// known returns what c and its overview show without another request.
+func known(c *connect.Cluster, overview etcd.Overview) diagnosis.Facts {
 	f := diagnosis.Facts{
-		Overview: overview, Kubernetes: c.Kubernetes != nil, Pods: map[string]*discover.Pod{},
+		Overview: overview, Kubernetes: c.Kubernetes != nil, Managed: c.Owner.Managed, Pods: map[string]*discover.Pod{},
 		Kubeadm: c.Distro == "kubeadm" && len(c.Pods) > 0 && c.Pods[0].Manifest == "etcd",
 	}
 	for _, m := range c.Members {
@@ -39,6 +38,16 @@ func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, 
 			f.Pods[m.Name] = m.Pod
 		}
 	}
+	if c.Node != nil {
+		f.Node, f.Own = &nodestate.State{LocalCluster: *c.Node}, c.Members[0].Name
+	}
+	return f
+}
+
+// Diagnosis collects what the access to c shows around an overview of it. root is where a node's disk is. What can't be
+// read in time is left out.
+func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, root string, timeout time.Duration) diagnosis.Facts {
+	f := known(c, overview)
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -51,7 +60,7 @@ func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, 
 	}
 	asked.Wait()
 	if c.Node != nil {
-		f.Node, f.Own = nodestate.Read(ctx, root, *c.Node, timeout), c.Members[0].Name
+		f.Node = nodestate.Read(ctx, root, *c.Node, timeout)
 		readStored(ctx, c, &f, timeout)
 	} else if c.Transport == connect.Direct {
 		f.Empty = stackedAndEmpty(ctx, c, f, timeout)

@@ -146,7 +146,6 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	found.Nodes = cli.NodeFlags(c)
 	done := defragmentation{
 		Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes,
 		Plan: maintain.PlanDefrag(found, o.plan),
