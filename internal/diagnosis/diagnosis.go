@@ -41,6 +41,7 @@ type Facts struct {
 type ControlNode struct {
 	Name     string
 	Address  string // empty if it has none
+	Client   bool   // its API server uses only the etcd of other machines, so it needs no member
 	RunsEtcd bool   // something listens on its etcd port; only asked of nodes without a member
 	Refused  string // the TLS error for which its API server is not ready
 }

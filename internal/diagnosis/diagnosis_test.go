@@ -102,6 +102,7 @@ func TestJudge(t *testing.T) {
 			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},
 		{"force-new-cluster", 3, func(f *Facts) { f.Pods["node1"].Settings["force-new-cluster"] = discover.Setting{Value: "true"} }, critical, "drops all other members", "=false"},
 		{"a node without a member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b"}) }, warning, "b has no etcd member", "member add b"},
+		{"a node that needs no member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", Client: true}) }, ok, "fine", ""},
 		{"a node with its own etcd", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true}) }, critical, "not in this cluster", "stop etcd on b"},
 		{"empty", 1, func(f *Facts) { f.onNode(); f.Empty = true }, critical, "objects are not in it", "recover FILE --on-node"},
 		{"empty, with data elsewhere", 1, func(f *Facts) { f.onNode().Elsewhere.Dir, f.Empty = "/data", true }, critical, "the data is in /data", "back to /data"},

@@ -211,7 +211,7 @@ func addressOf(text string) (host netip.Addr, port string) {
 	return host, u.Port()
 }
 
-// Outsiders returns the control plane's nodes that have no member. It returns none if the members are not named after nodes.
+// Outsiders returns the control plane's nodes that lack their member. It returns none if the members are not named after nodes.
 func (f Facts) Outsiders() []ControlNode {
 	has := func(m etcd.MemberView, n ControlNode) bool {
 		return m.Member != nil && (n.Name == m.Name || n.Name == m.Node)
@@ -222,7 +222,7 @@ func (f Facts) Outsiders() []ControlNode {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(f.ControlPlane), func(n ControlNode) bool {
-		return slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return has(m, n) || m.Node == n.Name })
+		return n.Client || slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return has(m, n) || m.Node == n.Name })
 	})
 }
 

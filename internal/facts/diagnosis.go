@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/url"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -184,7 +185,10 @@ func controlPlane(ctx context.Context, client connect.Client) (all []diagnosis.C
 	}
 	for _, pod := range pods.Items {
 		at := slices.IndexFunc(all, func(n diagnosis.ControlNode) bool { return n.Name == pod.Spec.NodeName })
-		if at < 0 || !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return !s.Ready }) {
+		if at < 0 {
+			continue
+		}
+		if all[at].Client = usesOthers(pod, all[at]); !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return !s.Ready }) {
 			continue
 		}
 		if match := refusedByEtcd.FindStringSubmatch(logOf(ctx, client, pod.Namespace, pod.Name, corev1.PodLogOptions{})); match != nil {
@@ -192,6 +196,32 @@ func controlPlane(ctx context.Context, client connect.Client) (all []diagnosis.C
 		}
 	}
 	return all
+}
+
+// usesOthers reports whether the --etcd-servers of an API server name no etcd on its own node.
+func usesOthers(pod corev1.Pod, n diagnosis.ControlNode) bool {
+	own := func(server string) bool {
+		u, err := url.Parse(server)
+		if err != nil || u.Hostname() == "" || strings.Contains(server, "$") {
+			return true
+		}
+		host := u.Hostname()
+		return net.ParseIP(host).IsLoopback() || slices.Contains([]string{"localhost", n.Name, n.Address, pod.Status.HostIP}, host) || strings.HasPrefix(host, n.Name+".")
+	}
+	for _, container := range pod.Spec.Containers {
+		for _, arg := range slices.Concat(container.Command, container.Args) {
+			if servers, ok := strings.CutPrefix(arg, "--etcd-servers="); ok {
+				return !slices.ContainsFunc(strings.Split(servers, ","), own)
+			}
+		}
+	}
+	return false
+}
+
+// decode reads a stored object, and reports whether it could.
+func decode[T corev1.Node | corev1.Pod](value []byte, into *T) bool {
+	object, err := registry.Decode(value)
+	return err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, into) == nil
 }
 
 // mostNodes is how many Nodes are read from etcd to find those of the control plane.
@@ -217,18 +247,22 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 			return true
 		}
 		var node corev1.Node
-		object, err := registry.Decode(kv.Value)
-		if err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &node) == nil && metav1.HasLabel(node.ObjectMeta, controlPlaneLabel) {
+		if decode(kv.Value, &node) && metav1.HasLabel(node.ObjectMeta, controlPlaneLabel) {
 			f.ControlPlane = append(f.ControlPlane, controlNode(node))
 		}
 		return true
 	})
-	if err != nil || !f.Node.Live {
+	if err != nil {
 		return
 	}
 	outsiders := f.Outsiders()
 	f.ControlPlane = parallel.Map(f.ControlPlane, func(n diagnosis.ControlNode) diagnosis.ControlNode {
-		if n.Address == "" || !slices.Contains(outsiders, n) {
+		if !slices.Contains(outsiders, n) {
+			return n
+		}
+		var pod corev1.Pod
+		stored, _, err := own.Client.ValueAt(ctx, api.Prefix+"/pods/kube-system/kube-apiserver-"+n.Name, 0)
+		if n.Client = err == nil && stored != nil && decode(stored, &pod) && usesOthers(pod, n); n.Client || n.Address == "" || !f.Node.Live {
 			return n
 		}
 		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(n.Address, strconv.Itoa(c.Pods[0].ClientPort)))
