@@ -102,7 +102,7 @@ func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overvie
 func stackedAndEmpty(ctx context.Context, c *connect.Cluster, f diagnosis.Facts, timeout time.Duration) bool {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
 		flags := f.Flags[m.Source]
-		return m.Healthy && m.Leads() && flags["cert-file"] == "/etc/kubernetes/pki/etcd/server.crt" && strings.Contains(flags["listen-client-urls"], "//127.0.0.1:2379")
+		return m.Healthy && m.Leads() && flags["cert-file"] == "/etc/kubernetes/pki/etcd/server.crt" && strings.Contains(flags["listen-client-urls"]+",", "//127.0.0.1:2379,")
 	})
 	if at < 0 {
 		return false
@@ -238,7 +238,7 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	// An API server creates namespaces by itself.
-	f.Empty = lacks(ctx, own.Client, api.Prefix+"/namespaces/") || f.Node.Registered && lacks(ctx, own.Client, api.Prefix+"/minions/")
+	f.Empty = lacks(ctx, own.Client, api.Prefix+"/namespaces/") || f.Node.Registered && !api.NodesApart && lacks(ctx, own.Client, api.Prefix+"/minions/")
 	if f.Node.Live {
 		api.Connect(ctx, timeout)
 	}

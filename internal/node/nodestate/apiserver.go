@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +24,8 @@ type APIServer struct {
 	Manifest string
 	Servers  []string // --etcd-servers
 	Prefix   string   // --etcd-prefix, without a slash at its end
+	// NodesApart means that --etcd-servers-overrides keeps the Nodes in another etcd.
+	NodesApart bool
 	// Refused is why it can connect to none of Servers. It is nil if it can, and before Connect.
 	Refused error
 
@@ -36,10 +39,12 @@ func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 	if err != nil || c.Pods[0].Manifest != "etcd" {
 		return nil
 	}
-	flags := map[string]string{}
-	for _, arg := range slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args) {
+	flags, args := map[string]string{}, slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args)
+	for i, arg := range args {
 		if flag, value, ok := strings.Cut(arg, "="); ok {
 			flags[flag] = value
+		} else if i+1 < len(args) {
+			flags[arg] = args[i+1]
 		}
 	}
 	if servers := flags["--etcd-servers"]; servers == "" || strings.Contains(servers, "$") {
@@ -47,8 +52,9 @@ func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 	}
 	return &APIServer{
 		Manifest: name, Servers: strings.Split(flags["--etcd-servers"], ","),
-		Prefix: "/" + strings.Trim(cmp.Or(flags["--etcd-prefix"], "registry"), "/"),
-		ca:     onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
+		Prefix:     strings.TrimSuffix(path.Join("/", cmp.Or(flags["--etcd-prefix"], "registry")), "/"),
+		NodesApart: slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "/nodes#") }),
+		ca:         onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
 	}
 }
 

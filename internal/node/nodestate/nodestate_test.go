@@ -131,3 +131,24 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 		}
 	}
 }
+
+// An etcd counts as empty if it lacks the keys that its API server would write.
+func TestWhereTheAPIServerWrites(t *testing.T) {
+	for flags, want := range map[string]string{
+		`--v=1`:                "/registry false",
+		`--etcd-prefix=/`:      " false",
+		`--etcd-prefix, mine/`: "/mine false",
+		`"--etcd-servers-overrides=/events#https://a,/nodes#https://b"`: "/registry true",
+	} {
+		dir := t.TempDir()
+		manifest := `{apiVersion: v1, kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [{name: a, command: [kube-apiserver, "--etcd-servers=https://127.0.0.1:2379", ` + flags + `]}]}}`
+		if err := os.WriteFile(filepath.Join(dir, "kube-apiserver.yaml"), []byte(manifest), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		local := discover.LocalCluster{Manifest: filepath.Join(dir, "etcd.yaml")}
+		local.Pods = []discover.Pod{{Manifest: "etcd"}}
+		if api := readAPIServer("/", local); api == nil || fmt.Sprintf("%s %t", api.Prefix, api.NodesApart) != want {
+			t.Errorf("%s: got %+v, want %q", flags, api, want)
+		}
+	}
+}
