@@ -25,6 +25,22 @@ func Contents(ctx context.Context, c *connect.Cluster, overview etcd.Overview, t
 	return contents
 }
 
+// Survey keeps the result of [Contents] for a while, because reading the keys is a load on an etcd that is in trouble.
+type Survey struct {
+	at       time.Time
+	contents *fullness.Contents
+}
+
+// surveyAge is how long a Survey keeps its result.
+const surveyAge = time.Minute
+
+func (s *Survey) get(now time.Time, measure func() *fullness.Contents) *fullness.Contents {
+	if s.contents == nil || now.Sub(s.at) > surveyAge {
+		s.at, s.contents = now, measure()
+	}
+	return s.contents
+}
+
 // keyReader returns a way to read a healthy voter, a follower if there is one, and its status. It returns nil if there is none.
 func keyReader(c *connect.Cluster, overview etcd.Overview) (read fullness.Reader, status *etcd.Status) {
 	for _, view := range overview.Members {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -47,12 +48,14 @@ func known(c *connect.Cluster, overview etcd.Overview) diagnosis.Facts {
 
 // Diagnosis collects what the access to c shows around an overview of it. root is where a node's disk is. What can't be
 // read in time is left out.
-func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, root string, timeout time.Duration) diagnosis.Facts {
+func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, survey *Survey, root string, timeout time.Duration) diagnosis.Facts {
 	f := known(c, overview)
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asked sync.WaitGroup
-	asked.Go(func() { f.Contents = Contents(ctx, c, overview, timeout) })
+	asked.Go(func() {
+		f.Contents = survey.get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, timeout) })
+	})
 	asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
 	asked.Go(func() { f.Flags = runningFlags(bounded, c, overview) })
 	if c.Kubernetes != nil && f.Kubeadm {

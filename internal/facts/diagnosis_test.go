@@ -2,10 +2,12 @@ package facts
 
 import (
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 )
 
 func TestUsesOthers(t *testing.T) {
@@ -22,5 +24,16 @@ func TestUsesOthers(t *testing.T) {
 		if got := usesOthers(pod, diagnosis.ControlNode{Name: "node3", Address: "10.0.0.4"}); got != want {
 			t.Errorf("%s: got %t, want %t", servers, got, want)
 		}
+	}
+}
+
+func TestSurveyIsNotRepeatedAtOnce(t *testing.T) {
+	var survey Survey
+	measured := 0
+	for second := int64(0); second < 120; second += 2 {
+		survey.get(time.Unix(second, 0), func() *fullness.Contents { measured++; return &fullness.Contents{} })
+	}
+	if measured != 2 {
+		t.Errorf("the keys were read %d times in two minutes, want 2", measured)
 	}
 }

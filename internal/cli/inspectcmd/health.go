@@ -189,7 +189,7 @@ func (o *healthOptions) failsAsStatus(c clusterHealth) bool {
 
 func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {
 	found := health.Collect(ctx, o.sources(c))
-	found.Overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, found.Overview, o.NodeRoot, o.Timeout))
+	found.Overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, found.Overview, &facts.Survey{}, o.NodeRoot, o.Timeout))
 	report := health.Judge(found, o.chosen, o.limits)
 	for i, result := range report.Results {
 		report.Results[i].Remedy = result.Remedy.With(o.HintFlagsFor(c.Cluster))

@@ -59,6 +59,8 @@ type statusOptions struct {
 	watch    bool
 	interval time.Duration
 	failOn   string
+
+	surveys []facts.Survey // one for each cluster
 }
 
 // clusterStatus is the status of one cluster, for -o json and for the view.
@@ -170,13 +172,16 @@ func (o *statusOptions) repeat(ctx context.Context, reached []*connect.Cluster) 
 // observe asks all clusters in parallel.
 func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster) ([]clusterStatus, error) {
 	clusters := make([]clusterStatus, len(reached))
+	if o.surveys == nil {
+		o.surveys = make([]facts.Survey, len(reached))
+	}
 	var group errgroup.Group
 	for i, c := range reached {
 		group.Go(func() error {
 			backups := make(chan []agent.Backup, 1)
 			group.Go(func() error { backups <- facts.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
 			overview, err := c.Observe(ctx, o.Timeout)
-			overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, overview, o.NodeRoot, o.Timeout))
+			overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, overview, &o.surveys[i], o.NodeRoot, o.Timeout))
 			overview.Verdict.Fix = overview.Verdict.Fix.With(o.HintFlagsFor(c.Cluster))
 			clusters[i] = newClusterStatus(c, overview)
 			clusters[i].Backups = <-backups
