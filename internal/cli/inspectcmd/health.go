@@ -159,11 +159,15 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	byChecks := o.verdict(clusters)
+	for i, c := range clusters {
+		clusters[i].Level = o.withVerdict(c)
+	}
 	if err := o.print(clusters); err != nil {
 		return err
 	}
-	if err := o.verdict(clusters); err != nil || o.level == "" {
-		return err
+	if byChecks != nil || o.level == "" {
+		return byChecks
 	}
 	for i, c := range reached { // a few checks pass without a login, which must not look like health
 		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 {
@@ -172,19 +176,17 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 			}
 		}
 	}
-	if slices.ContainsFunc(clusters, o.failsAsStatus) {
-		return cli.ExitWith(cli.ExitFindings)
-	}
-	return nil
+	return o.verdict(clusters)
 }
 
-// failsAsStatus reports whether the verdict of status fails, although no check does. With --check or --skip, only an etcd
-// that doesn't answer counts.
-func (o *healthOptions) failsAsStatus(c clusterHealth) bool {
-	if len(o.checks)+len(o.skip) > 0 {
-		return c.verdict.HasQuorum == nil
+// withVerdict returns the level of the checks, or that of status if it is worse. With --check or --skip, only an etcd that
+// doesn't answer counts.
+func (o *healthOptions) withVerdict(c clusterHealth) health.Level {
+	counts := len(o.checks)+len(o.skip) == 0 || c.verdict.HasQuorum == nil
+	if level := health.Level(c.verdict.Level); counts && c.Level != health.Unmeasured && level.AtLeast(c.Level) {
+		return level
 	}
-	return c.verdict.Level != etcd.LevelOK && health.Level(c.verdict.Level).AtLeast(o.level)
+	return c.Level
 }
 
 func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {

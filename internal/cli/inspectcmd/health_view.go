@@ -27,7 +27,7 @@ func viewHealth(s *render.Screen, clusters []clusterHealth, short bool) {
 func viewFindings(s *render.Screen, c clusterHealth, named bool) {
 	if c.Level == health.Unmeasured { // nothing could be measured
 		s.Say(2, s.State(string(c.Level), healthTone(c.Level)), render.Cell{Text: " " + strings.Join(slices.Concat([]string{c.Summary}, c.Notes), "; ")})
-	} else if c.verdict.Level == etcd.LevelCritical && c.Level != health.Critical { // no check shows it
+	} else if c.verdict.Level == etcd.LevelCritical && c.Counts[health.Critical] == 0 { // no check shows it
 		s.Say(2, s.State(string(health.Critical), render.Bad), render.Cell{Text: " " + c.Summary})
 	}
 	for _, r := range c.Results {
