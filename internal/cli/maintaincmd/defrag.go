@@ -170,7 +170,7 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		},
 	})
 	done.Report = &report
-	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), resumeHints(err, len(report.Members) > 0 && len(report.Members) < len(defragged(done.Plan))))
+	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), o.resumeHints(err, len(report.Members) > 0 && len(report.Members) < len(defragged(done.Plan))))
 }
 
 // estimate returns how long a plan takes, and how much of that is waiting between members.
@@ -187,7 +187,7 @@ func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Du
 }
 
 // resumeHints adds the next steps to the error of a run that ended early. halfway means that some members are done.
-func resumeHints(err error, halfway bool) error {
+func (o *defragOptions) resumeHints(err error, halfway bool) error {
 	if err == nil || errors.Is(err, maintain.ErrLocked) { // another run started while waiting for confirmation
 		return err
 	}
@@ -197,8 +197,11 @@ func resumeHints(err error, halfway bool) error {
 		}
 		return cli.WithHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
 	}
-	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus),
-		command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto")))
+	rest := command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto"))
+	if o.plan.ByRule { // any other form of the same command would be left out as a dead end
+		rest = command.Textf("then run this again: %s", cli.SameAgain)
+	}
+	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus), rest)
 }
 
 // defragged returns the names of the members that a plan defragments, in order.

@@ -153,12 +153,12 @@ func TestNextStepAfterADefragmentation(t *testing.T) {
 		{maintain.ErrLocked, "wait until it has finished"},
 		{errors.New("it doesn't answer"), "kubectl etcd defrag --auto"},
 	} {
-		f := s.Explain(resumeHints(fmt.Errorf("step 1 of 3: %w", test.err), true), "kubectl etcd defrag")
+		f := s.Explain(new(defragOptions).resumeHints(fmt.Errorf("step 1 of 3: %w", test.err), true), "kubectl etcd defrag")
 		if !strings.Contains(strings.Join(f.Hints, "\n"), test.want) {
 			t.Errorf("%v: %q, want %q", test.err, f.Hints, test.want)
 		}
 	}
-	if resumeHints(nil, false) != nil {
+	if new(defragOptions).resumeHints(nil, false) != nil {
 		t.Error("all is well, and an error")
 	}
 }
@@ -168,7 +168,7 @@ func TestHintsAreComplete(t *testing.T) {
 	for want, err := range map[string]error{
 		"LOCATION is the folder or bucket":      store.ErrNoBase,
 		"agent install or keygen wrote":         store.ErrSealed,
-		"wait a moment":                         resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}, false),
+		"wait a moment":                         new(defragOptions).resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}, false),
 		"a new key can't open an existing arch": store.ErrIdentity,
 	} {
 		s, _, _ := clitest.NewSession(nil)
@@ -176,5 +176,13 @@ func TestHintsAreComplete(t *testing.T) {
 		if hints := strings.Join(s.Explain(err, "kubectl etcd x").Hints, "\n"); !strings.Contains(hints, want) {
 			t.Errorf("%v: %s\nwant %q", err, hints, want)
 		}
+	}
+}
+
+func TestAutoIsResumedByTheSameCommand(t *testing.T) {
+	o := &defragOptions{plan: maintain.DefragOptions{ByRule: true}}
+	hints := new(cli.Session).Explain(o.resumeHints(maintain.ErrUnready, true), "kubectl etcd defrag").Hints
+	if !strings.Contains(strings.Join(hints, "\n"), "then run this again") {
+		t.Errorf("the hints are %q", hints)
 	}
 }
