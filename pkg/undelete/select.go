@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -45,7 +46,7 @@ const near = 1000
 // source then, which can be the same as the source now.
 func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target, revision int64) (*Plan, error) {
 	_, running := then.(Etcd)
-	found, err := selected(ctx, then, target, revision, !running)
+	found, sealed, err := selected(ctx, then, target, revision, !running)
 	if err != nil {
 		return nil, err
 	}
@@ -76,6 +77,20 @@ func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target
 		plan.add(moment, known)
 	}
 	slices.SortFunc(plan.Objects, func(a, b Object) int { return inOrder(&a, &b) })
+	if len(sealed) == 0 {
+		return plan, nil
+	}
+	slices.Sort(sealed)
+	exist, err := now.Newest(ctx, sealed)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range sealed {
+		o, _ := target.parse(key)
+		if _, exists := exist[key]; !exists && !known[o] {
+			plan.Left = append(plan.Left, Left{Object: Object{Object: o}, Reason: reason.SealedLabels})
+		}
+	}
 	return plan, nil
 }
 
@@ -96,8 +111,8 @@ func (t Target) changed(ctx context.Context, s past.Source, d deleted, since int
 	return false, nil
 }
 
-// selected returns the chosen objects in the order in which they were deleted.
-func selected(ctx context.Context, s past.Source, target Target, revision int64, last bool) (found []deleted, err error) {
+// selected returns the chosen objects in the order in which they were deleted, and the keys of those whose labels are encrypted.
+func selected(ctx context.Context, s past.Source, target Target, revision int64, last bool) (found []deleted, sealed []string, err error) {
 	selector := target.Selector
 	var deletions map[string]*past.Deletion
 	if revision == 0 {
@@ -106,16 +121,15 @@ func selected(ctx context.Context, s past.Source, target Target, revision int64,
 		deletions, err = past.Existing(ctx, s, target.key, revision)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	encrypted := false
 	for key, deletion := range deletions {
 		o, ok := target.parse(key)
 		switch {
 		case !ok || selector.Labels == nil && !slices.Contains(selector.Names, o.Name):
 			continue
 		case selector.Labels != nil && deletion.Object == nil:
-			encrypted = true
+			sealed = append(sealed, key)
 			continue
 		case selector.Labels != nil && !selector.Labels.Matches(labels.Set(deletion.Object.Labels)):
 			continue
@@ -124,19 +138,19 @@ func selected(ctx context.Context, s past.Source, target Target, revision int64,
 	}
 	for _, name := range selector.Names {
 		if !slices.ContainsFunc(found, func(d deleted) bool { return d.Name == name }) {
-			return nil, fmt.Errorf("%s: %w", name, notDeleted(ctx, s, target, revision))
+			return nil, nil, fmt.Errorf("%s: %w", name, notDeleted(ctx, s, target, revision))
 		}
 	}
 	switch {
-	case len(found) == 0 && encrypted:
-		return nil, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
+	case len(found) == 0 && len(sealed) > 0:
+		return nil, nil, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
 	case len(found) == 0:
-		return nil, notDeleted(ctx, s, target, revision)
+		return nil, nil, notDeleted(ctx, s, target, revision)
 	}
 	slices.SortFunc(found, func(a, b deleted) int {
 		return cmp.Or(cmp.Compare(a.Whole, b.Whole), cmp.Compare(a.String(), b.String()))
 	})
-	return found, nil
+	return found, sealed, nil
 }
 
 // notDeleted returns [past.ErrNotDeleted] with the time of the source's oldest revision.

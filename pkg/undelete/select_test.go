@@ -181,3 +181,24 @@ func TestChecked(t *testing.T) {
 		})
 	}
 }
+
+// If only some Secrets are encrypted, labels find the others, and the plan names those that it can't judge.
+func TestSelectedNamesWhatIsEncrypted(t *testing.T) {
+	c := newCluster(t)
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	plain := &corev1.Secret{ObjectMeta: meta("shop", "plain")}
+	plain.Labels = map[string]string{"app": "web"}
+	c.put("secrets/shop/plain", plain)
+	c.putValue("secrets/shop/gone", sealed+"1")
+	c.putValue("secrets/shop/again", sealed+"2")
+	c.delete("secrets/shop/plain", "secrets/shop/gone", "secrets/shop/again")
+	c.putValue("secrets/shop/again", sealed+"3")
+	secrets := undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop"})
+	plan, err := c.planSelected(secrets, undelete.Selector{Labels: labels.SelectorFromSet(plain.Labels)}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left := plan.StillDeleted(undelete.Outcome{}); len(plan.NewUID) != 1 || len(left) != 1 || left[0].Name != "gone" {
+		t.Errorf("%v come back and %v stay deleted, want plain and gone", plan.NewUID, left)
+	}
+}

@@ -67,7 +67,7 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		switch said[l.Reason] = true; l.Reason {
 		case reason.Replaced, reason.ReplacedSealed:
 			hints = append(hints, u.revertHint(plan, l))
-		case reason.Undated, reason.SealedOwner:
+		case reason.Undated, reason.SealedOwner, reason.SealedLabels:
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(objectArgs(l.Object.Object)...)))
 		case reason.TooLate:
 			hints = append(hints, command.Textf("choose a time before its deletion: %s", rerun.Set("--at", rerun.Moment).Without("--since", "--until")))

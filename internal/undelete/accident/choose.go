@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -160,7 +161,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
 	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
-	c.omit("its labels are encrypted, so --selector can't tell whether you mean it", s.sealed)
+	c.omit(reason.SealedLabels, s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
 		c.notes = append(c.notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}

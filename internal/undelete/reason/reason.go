@@ -10,8 +10,9 @@ const (
 
 // An object is encrypted, or its owner is. It comes back if the user names it.
 const (
-	Undated     = "it is encrypted, and may have belonged to an object that comes back; name it too, or pass --encryption-config"
-	SealedOwner = "its owner is encrypted; pass --encryption-config, or name it alone"
+	Undated      = "it is encrypted, and may have belonged to an object that comes back; name it too, or pass --encryption-config"
+	SealedOwner  = "its owner is encrypted; pass --encryption-config, or name it alone"
+	SealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
 )
 
 // TooLate means that only an earlier moment has the object intact.
