@@ -46,6 +46,11 @@ func known(c *connect.Cluster, overview etcd.Overview) diagnosis.Facts {
 	return f
 }
 
+// TuneFlags returns the flags with which tune reaches the nodes of c while etcd is full, or nil if it can't change them.
+func TuneFlags(c *connect.Cluster, overview etcd.Overview) []string {
+	return known(c, overview).TuneFlags()
+}
+
 // Diagnosis collects what the access to c shows around an overview of it. root is where a node's disk is. What can't be
 // read in time is left out.
 func Diagnosis(ctx context.Context, c *connect.Cluster, overview etcd.Overview, survey *Survey, root string, timeout time.Duration) diagnosis.Facts {

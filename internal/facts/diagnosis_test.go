@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -8,6 +9,9 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 func TestUsesOthers(t *testing.T) {
@@ -35,5 +39,15 @@ func TestSurveyIsNotRepeatedAtOnce(t *testing.T) {
 	}
 	if measured != 2 {
 		t.Errorf("the keys were read %d times in two minutes, want 2", measured)
+	}
+}
+
+func TestTuneIsOnlyForKubeadm(t *testing.T) {
+	for distro, want := range map[string]string{"kubeadm": "--on-node", "rke2": ""} {
+		found := discover.Cluster{Name: "main", Distro: distro, Pods: []discover.Pod{{Manifest: "etcd"}}}
+		c := &connect.Cluster{Cluster: found, Node: &discover.LocalCluster{Cluster: found}, Members: []*connect.Member{{}}}
+		if got := strings.Join(TuneFlags(c, etcd.Overview{}), " "); got != want {
+			t.Errorf("%s: got %q, want %q", distro, got, want)
+		}
 	}
 }

@@ -51,7 +51,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	quota := o.quotaOf(ctx, m, status)
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
 	report, err := top.Live(ctx, top.Member{
-		Reader: reader, Status: status, Quota: quota, RaiseQuota: o.raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
+		Reader: reader, Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
 	progress.Done()
@@ -68,14 +68,9 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 }
 
 // raiseQuota returns the step that gives a member a larger quota.
-func (o *options) raiseQuota(c *connect.Cluster, status etcd.Status, quota int64) command.Text {
-	var nodes []string
-	if o.OnNode {
-		nodes = []string{"--on-node"}
-	} else if c.Kubernetes != nil && c.Name == "main" {
-		nodes = []string{"--ssh", "root@{node}"}
-	}
-	return fullness.Fix(fullness.LiveData, etcd.Overview{Members: []etcd.MemberView{{Status: &status, Quota: quota}}}, nodes...)
+func raiseQuota(c *connect.Cluster, status etcd.Status, quota int64) command.Text {
+	overview := etcd.Overview{Members: []etcd.MemberView{{Status: &status, Quota: quota}}}
+	return fullness.Fix(fullness.LiveData, overview, facts.TuneFlags(c, overview)...)
 }
 
 // chooseMember returns a member that most others agree with, a follower if there is one, or else nil.
