@@ -167,9 +167,8 @@ func (s StaticPods) Latest(p Part) (run Run) {
 	if pids := processes(func(argv []string) bool { return discover.Starts(c, argv) }); len(pids) > 0 {
 		run.PID = slices.Min(pids)
 	}
-	logs, _ := filepath.Glob(filepath.Join("/var/log/pods", pod.Namespace+"_"+pod.Name+"-*", c.Name, "*.log")) // a name is no pattern
 	var newest time.Time
-	for _, log := range logs {
+	for _, log := range s.logs(podLogs, pod.Name, c.Name) {
 		if info, err := os.Stat(log); err == nil && info.ModTime().After(newest) {
 			run.Log, newest = log, info.ModTime()
 		}
@@ -177,11 +176,27 @@ func (s StaticPods) Latest(p Part) (run Run) {
 	return run
 }
 
-// LastWords reads the newest log of etcd's container.
-func (StaticPods) LastWords(since time.Time) string { return lastWords("/var/log/pods", since) }
+const podLogs = "/var/log/pods"
 
-func lastWords(podLogs string, since time.Time) string {
-	files, _ := filepath.Glob(filepath.Join(podLogs, "kube-system_etcd-*", "etcd", "*.log")) // the pattern is valid
+// logs returns the logs of a static pod's container. The node's name follows the pod's there, and is not known, so the
+// logs of a pod such as etcd-events have to be left out.
+func (s StaticPods) logs(dir, pod, container string) []string {
+	prefix := filepath.Join(dir, "kube-system_")
+	files, _ := filepath.Glob(filepath.Join(prefix+pod+"-*", container, "*.log")) // a name is no pattern
+	others, _ := filepath.Glob(s.Config(Part(pod + "-*")))
+	return slices.DeleteFunc(files, func(file string) bool {
+		return slices.ContainsFunc(others, func(manifest string) bool {
+			return strings.HasPrefix(file, prefix+strings.TrimSuffix(filepath.Base(manifest), ".yaml")+"-")
+		})
+	})
+}
+
+// LastWords reads the newest log of etcd's container.
+func (s StaticPods) LastWords(since time.Time) string {
+	return lastWords(s.logs(podLogs, string(Etcd), string(Etcd)), since)
+}
+
+func lastWords(files []string, since time.Time) string {
 	var newest string
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && info.ModTime().After(since) && info.Size() < 1<<20 { // a larger one is of a long run

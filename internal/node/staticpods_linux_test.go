@@ -133,16 +133,23 @@ func TestManifestIsAPipe(t *testing.T) {
 }
 
 func TestLastWords(t *testing.T) {
-	logs := t.TempDir()
-	dir := filepath.Join(logs, "kube-system_etcd-node0_uid", "etcd")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	dir := t.TempDir()
+	s := StaticPods{Kubernetes: dir}
 	const log = `2026-01-01T00:00:00Z stderr F {"level":"warn","msg":"failed to verify flags","error":"the reason"}
 2026-01-01T00:00:00Z stderr F {"level":"info","msg":"closing"}
 `
-	if err := os.WriteFile(filepath.Join(dir, "0.log"), []byte(log), 0o600); err != nil {
-		t.Fatal(err)
+	for _, file := range []string{"kube-system_etcd-node0_uid/etcd/0.log", "kube-system_etcd-events-node0_uid/etcd/0.log", "manifests/etcd-events.yaml"} {
+		path := filepath.Join(dir, file)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	logs := s.logs(dir, "etcd", "etcd")
+	if len(logs) != 1 || logs[0] != filepath.Join(dir, "kube-system_etcd-node0_uid/etcd/0.log") {
+		t.Errorf("the logs of the main etcd are %q", logs)
 	}
 	if got, none := lastWords(logs, time.Now().Add(-time.Hour)), lastWords(logs, time.Now().Add(time.Hour)); got != "the reason" || none != "" {
 		t.Errorf("got %q, and from before the restart %q", got, none)
