@@ -29,7 +29,7 @@ func (f file) on(host node.Host) string {
 type use struct {
 	name                   string // in kubeadm init phase certs
 	certificate, key, from file
-	hosts                  []string
+	hosts                  []string // one that fits is enough
 }
 
 // Certificates finds those that the API server and etcd on this node would not accept from each other. It leaves missing
@@ -74,10 +74,8 @@ func (u use) problem(host node.Host) string {
 	if u.from != (file{}) && !signed(pair, u.from.on(host)) {
 		return fmt.Sprintf("the certificate %s is not from the CA %s", path, u.from.on(host))
 	}
-	for _, name := range u.hosts {
-		if pair.Leaf.VerifyHostname(name) != nil {
-			return fmt.Sprintf("the certificate %s is not for the address %s; it may be another node's", path, name)
-		}
+	if len(u.hosts) > 0 && !slices.ContainsFunc(u.hosts, func(name string) bool { return pair.Leaf.VerifyHostname(name) == nil }) {
+		return fmt.Sprintf("the certificate %s is not for the address %s; it may be another node's", path, u.hosts[0])
 	}
 	return ""
 }

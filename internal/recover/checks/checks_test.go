@@ -1,9 +1,12 @@
 package checks
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +38,21 @@ func TestQuotaFix(t *testing.T) {
 		_, fix, _ := strings.Cut(found[0].Fix, ": ")
 		if out, err := exec.CommandContext(t.Context(), "sh", "-c", fix).CombinedOutput(); err != nil || Quota(host, size) != nil {
 			t.Errorf("%s: %v %s", fix, err, out)
+		}
+	}
+}
+
+// A member may advertise an address that only some clients use, with a check of their own.
+func TestOneAddressIsEnough(t *testing.T) {
+	pair := etcdtest.NewAuthority(t, "etcd").Issue(etcdtest.Leaf{Names: []string{"node0"}})
+	for urls, want := range map[string]int{"https://balancer:2379,https://node0:2379": 0, "https://node1:2379": 1} {
+		host := node.StaticPods{Kubernetes: t.TempDir()}
+		both := filepath.Join(host.Kubernetes, "server.pem")
+		manifest := fmt.Sprintf("kind: Pod\nspec:\n  containers:\n  - command: [etcd, --cert-file=%s, --key-file=%[1]s, '--advertise-client-urls=%s']", both, urls)
+		err := errors.Join(os.Mkdir(filepath.Dir(host.Config(node.Etcd)), 0o700), os.WriteFile(host.Config(node.Etcd), []byte(manifest), 0o600),
+			os.WriteFile(both, slices.Concat(pair.CertPEM, pair.KeyPEM), 0o600))
+		if found := PeerCertificates(host); err != nil || len(found) != want {
+			t.Errorf("%s: %v, %v", urls, found, err)
 		}
 	}
 }
