@@ -1,13 +1,18 @@
 package recover
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -47,6 +52,46 @@ func TestIncurable(t *testing.T) {
 				t.Errorf("it leaves %v", left)
 			}
 		})
+	}
+}
+
+// crashing is a host on which a part exits three times. Then it ends the watch.
+type crashing struct {
+	node.Host
+	looks int
+	end   func()
+}
+
+func (c *crashing) Latest(node.Part) node.Run {
+	if c.looks++; c.looks > 3 {
+		c.end()
+		return node.Run{}
+	}
+	return node.Run{PID: c.looks}
+}
+
+// An etcd that works counts, although it has just exited a few times, as on a disk that was full for a moment.
+func TestServesAfterExits(t *testing.T) {
+	t.Parallel()
+	n, w := newPlane(t, 1).nodes[0], &watch{}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	w.Watch(ctx, &crashing{end: cancel}, node.Etcd)
+	own, client := State{Phase: Started, Plan: &Plan{Survivor: true}}, n.open()
+	r := &run{Node: n.Node, journal: &Journal{State: own}, watches: map[node.Part]*watch{node.Etcd: w}}
+	r.Notice = func(command.Text) {}
+	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
+		return client, func() error { return nil }, nil
+	}
+	if r.exits(t.Context(), node.Etcd) == nil {
+		t.Fatal("the exits were not counted")
+	}
+	err := within(t.Context(), time.Minute, func() error {
+		_, err := r.serve(t.Context(), &own)
+		return err
+	})
+	if err != nil || own.Phase != Serving {
+		t.Errorf("it is %s: %v", own.Phase, err)
 	}
 }
 

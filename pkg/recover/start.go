@@ -21,11 +21,17 @@ func (r *run) serve(ctx context.Context, own *State) (done bool, err error) {
 	if err := r.host().Release(node.Etcd); err != nil {
 		return false, err
 	}
-	if why := r.exits(ctx, node.Etcd); why != nil {
-		return r.noEtcd(own, why)
-	}
+	exits := r.exits(ctx, node.Etcd)
 	if !r.healthy(ctx) {
+		if exits != nil {
+			return r.noEtcd(own, exits)
+		}
 		return r.noEtcd(own, r.rejected(ctx, own.Plan))
+	}
+	if exits != nil { // it may have been repaired, or be about to exit again
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 2*certainTime)
+		defer cancel()
 	}
 	r.say(sayQuorum)
 	if r.newerCorrects() {
@@ -33,6 +39,9 @@ func (r *run) serve(ctx context.Context, own *State) (done bool, err error) {
 	}
 	if err = r.correct(ctx); incurable(err) {
 		return r.noEtcd(own, err)
+	}
+	if err != nil && exits != nil {
+		return r.noEtcd(own, exits)
 	}
 	own.Phase = Serving
 	return err == nil, err
