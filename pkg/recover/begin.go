@@ -56,13 +56,13 @@ func (r *run) begin(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case plan == nil, phase == Returned, phase == Done && r.Unattended, (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
+	case plan == nil, phase == Returned, phase == Done && (r.Unattended || !r.journal.owesResult()), (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
 		return r.propose(ctx, file, &Plan{Highest: r.Highest})
 	case plan.SHA256 != file.SHA256:
 		return fmt.Errorf("%w, with another snapshot", ErrOther)
 	}
 	if phase == Done {
-		r.say("this snapshot was restored before; to restore it again, delete %s first", r.journal.path())
+		r.say("the last run restored this snapshot, but did not come to its end, so this one only finishes that; to go back to the snapshot once more, run this again afterwards")
 	}
 	return nil // the recovery continues
 }
@@ -200,6 +200,10 @@ func (r *run) adopt(plan *Plan) error {
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision)}
 	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
+	r.journal.absent, r.journal.untold = nil, true
+	if plan.From != r.Member {
+		r.journal.leftOut = nil
+	}
 	if data, err := snapshot.ReadDataDir(context.Background(), database(r.DataDir)); err == nil {
 		r.journal.State.Known = data.Revision
 	}

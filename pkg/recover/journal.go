@@ -25,13 +25,19 @@ type Journal struct {
 	Kept   string `json:"kept,omitempty"`
 
 	leftOut []members.Other // of the plan, if this node has made it
+	// absent has the members that were lost or broken when the recovery ended, and what to say about each.
+	absent map[string]string
+	// untold is set until a run has come to the result of the recovery, without an error.
+	untold bool
 }
 
 // journalFile is a journal as it is stored.
 type journalFile struct {
 	*Journal
-	Kind    node.Kind       `json:"hostKind,omitempty"`
-	LeftOut []members.Other `json:"leftOut,omitempty"`
+	Kind    node.Kind         `json:"hostKind,omitempty"`
+	LeftOut []members.Other   `json:"leftOut,omitempty"`
+	Absent  map[string]string `json:"absent,omitempty"`
+	Untold  bool              `json:"untold,omitempty"`
 }
 
 // Event is a phase that a node reached.
@@ -54,6 +60,20 @@ func (j *Journal) undoable() (id, dir string) {
 	return "", ""
 }
 
+// owesResult reports whether the same command still means the finished recovery, and not a new one: it has ended within
+// the last hour, and its run was interrupted before the result, or has failed.
+func (j *Journal) owesResult() bool {
+	return j.untold && len(j.Events) > 0 && time.Since(j.Events[len(j.Events)-1].Time).Abs() < time.Hour
+}
+
+// told records that a run has come to its result, unless another recovery has begun meanwhile.
+func (j *Journal) told() {
+	if now, _ := ReadJournal(j.Node.Kubernetes); now != nil && now.State.Plan != nil && now.State.Plan.ID == j.State.Plan.ID {
+		now.untold = false
+		_ = now.write() // otherwise the next run tests once more, and says so
+	}
+}
+
 // ReadJournal returns the journal of the last recovery that this node took part in, or nil if there was none.
 // Kubernetes is the folder that has kubeadm's manifests: /etc/kubernetes.
 func ReadJournal(kubernetes string) (*Journal, error) {
@@ -65,7 +85,7 @@ func ReadJournal(kubernetes string) (*Journal, error) {
 	if _, err := file.Kind.Host(kubernetes); err != nil {
 		return nil, fmt.Errorf("read %s: %w", j.path(), err)
 	}
-	j.Node.kind, j.leftOut = file.Kind, file.LeftOut
+	j.Node.kind, j.leftOut, j.absent, j.untold = file.Kind, file.LeftOut, file.Absent, file.Untold
 	return j, nil
 }
 
@@ -91,5 +111,5 @@ func (j *Journal) write() error {
 	if err := os.MkdirAll(j.Node.home(), 0o700); err != nil {
 		return err
 	}
-	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.leftOut})
+	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.leftOut, j.absent, j.untold})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -45,7 +46,9 @@ type Proof struct {
 // Prove tests that the control plane works after the recovery recorded in a journal.
 func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, error) {
 	p := &Proof{Strays: j.Strays}
-	if err := p.compare(ctx, members, startTime); err != nil {
+	if len(j.absent) > 0 {
+		p.Problems = slices.Sorted(maps.Values(j.absent))
+	} else if err := p.compare(ctx, members, startTime); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	} else if err := within(ctx, startTime/2, func() error { return j.oneCluster(ctx, members) }); err != nil {
 		p.Problems = append(p.Problems, err.Error())
@@ -63,6 +66,9 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		if err := j.missing(ctx, own.Client.Raw(), p); err != nil {
 			p.Problems = append(p.Problems, err.Error())
 		}
+	}
+	if j.untold && ctx.Err() == nil {
+		j.told()
 	}
 	return p, ctx.Err()
 }
@@ -185,7 +191,9 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 		if p.Silent, _, err = silentNodes(ctx, client, prefix, j.NewRevision); err != nil {
 			return err
 		}
-		awaited := slices.ContainsFunc(p.Silent, func(node string) bool { return j.State.Plan == nil || !slices.Contains(j.State.Plan.Lost, node) })
+		awaited := slices.ContainsFunc(p.Silent, func(node string) bool {
+			return j.absent[node] == "" && (j.State.Plan == nil || !slices.Contains(j.State.Plan.Lost, node))
+		})
 		if !awaited || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
 			break
 		}

@@ -306,7 +306,27 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	case own.Phase == Done && own.Plan.GivenUp && !r.Back:
 		return true, ErrReturned
 	}
+	r.noteEnd(own.Plan)
 	return true, nil
+}
+
+// noteEnd records what the proof need not wait for. The node that had the data has its result only after the proof.
+func (r *run) noteEnd(plan *Plan) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.journal.State.Plan.ID != plan.ID {
+		return
+	}
+	r.journal.absent, r.journal.untold = map[string]string{}, r.journal.untold && plan.From == r.Member
+	for name, s := range r.seen {
+		if s.Broken != "" {
+			r.journal.absent[name] = s.Broken
+		}
+	}
+	for _, name := range plan.Among(r.Lost) {
+		r.journal.absent[name] = command.Textf("%s was lost during the recovery, and is still a member; remove it: %s", name, command.New(command.Cluster, "member", "remove", name)).String()
+	}
+	_ = r.journal.write() // without it, the proof finds the same, only later
 }
 
 // gaveUp says why the old data is back.

@@ -779,12 +779,35 @@ func TestOneEtcdBroken(t *testing.T) {
 			t.Errorf("node%d ends with %v", i, err)
 		}
 	}
+	if j, err := ReadJournal(p.nodes[0].Kubernetes); err != nil || !strings.Contains(j.absent["node2"], "etcd does not work on node2") {
+		t.Errorf("the proof would wait for node2: %+v, %v", j, err)
+	}
 	for _, pod := range allPods {
 		if !exists(p.nodes[2].manifest(pod)) {
 			t.Errorf("%s can't start when the kubelet is back", pod)
 		}
 	}
 	p.nodes = p.nodes[:2]
+	p.wantKeys(configMaps+"before", configMaps+"after")
+}
+
+// The same snapshot again finishes a run that has not come to its result. After the result, it is restored again.
+func TestSameSnapshotAgain(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 1)
+	n := p.nodes[0]
+	write(t, n.open(), configMaps+"before")
+	o := Options{Snapshot: takeSnapshot(t, n.open())}
+	p.recover(o)
+	write(t, n.open(), configMaps+"after")
+	p.recover(o)
+	p.wantKeys(configMaps+"after", configMaps+"none")
+	j, err := ReadJournal(n.Kubernetes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.told()
+	p.recover(o)
 	p.wantKeys(configMaps+"before", configMaps+"after")
 }
 
