@@ -126,15 +126,12 @@ func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (e
 	if !o.source.hasSource() {
 		return nil
 	}
-	o.source.dryRun = true
+	o.source.dryRun = !o.source.spec.NamesArchive() // its size and its members are known only when it has been read
 	from, err := o.source.open(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	if from.File == nil {
-		return errors.Join(o.source.printArchivePlan(from), o.review(ctx, journal))
-	}
 	o.warnOf(from.File.Warnings)
 	o.Noticef("the backup is intact, up to revision %d", from.File.Contents.Revision)
 	if o.Snapshot == "" { // the review needs a plain file; this one has no name, and is beside etcd's own data
@@ -151,7 +148,10 @@ func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (e
 		}
 		o.Snapshot = fmt.Sprintf("/proc/self/fd/%d", plain.Fd())
 	}
-	return o.review(ctx, journal)
+	if err := o.review(ctx, journal); err != nil || !o.source.spec.NamesArchive() {
+		return err
+	}
+	return o.source.printArchivePlan(from)
 }
 
 // review shows the members of the recovery that this node proposes, and what its snapshot contains, or refuses it.

@@ -117,8 +117,10 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
 	return o.Print(render.Object{Kind: "ArchiveRestorePlan", Name: plan.Timeline, Value: plan}, func(s *render.Screen) {
 		s.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
 		viewMoment(s, p, o.now())
-		views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
-		views.Fact(s, "", "the restored size is known once the archive has been read")
+		if from.File == nil {
+			views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
+			views.Fact(s, "", "the restored size is known once the archive has been read")
+		}
 		viewLoss(s, from.Loss, p.Revision, p.Newest)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 	})
