@@ -288,6 +288,9 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 		return cli.WithHint(err, "to go back to the old data now: %s", cli.SameAgain)
 	case err != nil:
 		return err
+	case proof == nil && !o.Back: // the node that was to test it is gone
+		o.Noticef("%s", command.Textf("warning: the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus).With(o.HintFlags))
+		return cli.ExitWith(cli.ExitFindings)
 	case proof == nil:
 		o.Noticef("%s", command.Textf("the nodes have finished; check the result: %s", cli.SeeStatus).With(o.HintFlags))
 		return nil

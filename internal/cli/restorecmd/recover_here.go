@@ -91,8 +91,7 @@ func sameFile(a, b string) bool {
 	return err == nil && os.SameFile(first, second)
 }
 
-// work does this node's part. The node that had the data then tests the control plane: a test from
-// one node is enough.
+// work does this node's part. One node then tests the control plane.
 func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *recover.Proof, err error) {
 	options.Etcd = o.connectOwn
 	release, err := o.lockMembers(ctx)
@@ -106,7 +105,7 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 		return nil, err
 	}
 	journal, err := recover.ReadJournal(recover.Kubernetes)
-	if err != nil || journal == nil || journal.State.Phase != recover.Done || journal.State.Plan.From != options.Node.Member {
+	if err != nil || journal == nil || journal.State.Phase != recover.Done || planning.Prover(journal.State.Plan, options.Lost) != options.Node.Member {
 		return nil, err
 	}
 	options.Notice(command.Textf("testing the control plane"))

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
@@ -23,5 +24,18 @@ func TestUndoAfterGivingUp(t *testing.T) {
 	err := o.recoverAll(t.Context(), []*remote.Node{node})
 	if said := out.String() + errOut.String(); err != nil || !strings.Contains(said, "answer no") || !strings.Contains(said, "an earlier recovery") {
 		t.Errorf("without: %v, %s", err, said)
+	}
+}
+
+// Only a recovery that was told to give up ends well without a proof.
+func TestNoProof(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	o := &recoverOptions{Session: s}
+	if code, _ := clitest.RunError(t.Context(), o.finish(nil, nil)); code != cli.ExitFindings {
+		t.Errorf("exit code %d", code)
+	}
+	o.Back = true
+	if err := o.finish(nil, nil); err != nil {
+		t.Errorf("after giving up: %v", err)
 	}
 }

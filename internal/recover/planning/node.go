@@ -101,6 +101,17 @@ func QuestionOnNode(journal *recover.Journal, o recover.Options) Question {
 	return NoQuestion
 }
 
+// Prover returns the member whose node tests the control plane after a recovery: the one that had the data, unless it
+// was lost meanwhile.
+func Prover(plan *recover.Plan, lost []string) string {
+	for _, m := range plan.Members {
+		if slices.Contains(lost, plan.From) && !slices.Contains(lost, m.Name) {
+			return m.Name
+		}
+	}
+	return plan.From
+}
+
 // WarningsOnNode returns the risks of restoring a backup on one node. Pass the revision of the node's own data, or 0 if
 // it can't be read.
 func WarningsOnNode(revision int64, backup *recover.Review) []Warning {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 func TestExamineNode(t *testing.T) {
@@ -31,5 +32,14 @@ func TestExamineNode(t *testing.T) {
 	err = examine(recover.Options{Port: listener.Addr().(*net.TCPAddr).Port})
 	if found, ok := errors.AsType[*recover.ObstacleError](err); !ok || found.Obstacles[0].Kind != recover.BusyPort {
 		t.Errorf("a port in use: %v", err)
+	}
+}
+
+func TestProver(t *testing.T) {
+	plan := &recover.Plan{From: "b", Members: []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	for want, lost := range map[string][]string{"b": {"a"}, "a": {"b"}, "c": {"a", "b"}} {
+		if got := Prover(plan, lost); got != want {
+			t.Errorf("without %v, %s makes the proof; want %s", lost, got, want)
+		}
 	}
 }
