@@ -25,7 +25,9 @@ func kubeadm(n int) *Facts {
 			Member: &etcd.Member{ID: etcd.ID(i + 1), Name: name, PeerURLs: peers},
 			Status: &etcd.Status{ClusterID: 9, MemberID: etcd.ID(i + 1), Leader: 1, Revision: 50, RaftIndex: 900},
 		})
-		f.Pods[name] = &discover.Pod{Node: name, Manifest: "etcd", DataDir: "/var/lib/etcd", PeerURLs: peers, Settings: discover.Settings{"name": {Value: name, From: discover.FromFlag}}}
+		f.Pods[name] = &discover.Pod{Node: name, Manifest: "etcd", DataDir: "/var/lib/etcd", PeerURLs: peers, Settings: discover.Settings{
+			"name": {Value: name, From: discover.FromFlag}, "data-dir": {Value: "/var/lib/etcd", From: discover.FromFlag},
+		}}
 		f.ControlPlane = append(f.ControlPlane, ControlNode{Name: name})
 	}
 	return f

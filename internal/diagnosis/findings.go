@@ -183,8 +183,11 @@ func forcesNewCluster(pod *discover.Pod) bool {
 	return on
 }
 
+// onNoVolume claims nothing about a pod that shows neither its data directory nor its volumes.
 func onNoVolume(pod *discover.Pod) bool {
-	return pod.DataDir == "" && pod.Settings["name"].From == discover.FromFlag && !strings.Contains(pod.Settings["data-dir"].Value, "$")
+	dir := pod.Settings["data-dir"]
+	shown := pod.Settings["name"].From == discover.FromFlag && (dir.From == discover.FromFlag || pod.PodFiles != nil)
+	return pod.DataDir == "" && shown && !strings.Contains(dir.Value, "$")
 }
 
 // differ reports whether two lists of URLs are sure to have no address in common. A DNS name may lead to any but a loopback address.
