@@ -228,7 +228,7 @@ func TestPackedFileAndDataDirectory(t *testing.T) {
 	}
 }
 
-// An etcd without Kubernetes is full. status and health lead to top, which reads a follower, even after the quorum is lost.
+// An etcd without Kubernetes is full. status and health don't blame its history, and top reads a follower, even after the quorum is lost.
 func TestFullEtcd(t *testing.T) {
 	t.Parallel()
 	c, reach := clitest.StartEtcds(t, etcdtest.Options{Quota: 8 << 20})
@@ -246,7 +246,7 @@ func TestFullEtcd(t *testing.T) {
 	}
 	for _, line := range [][]string{{"status"}, {"health", "--sample", "0", "--check", "H20,H21"}} {
 		_, out, _ := execute(t, slices.Concat(line, reach)...)
-		if _, fix, _ := strings.Cut(out, "Fix: "); !strings.Contains(out, "read-only") || !strings.Contains(strings.Split(fix, "\n")[0], "see what fills it: kubectl etcd top --endpoints") {
+		if _, fix, _ := strings.Cut(out, "Fix: "); !strings.Contains(out, "read-only") || fix == "" || strings.Contains(out, "history fills it") {
 			t.Errorf("%s:\n%s", line[0], out)
 		}
 	}

@@ -65,6 +65,8 @@ func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
 		return FreePages
 	case contents == nil:
 		return Unknown
+	case inUse > 0 && float64(inUse) < roomy*quota && float64(contents.Stored) >= roomy*float64(inUse): // little of it is history
+		return FreePages
 	case contents.HasHistory && float64(contents.Stored) < roomy*quota:
 		return History
 	case inUse > 0 && float64(inUse) < roomy*quota:
