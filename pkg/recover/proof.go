@@ -21,6 +21,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -149,7 +150,8 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 		case err != nil:
 			return "", fmt.Errorf("read a test pod: %w", err)
 		case slices.Contains(lost, created.Spec.NodeName) && created.Spec.NodeName != "":
-			return "", fmt.Errorf("a test pod was scheduled to %s, which is lost; delete that node: kubectl delete node %[1]s", created.Spec.NodeName)
+			return "", fmt.Errorf("a test pod was scheduled to %s, which is lost; delete that node: kubectl delete node %s",
+				created.Spec.NodeName, command.Quote(created.Spec.NodeName))
 		case created.Spec.NodeName != "":
 			return created.Spec.NodeName, nil
 		case time.Now().After(deadline):
