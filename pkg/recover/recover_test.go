@@ -172,8 +172,16 @@ func TestAllLost(t *testing.T) {
 // on the next node, and the same command runs again.
 func (p *plane) interrupt(texts []string, options ...Options) (parts []*process) {
 	p.t.Helper()
+	done := func(i int) string { // the recovery that a node has finished
+		if j, _ := ReadJournal(p.nodes[i].Kubernetes); j != nil && j.State.Phase == Done {
+			return j.State.Plan.ID
+		}
+		return ""
+	}
+	var earlier []string
 	for i, n := range p.nodes {
-		parts = append(parts, n.recover(options[i]))
+		earlier, parts = append(earlier, done(i)), append(parts, nil)
+		parts[i] = n.recover(options[i])
 	}
 	for i, text := range texts {
 		victim := i % len(p.nodes)
@@ -187,6 +195,10 @@ func (p *plane) interrupt(texts []string, options ...Options) (parts []*process)
 			}
 		}
 		parts[victim].kill()
+		if id := done(victim); id != "" && id != earlier[victim] { // the kill came too late: another run would begin a new recovery
+			parts[victim].err = nil
+			continue
+		}
 		if text == "starting etcd" {
 			p.nodes[victim].reboot()
 		}
