@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -48,7 +49,7 @@ func (e Etcdctl) DisarmAll(ctx context.Context, alarms []etcd.Alarm) error {
 	}
 	for _, other := range active {
 		if !slices.ContainsFunc(alarms, func(a etcd.Alarm) bool { return a.Type == other.Type }) {
-			return fmt.Errorf("etcdctl would disarm %s too", other.Type)
+			return fmt.Errorf("the alarm %s would be disarmed too", other.Type)
 		}
 	}
 	return e.do(ctx, "alarm", "disarm")
@@ -137,7 +138,7 @@ func ask[T any](ctx context.Context, e Etcdctl, args ...string) (answer T, err e
 		return answer, err
 	}
 	if err := json.Unmarshal(out, &answer); err != nil {
-		return answer, fmt.Errorf("etcdctl %s: decode answer: %w", args[0], err)
+		return answer, fmt.Errorf("etcdctl %s: decode answer: %w", command.Quote(args[0]), err)
 	}
 	return answer, nil
 }
@@ -150,7 +151,7 @@ func (e Etcdctl) run(ctx context.Context, args ...string) ([]byte, error) {
 	}
 	out, err := e.Run(ctx, append(args, "--command-timeout="+limit.String())...)
 	if err != nil {
-		return nil, fmt.Errorf("etcdctl %s: %w", args[0], reason(err))
+		return nil, fmt.Errorf("etcdctl %s: %w", command.Quote(args[0]), reason(err))
 	}
 	return out, nil
 }
