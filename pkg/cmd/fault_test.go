@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -96,6 +97,7 @@ var sentinels = map[string]error{
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
 	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost,
+	"top.ErrSlow":         top.ErrSlow,
 	"past.ErrSilent":      past.ErrSilent,
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
@@ -110,6 +112,7 @@ var within = map[string]bool{
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"planning.ErrGivenUp":   true, // recover adds its own hint
 	"source.ErrNoSigner":    true, // so does index
+	"top.ErrSlow":           true, // and top
 	"relay.ErrLate":         true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":   true, // looked for elsewhere
 	"etcd.ErrTooLarge":      true, // a smaller transaction

@@ -33,11 +33,15 @@ func CheckUsage(t *testing.T, name string, err error, want string) {
 	}
 }
 
-// RunError is a root whose command x ends with err.
-func RunError(ctx context.Context, err error) (code int, stderr string) {
+// RunError is a root whose command x ends with err. typed are switches that it is given.
+func RunError(ctx context.Context, err error, typed ...string) (code int, stderr string) {
 	s, _, errOut := NewSession(nil)
-	root := cli.NewRoot(s, &cobra.Command{Use: "x", FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, RunE: func(*cobra.Command, []string) error { return err }})
-	code = s.Execute(ctx, root, []string{"x"})
+	x := &cobra.Command{Use: "x", FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, RunE: func(*cobra.Command, []string) error { return err }}
+	for _, flag := range typed {
+		x.Flags().Bool(strings.TrimPrefix(flag, "--"), false, "")
+	}
+	root := cli.NewRoot(s, x)
+	code = s.Execute(ctx, root, append([]string{"x"}, typed...))
 	return code, errOut.String()
 }
 

@@ -16,7 +16,7 @@ func TestUndoAfterGivingUp(t *testing.T) {
 	node := &remote.Node{}
 	node.Old, node.State = 100, recover.State{Phase: recover.Returned, Plan: &recover.Plan{}}
 	o := &recoverOptions{Session: s, Options: recover.Options{Back: true}, yes: true}
-	_, stderr := clitest.RunError(t.Context(), o.recoverAll(t.Context(), []*remote.Node{node}))
+	_, stderr := clitest.RunError(t.Context(), o.recoverAll(t.Context(), []*remote.Node{node}), "--yes")
 	if !strings.Contains(stderr, "already undone") || !strings.Contains(stderr, "confirm that at a terminal") {
 		t.Errorf("with --yes: %s", stderr)
 	}
