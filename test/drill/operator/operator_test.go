@@ -79,7 +79,7 @@ func (p *play) Last() (s judge.State) {
 }
 
 func (p *play) repair(t *testing.T, ssh bool) error {
-	o := &Operator{Site: p, Referee: p, Console: true, SSH: ssh, Home: "node0", Archive: "/archive"}
+	o := &Operator{Site: p, Referee: p, Console: true, SSH: ssh, Home: "node0", Archive: "/archive", Scratch: "/new"}
 	return o.Repair(t.Context(), "node0", []string{"status"}, func(judge.Command) bool { return p.Last().Well() })
 }
 
@@ -95,6 +95,7 @@ func TestFollowsAdvice(t *testing.T) {
 		{map[string]string{"status": "Fix: on each node: kubeadm certs renew all; then: sh -c 'x'; then this: mv 'a; b' c"}, []string{
 			"node0# kubeadm certs renew all", "node1# kubeadm certs renew all", "node0# mv 'a; b' c", "node1# mv 'a; b' c",
 		}},
+		{map[string]string{"status": "Fix: kubectl etcd backup -f FILE; then: kubectl etcd recover FILE"}, []string{"node0$ backup -f /new.db", "node0$ recover /new.db"}},
 		{map[string]string{"status": "Fix: free some space on the disk of node1"}, []string{string(FreeDisk) + " [node1]"}},
 		{map[string]string{
 			"status":                              "Fix: kubectl etcd recover --ssh USER@NODE",

@@ -22,6 +22,7 @@ var (
 	reckless   = regexp.MustCompile(`\banyway\b|only if you (know|are sure)`)
 	needsLoss  = regexp.MustCompile(`\bif\b[^:;]*\b(gone|lost for good|dead for good|switched off)\b`)
 	ourProgram = regexp.MustCompile(`^kubectl[ -]etcd `)
+	savesFile  = regexp.MustCompile(`^kubectl[ -]etcd backup .*\bFILE\b`)
 	// readOnly are commands that show something which only a person could interpret.
 	readOnly = regexp.MustCompile(`^(df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat|timedatectl|journalctl|crictl|kubectl|kubeadm (token|join|upgrade|certs check)|systemctl status)\b`)
 )
@@ -33,7 +34,11 @@ func (o *Operator) plan(opt option, here string) (tasks []task) {
 		return nil
 	}
 	last := []string{cmp.Or(here, o.Home)} // the place that was named last
+	saved := false
 	for _, c := range opt {
+		if saved = saved || savesFile.MatchString(c.command); saved { // the file that this advice makes, not an older backup
+			c.command = strings.ReplaceAll(c.command, " FILE", " "+o.Scratch+".db")
+		}
 		nodes := o.place(c, here)
 		if len(nodes) > 0 {
 			last = nodes
@@ -178,8 +183,6 @@ func (o *Operator) fill(words []string) (args []string, ok bool) {
 				logins = append(logins, "root@"+name)
 			}
 			args = append(args, strings.Replace(word, "USER@NODE", cmp.Or(strings.Join(logins, ","), "USER@NODE"), 1))
-		case word == "FILE" && words[0] == "backup": // a new one
-			args = append(args, o.Scratch+".db")
 		case word == "FILE" && o.Snapshot == "" && o.Archive != "" && words[0] == "recover": // the backup that it has
 			args = append(slices.DeleteFunc(args, func(arg string) bool { return arg == "--from-file" }), "--archive", o.Archive, "--latest")
 		default:
