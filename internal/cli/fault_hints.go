@@ -170,7 +170,7 @@ var PlainRules = rules{
 	when(func(f Failure) bool { return f.is(etcd.ErrUntrusted) && (f.given("--relay") || f.given("--helper")) },
 		"the node's CA has not signed this member's certificate; use files that fit: %s", useOwnFiles),
 	is(etcd.ErrUntrusted, "--cacert must be the CA that signed etcd's certificates: %s", rerun.Set("--cacert", rerun.File)),
-	is(etcd.ErrExpired, "renew it, on a kubeadm control plane node: kubeadm certs renew all; if it has not expired, correct this machine's clock"),
+	is(etcd.ErrExpired, "renew it; with kubeadm, on each control plane node: kubeadm certs renew all; if it has not expired, correct this machine's clock"),
 	is(etcd.ErrClientCert, "use a client certificate that etcd's CA signed: %s", useOwnFiles),
 	is(etcd.ErrLogin, "%s", logIn),
 	is(etcd.ErrPermission, "log in as an etcd user with the role root: %s", rerun.Set("--etcd-user", rerun.User)),

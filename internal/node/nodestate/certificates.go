@@ -173,7 +173,7 @@ func (s *State) certificateFault(now time.Time) (faults []Fault) {
 	case s.Distro != "kubeadm":
 		f.Fix = command.Textf("create a new certificate for this node, and restart etcd")
 	case worst.renewable:
-		f.Fix = command.Textf("renew the certificates on this node: kubeadm certs renew all")
+		f.Fix = command.Textf("renew the certificates on each control plane node, because they expire together: kubeadm certs renew all")
 	default:
 		f.Fix = recreate(broken)
 	}
