@@ -32,7 +32,7 @@ type Facts struct {
 	Own  string           // the source of that node's member
 
 	Contents     *fullness.Contents
-	Empty        bool          // API servers use it, but it has none of the objects that every cluster has
+	Empty        bool          // API servers use it, but it has started anew, without the cluster's objects
 	ControlPlane []ControlNode // the control plane's Nodes
 	Etcdctl      []string      // a command line that runs etcdctl against a member
 }
@@ -62,25 +62,35 @@ func Judge(f Facts) etcd.Verdict {
 		v.Level, v.State, v.Summary, v.Fix, v.Reasons = split.level, split.state, split.text, split.fix, nil
 		return v
 	}
-	cause := f.explain(&v)
+	cause := ""
+	if f.Empty { // whatever else is wrong, no member may be mended from its data
+		f.emptiness().overrule(&v)
+	} else {
+		cause = f.explain(&v)
+	}
 	for _, m := range f.Members {
 		if v.Level == etcd.LevelOK && m.Status != nil && m.Status.Learner && len(f.learners()) == 0 {
 			v.Summary += "; " + m.Name + " is joining as a learner"
 		}
 	}
-	for _, found := range slices.Concat(f.emptiness(), f.nodeFindings(), f.learners(), f.placement(), f.outsiders()) {
+	for _, found := range slices.Concat(f.nodeFindings(), f.learners(), f.placement(), f.outsiders()) {
 		switch {
 		case found.text == cause:
 		case !worse(found, v):
 			v.Reasons = append(v.Reasons, found.text)
 		default:
-			if v.Level != etcd.LevelOK {
-				v.Reasons = slices.Insert(v.Reasons, 0, v.Summary)
-			}
-			v.Level, v.State, v.Summary, v.Fix = found.level, found.state, found.text, found.fix
+			found.overrule(&v)
 		}
 	}
 	return v
+}
+
+// overrule makes the finding the main problem of v.
+func (found finding) overrule(v *etcd.Verdict) {
+	if v.Level != etcd.LevelOK {
+		v.Reasons = slices.Insert(v.Reasons, 0, v.Summary)
+	}
+	v.Level, v.State, v.Summary, v.Fix = found.level, found.state, found.text, found.fix
 }
 
 // worse reports whether a finding has to be fixed before the problem of a verdict.

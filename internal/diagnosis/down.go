@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"slices"
@@ -91,6 +92,9 @@ func (f Facts) newData(own etcd.MemberView) command.Text {
 		return byHand
 	case at >= 0:
 		return f.recoverFromNodes(nodeOf(f.Members[at]))
+	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
+		return command.Textf("if there are other members, replace this one, as root on another control plane node: %s; otherwise restore a backup, on this node: %s",
+			command.New(command.Nothing, "member", "replace", cmp.Or(f.Node.MemberName, "NAME"), "--on-node"), fromBackup)
 	case len(f.silentOthers()) == 0:
 		return command.Textf("restore a backup, on this node: %s", fromBackup)
 	}

@@ -17,27 +17,48 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// emptiness finds an etcd that has started anew. It answers like a healthy one.
-func (f Facts) emptiness() []finding {
-	if !f.Empty {
-		return nil
-	}
+// emptiness is the finding for an etcd that has started anew. It answers like a healthy one.
+func (f Facts) emptiness() finding {
 	found := finding{etcd.AtRisk, etcd.LevelCritical, "etcd runs, but the cluster's objects are not in it",
 		command.Textf("see where its data is, as root on %s: %s", nodeOf(f.Members[0]), statusOnNode)}
 	if f.Node == nil {
-		return []finding{found}
+		return found
 	}
-	found.fix = command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
-	switch pod := &f.Node.Pods[0]; {
+	restore := command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
+	switch pod, survivor := &f.Node.Pods[0], f.aheadOfTheEmpty(); {
 	case onNoVolume(pod):
 		found.text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
 		found.fix = command.Textf("change --data-dir and its volume in %s back to %s", f.Node.Manifest, cmp.Or(f.Node.Elsewhere.Dir, "where the data is"))
 	case f.Node.Elsewhere.Dir != "":
 		moved := f.Node.Moved()
 		found.text = "etcd is empty: " + moved.Cause
-		found.fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, found.fix)
+		found.fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, restore)
+	case survivor != "":
+		found.text = "etcd has started anew, without the cluster's objects; " + survivor + " still has its data"
+		found.fix = f.recoverFromNodes(survivor)
+	case len(f.Members) == 1 || len(f.silentOthers()) > 0: // kubeadm's first member starts anew without the others
+		found.fix = command.Textf("if no other control plane node has the data, %s", restore)
+	default:
+		found.fix = restore
 	}
-	return []finding{found}
+	return found
+}
+
+// aheadOfTheEmpty returns a node whose member doesn't work, and has a later revision than all that do, or "".
+func (f Facts) aheadOfTheEmpty() string {
+	var served int64
+	for _, m := range f.Members {
+		if m.Healthy {
+			served = max(served, m.Status.Revision)
+		}
+	}
+	if own, _ := f.own(); !own.Healthy && f.Node.Data.Database != nil && f.Node.Data.Database.Revision > served {
+		return "this node"
+	}
+	if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && m.Status.Revision > served }); at >= 0 && f.Disagree {
+		return nodeOf(f.Members[at])
+	}
+	return ""
 }
 
 // nodeFindings returns what is wrong on this node, whether or not etcd works.

@@ -60,7 +60,7 @@ func (f Facts) split() (finding, bool) {
 		found.fix = f.Node.Moved().Fix
 	case f.onNodes():
 		restore := command.New(command.Nothing, "recover", "FILE", "--on-node")
-		found.fix = command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, there: %s",
+		found.fix = command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
 			command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), restore)
 	default:
 		found.fix = command.Textf("name only the members of one cluster; if these should be one, %s", byHand)

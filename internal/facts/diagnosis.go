@@ -227,7 +227,7 @@ func usesOthers(pod corev1.Pod, n diagnosis.ControlNode) bool {
 }
 
 // decode reads a stored object, and reports whether it could.
-func decode[T corev1.Node | corev1.Pod](value []byte, into *T) bool {
+func decode[T corev1.Node | corev1.Pod | corev1.Namespace](value []byte, into *T) bool {
 	object, err := registry.Decode(value)
 	return err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, into) == nil
 }
@@ -235,18 +235,39 @@ func decode[T corev1.Node | corev1.Pod](value []byte, into *T) bool {
 // mostNodes is how many Nodes are read from etcd to find those of the control plane.
 const mostNodes = 500
 
-// readStored adds what this node's member shows if it works: whether it is empty, whether the API server can connect, and
+// startedAnew reports whether etcd has started empty on a node whose cluster existed at founded. Within seconds, the API
+// servers and kubelets write their own objects into such an etcd, but nobody writes those of kubeadm again.
+func startedAnew(ctx context.Context, client *etcd.Client, prefix string, founded, now time.Time) bool {
+	if founded.After(now) {
+		return false
+	}
+	if lacks(ctx, client, prefix+"/namespaces/") {
+		return true
+	}
+	var system corev1.Namespace
+	stored, _, err := client.ValueAt(ctx, prefix+"/namespaces/"+metav1.NamespaceSystem, 0)
+	if founded.IsZero() || err != nil || !decode(stored, &system) || system.CreationTimestamp.Unix() < founded.Unix() {
+		return false
+	}
+	return lacks(ctx, client, prefix+"/configmaps/kube-system/kubeadm-config") && lacks(ctx, client, prefix+"/clusterrolebindings/kubeadm:")
+}
+
+// readStored adds whether a member that works is empty. If this node's does, it adds whether the API server can connect, and
 // the control plane's Nodes.
 func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, timeout time.Duration) {
 	own, api := c.Members[0], f.Node.APIServer
-	works := slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == own.Name && m.Healthy && !m.Status.Learner })
-	if api == nil || !f.Kubeadm || !works {
+	working := slices.DeleteFunc(slices.Clone(f.Members), func(m etcd.MemberView) bool { return !m.Healthy || m.Status.Learner })
+	if api == nil || !f.Kubeadm || len(working) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	// An API server creates namespaces by itself.
-	f.Empty = lacks(ctx, own.Client, api.Prefix+"/namespaces/") || f.Node.Registered && !api.NodesApart && lacks(ctx, own.Client, api.Prefix+"/minions/")
+	asked := memberOf(c, working[max(0, slices.IndexFunc(working, func(m etcd.MemberView) bool { return m.Source == own.Name }))])
+	// Another node's member is judged only if this node is sure to have had a cluster.
+	f.Empty = (asked == own || !f.Node.Founded.IsZero()) && startedAnew(ctx, asked.Client, api.Prefix, f.Node.Founded, f.At)
+	if asked != own {
+		return
+	}
 	if f.Node.Live {
 		api.Connect(ctx, timeout)
 	}

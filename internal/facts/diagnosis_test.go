@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 func TestUsesOthers(t *testing.T) {
@@ -48,6 +49,44 @@ func TestTuneIsOnlyForKubeadm(t *testing.T) {
 		c := &connect.Cluster{Cluster: found, Node: &discover.LocalCluster{Cluster: found}, Members: []*connect.Member{{}}}
 		if got := strings.Join(TuneFlags(c, etcd.Overview{}), " "); got != want {
 			t.Errorf("%s: got %q, want %q", distro, got, want)
+		}
+	}
+}
+
+func TestStartedAnew(t *testing.T) {
+	t.Parallel()
+	server, began := etcdtest.StartServer(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	client, err := etcd.Open(etcd.Endpoint{Name: "a", URL: "http://" + server.Endpoints()[0]}, etcd.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close() //nolint:errcheck // it only read
+	const (
+		system    = "/namespaces/kube-system"
+		namespace = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","creationTimestamp":"2026-01-01T00:00:00Z"}}`
+	)
+	refilled := []string{system, "/minions/a", "/clusterrolebindings/cluster-admin", "/configmaps/kube-system/kube-root-ca.crt"}
+	before, now := began.Add(-time.Minute), began.Add(time.Hour)
+	for name, test := range map[string]struct {
+		keys    []string
+		founded time.Time
+		want    bool
+	}{
+		"blank":                    {nil, time.Time{}, true},
+		"refilled":                 {refilled, before, true},
+		"kubeadm-init-runs":        {nil, now.Add(time.Minute), false},
+		"phases-were-skipped":      {refilled, began.Add(time.Minute), false},
+		"the-node-shows-nothing":   {refilled, time.Time{}, false},
+		"the-node's-clock-was-off": {[]string{system, "/configmaps/kube-system/kubeadm-config"}, before, false},
+		"only-the-config-is-gone":  {[]string{system, "/clusterrolebindings/kubeadm:kubelet-bootstrap"}, before, false},
+	} {
+		for _, key := range test.keys {
+			if _, err := server.Client.Put(t.Context(), "/"+name+key, namespace); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := startedAnew(t.Context(), client, "/"+name, test.founded, now); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}
 }

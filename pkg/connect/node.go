@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,6 +65,11 @@ func (o *opener) openFromNode(ctx context.Context, local *discover.Local, cluste
 
 	c := n.open(known)
 	from, members, err := etcd.AnyMembers(ctx, c.Sources(), o.Timeout)
+	if err != nil && len(known) == 1 {
+		if others := n.strays(ctx, known, nil); len(others) > 0 {
+			from, members, err = others[0].Name, slices.Concat(known, others), nil
+		}
+	}
 	if ctx.Err() != nil {
 		return nil, errors.Join(ctx.Err(), c.Close())
 	}
@@ -87,6 +94,7 @@ type nodeSearch struct {
 	options etcd.Options
 	timeout time.Duration
 	data    *snapshot.DataDir // nil if it could not be read
+	blank   bool              // its database was never used
 }
 
 // readData reads the database of the node's own member. If it can't be read, readData returns a note,
@@ -99,6 +107,9 @@ func (n *nodeSearch) readData(ctx context.Context) []string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), ctx.Err() != nil:
 		return nil
+	case errors.Is(err, snapshot.ErrNotSnapshot) && n.lacksLog(): // etcd has created the file, and then could not start
+		n.blank = true
+		return nil
 	case err != nil:
 		return []string{"this node's data can't be read: " + err.Error()}
 	}
@@ -106,11 +117,23 @@ func (n *nodeSearch) readData(ctx context.Context) []string {
 	return nil
 }
 
+// lacksLog reports whether the data directory has no write-ahead log, although it belongs there.
+func (n *nodeSearch) lacksLog() bool {
+	_, err := os.Stat(filepath.Join(n.cluster.DataDir, "member/wal"))
+	return errors.Is(err, fs.ErrNotExist) && !n.cluster.Pods[0].LogApart()
+}
+
 // known returns the members found on the disk, and where they were found: in the database of the node's own
 // member, or else in its flags and the API server's.
 func (n *nodeSearch) known() (members []etcd.Member, origin string) {
 	if n.data != nil && len(n.data.Members) > 0 {
-		return n.data.Members, n.data.Database + ", as this node's member last knew them"
+		members = slices.Clone(n.data.Members)
+		for i, m := range members {
+			if len(m.ClientURLs) == 0 { // older releases of 3.5 store only the peer URLs of a member that joined later
+				members[i].ClientURLs = n.guessClients(discover.Peer{URLs: m.PeerURLs})
+			}
+		}
+		return members, n.data.Database + ", as this node's member last knew them"
 	}
 	for _, peer := range n.cluster.Peers {
 		members = append(members, etcd.Member{Name: peer.Name, PeerURLs: peer.URLs, ClientURLs: n.guessClients(peer)})
@@ -163,7 +186,7 @@ func (n *nodeSearch) ownState(ctx context.Context) []string {
 // dataLeft returns the end of a sentence about a member that does not run: where its data is.
 func (n *nodeSearch) dataLeft() string {
 	dir := n.cluster.DataDir
-	if dir == "" {
+	if dir == "" || n.blank {
 		return ""
 	}
 	note := "; its data is in " + dir

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -23,6 +24,9 @@ func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (
 	if len(members) == 1 && own.TLS && own.PeerPort != 0 && filepath.Clean(n.root) == "/" {
 		for _, address := range callers(own.PeerPort) {
 			peers = append(peers, discover.Peer{Name: address.String(), URLs: []string{"https://" + netip.AddrPortFrom(address, uint16(own.PeerPort)).String()}})
+		}
+		for _, url := range nodestate.Callers(n.root, own, mostCallers) { // without its data, it crashes when their leader calls
+			peers = append(peers, discover.Peer{Name: url, URLs: []string{url}})
 		}
 	}
 	for _, peer := range peers {

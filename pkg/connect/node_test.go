@@ -1,13 +1,16 @@
 package connect
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/bbolt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 func TestRemoteURL(t *testing.T) {
@@ -40,6 +43,33 @@ func TestMembersFromTheManifest(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, members); diff != "" || !strings.Contains(origin, "--etcd-servers") {
 		t.Errorf("from %s (-want +got):\n%s", origin, diff)
+	}
+}
+
+// etcd 3.5.12 stores neither the name nor the client URLs of a member that joined later.
+func TestNamelessMembersAreAsked(t *testing.T) {
+	n := nodeSearch{data: &snapshot.DataDir{Members: []etcd.Member{{ID: 2, PeerURLs: []string{"https://10.0.0.2:2380"}}}}}
+	n.cluster.Pods = []discover.Pod{{TLS: true, ClientPort: 2379}}
+	members, _ := n.known()
+	if diff := cmp.Diff([]string{"https://10.0.0.2:2379"}, members[0].ClientURLs); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// A wiped member that may not start leaves a database without buckets. There is nothing in it to warn about, or to keep.
+func TestNoNoteAboutDataThatIsGone(t *testing.T) {
+	var n nodeSearch
+	n.cluster.Pods, n.cluster.DataDir = []discover.Pod{{}}, t.TempDir()
+	n.cluster.Database = filepath.Join(n.cluster.DataDir, "db")
+	db, err := bbolt.Open(n.cluster.Database, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if notes := n.readData(t.Context()); len(notes) > 0 || n.dataLeft() != "" {
+		t.Errorf("notes %q and %q", notes, n.dataLeft())
 	}
 }
 

@@ -24,8 +24,6 @@ type APIServer struct {
 	Manifest string
 	Servers  []string // --etcd-servers
 	Prefix   string   // --etcd-prefix, without a slash at its end
-	// NodesApart means that --etcd-servers-overrides keeps the Nodes in another etcd.
-	NodesApart bool
 	// Refused is why it can connect to none of Servers. It is nil if it can, and before Connect.
 	Refused error
 
@@ -52,9 +50,8 @@ func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 	}
 	return &APIServer{
 		Manifest: name, Servers: strings.Split(flags["--etcd-servers"], ","),
-		Prefix:     strings.TrimSuffix(path.Join("/", cmp.Or(flags["--etcd-prefix"], "registry")), "/"),
-		NodesApart: slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "/nodes#") }),
-		ca:         onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
+		Prefix: strings.TrimSuffix(path.Join("/", cmp.Or(flags["--etcd-prefix"], "registry")), "/"),
+		ca:     onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
 	}
 }
 

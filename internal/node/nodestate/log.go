@@ -2,6 +2,7 @@ package nodestate
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -105,23 +106,42 @@ func kindOf(text string) Kind {
 // longestBackOff is a little more than the kubelet waits before it starts a container again.
 const longestBackOff = 6 * time.Minute
 
-// readLogs reads the kubelet's logs of the pod. The newest run may not have failed yet, so the one before counts too.
-func readLogs(root string, pod discover.Pod) *Exit {
+// lastLogs returns the kubelet's logs of the pod. The newest run may not have failed yet, so the one before counts too.
+func lastLogs(root string, pod discover.Pod) []file {
 	// The node's name in Kubernetes, which ends the pod's name, may not be its host name.
 	files := newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_"+pod.Name+"_*", pod.Container, "*.log"))
 	if len(files) == 0 && pod.Manifest == "etcd" {
 		files = slices.DeleteFunc(newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_etcd-*", pod.Container, "*.log")),
 			func(f file) bool { return strings.Contains(f.path, "_etcd-events-") })
 	}
-	for _, f := range files[:min(len(files), 2)] {
-		if files[0].ModTime().Sub(f.ModTime()) > longestBackOff {
-			break
-		}
-		if exit := f.exit(); exit != nil {
+	if len(files) > 1 && files[0].ModTime().Sub(files[1].ModTime()) <= longestBackOff {
+		return files[:2]
+	}
+	return files[:min(len(files), 1)]
+}
+
+func readLogs(root string, pod discover.Pod) *Exit {
+	for _, f := range lastLogs(root, pod) {
+		if exit := ReadLog(bytes.NewReader(f.tail())); exit != nil {
 			return exit
 		}
 	}
 	return nil
+}
+
+// unknownPeer matches the line about a member that has called, and is not in the member list (server/v3 rafthttp, AddRemote).
+var unknownPeer = regexp.MustCompile(`added new remote peer.*"remote-peer-urls\\?":\[\\?"(https://[^"\\]+)`)
+
+// Callers returns the peer URLs of up to most members that have called the pod's etcd, which did not know them.
+func Callers(root string, pod discover.Pod, most int) (urls []string) {
+	for _, f := range lastLogs(root, pod) {
+		for _, match := range unknownPeer.FindAllSubmatch(f.tail(), -1) {
+			if url := string(match[1]); len(urls) < most && !slices.Contains(urls, url) {
+				urls = append(urls, url)
+			}
+		}
+	}
+	return urls
 }
 
 type file struct {
@@ -129,13 +149,15 @@ type file struct {
 	path string
 }
 
-func (f file) exit() *Exit {
+// tail returns as much of the end of a log as it can read.
+func (f file) tail() []byte {
 	log, err := os.Open(f.path)
 	if err != nil {
 		return nil
 	}
 	defer log.Close() //nolint:errcheck // it was only read
-	return ReadLog(io.NewSectionReader(log, max(f.Size()-LogBytes, 0), LogBytes))
+	text, _ := io.ReadAll(io.NewSectionReader(log, max(f.Size()-LogBytes, 0), LogBytes))
+	return text
 }
 
 // newest returns the regular files that match pattern, the most recently changed first.

@@ -2,6 +2,7 @@ package nodestate
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -116,7 +117,7 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 		cause, fix string
 	}{
 		{good.CertPEM, good.KeyPEM, now, "panic: the end", ""},
-		{good.CertPEM, good.KeyPEM, now.Add(2 * time.Hour), "expired", "kubeadm certs renew"},
+		{good.CertPEM, good.KeyPEM, now.Add(2 * time.Hour), "expired", "on each control plane node"},
 		{good.CertPEM, good.KeyPEM, now.AddDate(-20, 0, 0), "not valid before", "clock"},
 		{good.CertPEM, copied.KeyPEM, now, "does not match", "kubeadm init phase certs etcd-peer"},
 		{copied.CertPEM, copied.KeyPEM, now, "not for this node's address 10.0.0.1", "kubeadm init phase certs etcd-peer"},
@@ -135,10 +136,9 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 // An etcd counts as empty if it lacks the keys that its API server would write.
 func TestWhereTheAPIServerWrites(t *testing.T) {
 	for flags, want := range map[string]string{
-		`--v=1`:                "/registry false",
-		`--etcd-prefix=/`:      " false",
-		`--etcd-prefix, mine/`: "/mine false",
-		`"--etcd-servers-overrides=/events#https://a,/nodes#https://b"`: "/registry true",
+		`--v=1`:                "/registry",
+		`--etcd-prefix=/`:      "",
+		`--etcd-prefix, mine/`: "/mine",
 	} {
 		dir := t.TempDir()
 		manifest := `{apiVersion: v1, kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [{name: a, command: [kube-apiserver, "--etcd-servers=https://127.0.0.1:2379", ` + flags + `]}]}}`
@@ -147,8 +147,55 @@ func TestWhereTheAPIServerWrites(t *testing.T) {
 		}
 		local := discover.LocalCluster{Manifest: filepath.Join(dir, "etcd.yaml")}
 		local.Pods = []discover.Pod{{Manifest: "etcd"}}
-		if api := readAPIServer("/", local); api == nil || fmt.Sprintf("%s %t", api.Prefix, api.NodesApart) != want {
+		if api := readAPIServer("/", local); api == nil || api.Prefix != want {
 			t.Errorf("%s: got %+v, want %q", flags, api, want)
 		}
+	}
+}
+
+func TestFounded(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	const conf, scheduler = "/etc/kubernetes/kubelet.conf", "/etc/kubernetes/manifests/kube-scheduler.yaml"
+	for _, test := range []struct {
+		name      string
+		files     map[string]string // all written when it began
+		elsewhere time.Time
+		want      time.Time
+	}{
+		{name: "no kubelet", files: map[string]string{scheduler: ""}},
+		{name: "kubeadm init runs", files: map[string]string{scheduler: "", kubeletClient: "", conf: "client-certificate-data: x"}, want: began.Add(initTime)},
+		{name: "kubeadm has finished", files: map[string]string{scheduler: "", kubeletClient: "", conf: "client-certificate: " + kubeletClient}, want: began},
+		{name: "data of this CA", files: map[string]string{"ca.crt": ""}, elsewhere: began.Add(time.Hour), want: began.Add(time.Hour)},
+		{name: "data of an earlier cluster", files: map[string]string{"ca.crt": ""}, elsewhere: began.Add(-time.Hour)},
+	} {
+		root := t.TempDir()
+		for name, text := range test.files {
+			name = filepath.Join(root, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(text), 0o600), os.Chtimes(name, began, began)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := &State{APIServer: &APIServer{ca: filepath.Join(root, "ca.crt")}, Elsewhere: Data{Written: test.elsewhere}}
+		s.Manifest = filepath.Join(root, "/etc/kubernetes/manifests/etcd.yaml")
+		if got := readFounded(root, s); !got.Equal(test.want) {
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
+		}
+	}
+}
+
+func TestCallers(t *testing.T) {
+	line := func(message, host string) string {
+		return fmt.Sprintf(`{"level":"info","msg":%q,"remote-peer-id":"2","remote-peer-urls":["https://%s:2380"]}`+"\n", message, host)
+	}
+	docker, _ := json.Marshal(map[string]string{"log": line("added new remote peer", "c")})
+	log := line("added remote peer", "removed") + line("added new remote peer", "b") + line("added new remote peer", "b") + string(docker)
+	root := t.TempDir()
+	dir := filepath.Join(root, "var/log/pods/kube-system_etcd-a_1/etcd")
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "0.log"), []byte(log), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	got := Callers(root, discover.Pod{Namespace: "kube-system", Name: "etcd-a", Container: "etcd"}, 9)
+	if want := "https://b:2380 https://c:2380"; strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
 	}
 }

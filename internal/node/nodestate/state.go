@@ -30,10 +30,11 @@ type State struct {
 	Elsewhere Data
 	Disk      *Disk
 	Log       *Exit // why etcd last ended
+	// Founded is a time by which the node's cluster existed. It is in the future while kubeadm init may still be running.
+	Founded time.Time
 
 	Process      Process
 	NoKubelet    bool
-	Registered   bool     // the kubelet has joined a cluster, so there must be a Node
 	LostAddress  string   // an address that etcd has to listen on, and that the node doesn't have
 	Addresses    []string // those that the node has, without loopback
 	Certificates []Certificate
@@ -54,9 +55,8 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 	s.Elsewhere = dataElsewhere(ctx, root, c.DataDir)
 	s.Disk = readDisk(c.DataDir)
 	s.Log = readLogs(root, pod)
-	_, err := os.Stat(filepath.Join(root, "/var/lib/kubelet/pki/kubelet-client-current.pem"))
-	s.Registered = err == nil
 	s.APIServer = readAPIServer(root, c)
+	s.Founded = readFounded(root, s)
 	s.Certificates = readCertificates(root, s)
 	if !s.Live {
 		return s

@@ -175,9 +175,15 @@ func (n *Node) Certify() (err error) {
 	authority := n.lab.authorities.kubernetes
 	for _, name := range []string{"admin", "controller-manager", "scheduler", "kubelet"} {
 		user := authority.issue(subject{name: name}, valid)
+		login := &clientcmdapi.AuthInfo{ClientCertificateData: user.certificate, ClientKeyData: user.key}
+		if name == "kubelet" { // as kubeadm leaves it
+			const current = "/var/lib/kubelet/pki/kubelet-client-current.pem"
+			login = &clientcmdapi.AuthInfo{ClientCertificate: current, ClientKey: current}
+			err = errors.Join(err, write(n.Path(current), slices.Concat(user.certificate, user.key), 0o600))
+		}
 		err = errors.Join(err, clientcmd.WriteToFile(clientcmdapi.Config{
 			Clusters:       map[string]*clientcmdapi.Cluster{"kubernetes": {Server: "https://" + n.Address + ":6443", CertificateAuthorityData: authority.certificate}},
-			AuthInfos:      map[string]*clientcmdapi.AuthInfo{name: {ClientCertificateData: user.certificate, ClientKeyData: user.key}},
+			AuthInfos:      map[string]*clientcmdapi.AuthInfo{name: login},
 			Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: "kubernetes", AuthInfo: name}},
 			CurrentContext: name,
 		}, n.Path("/etc/kubernetes/"+name+".conf")))
