@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -24,6 +23,7 @@ import (
 const (
 	archiveDir   = lab.Shared + "/archive"
 	snapshotFile = lab.Shared + "/snapshot.db"
+	followerLog  = lab.Laptop + "/backup.log"
 )
 
 // backup is what is known about a drill's backups. The operator has their paths.
@@ -68,7 +68,7 @@ func (w *world) takeSnapshot(ctx context.Context) error {
 func (w *world) startArchive(ctx context.Context) error {
 	args := append([]string{"backup", "--follow", "--archive", archiveDir, "--archive-name", "drill", "--no-encryption", "--keep-all", "--flush", "1s"}, w.endpoints()...)
 	w.say("laptop$ kubectl etcd %s &", strings.Join(args, " "))
-	log, err := os.Create(lab.Laptop + "/backup.log")
+	log, err := os.Create(followerLog)
 	if err != nil {
 		return err
 	}
@@ -80,8 +80,7 @@ func (w *world) startArchive(ctx context.Context) error {
 	}
 	w.operator.Archive, w.backup = archiveDir, backup{cmd, w.memberAddresses()}
 	if !w.awaitArchive(ctx) {
-		said, _ := os.ReadFile(log.Name()) // it is only an explanation
-		return fmt.Errorf("the archive stays empty: %s", said)
+		return errors.New("the archive stays empty")
 	}
 	return nil
 }
@@ -127,6 +126,8 @@ func (w *world) stopArchive() {
 		late := time.AfterFunc(setUpLimit/4, func() { _ = cmd.Process.Kill() })
 		_ = cmd.Wait() // an interrupted command fails
 		late.Stop()
+		said, _ := os.ReadFile(followerLog) // it is only an explanation
+		w.say("the continuous backup has printed:\n%s", said)
 	}
 }
 

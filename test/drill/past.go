@@ -12,6 +12,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
@@ -79,7 +80,24 @@ func (w *world) replaceMember(ctx context.Context) error {
 const largeObject = 100 << 10
 
 // churn writes more than the quota, and compacts and defragments in time.
+//
+// A member that joins later would replay all of that at once, and run full. In a real cluster the log is short compared
+// with the quota. So the lab's members take snapshots meanwhile, and forget the log when they restart.
 func (w *world) churn(ctx context.Context) error {
+	snapshotEvery := func(entries int) func(context.Context) error {
+		return func(ctx context.Context) error {
+			if w.lab == nil {
+				return nil
+			}
+			return offline(ctx, w.nodes, func(n *node) error {
+				return lab.Edit(n.manifest(), func(etcd *corev1.Pod) { lab.SetFlags(etcd, fmt.Sprint("--snapshot-count=", entries)) })
+			})
+		}
+	}
+	return inOrder(ctx, snapshotEvery(10), w.awaitWell, w.overwrite, snapshotEvery(10000))
+}
+
+func (w *world) overwrite(ctx context.Context) error {
 	for range 3 {
 		if err := w.writer().at(ctx, "churn", func(ctx context.Context, client *clientv3.Client) error {
 			for i := range smallQuota / 2 / largeObject {

@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
 )
 
@@ -189,11 +190,16 @@ func (n *node) hog(left int64) error {
 	var size int64
 	grow := func() {
 		var disk syscall.Statfs_t
-		if syscall.Fstatfs(int(file.Fd()), &disk) != nil {
-			return
-		}
-		if more := int64(disk.Bavail)*disk.Bsize - left; more > 0 && syscall.Fallocate(int(file.Fd()), 0, size, more) == nil {
-			size += more
+		for syscall.Fstatfs(int(file.Fd()), &disk) == nil {
+			more := min(int64(disk.Bavail)*disk.Bsize-left, 1<<20) // a signal, or another writer, undoes the whole call
+			if more <= 0 {
+				return
+			}
+			if err := syscall.Fallocate(int(file.Fd()), 0, size, more); err == nil {
+				size += more
+			} else if !errors.Is(err, syscall.EINTR) {
+				return
+			}
 		}
 	}
 	grow()
@@ -219,12 +225,23 @@ func (n *node) hog(left int64) error {
 	return nil
 }
 
-// fillDisk writes until the member on a full disk has ended.
+// fillDisk writes until the member on a full disk stays down. A starting etcd frees the end of its log for a moment, and
+// may catch up in that room.
 func (w *world) fillDisk(ctx context.Context, hit []*node) error {
-	n, pid := hit[0], hit[0].etcdPID()
-	if err := n.hog(0); err != nil {
+	if err := hit[0].hog(0); err != nil {
 		return err
 	}
+	for range 5 {
+		if err := w.overflow(ctx, hit[0]); err != nil || !w.judge.Await(ctx, calm, judge.State.Well).Well() {
+			return err
+		}
+	}
+	return nil
+}
+
+// overflow writes until a node's etcd has ended.
+func (w *world) overflow(ctx context.Context, n *node) error {
+	pid := n.etcdPID()
 	client, err := w.writer().judged().Client(ctx)
 	if err != nil {
 		return err
@@ -235,7 +252,8 @@ func (w *world) fillDisk(ctx context.Context, hit []*node) error {
 			return errors.New("etcd survives a full disk")
 		}
 		short, cancel := context.WithTimeout(ctx, 2*time.Second)
-		key, value := w.configMap("shop", fmt.Sprint("upload-", i), largeObject)
+		key, value := w.configMap("shop", fmt.Sprint("upload-", w.builds), largeObject)
+		w.builds++
 		_, err := w.judge.Put(short, client, key, value)
 		if cancel(); err != nil && n.etcdPID() != pid && len(w.nodes) == 1 {
 			break

@@ -68,7 +68,7 @@ type world struct {
 
 	quota    int64 // 0 is etcd's default
 	objects  int   // written to the namespace shop
-	builds   int   // written to the namespace ci
+	builds   int   // large objects that were written to fill something
 	unneeded bool  // the objects in the namespace ci may be deleted
 	backup   backup
 
@@ -213,7 +213,7 @@ func (w *world) flags(more ...string) []string {
 
 // lead makes a node's member the leader, so that a seed doesn't depend on who has won an election.
 func (w *world) lead(ctx context.Context, leader *node) error {
-	members := w.judge.Look(ctx).Members
+	members := w.judge.Await(ctx, setUpLimit, judge.State.Well).Members
 	at := slices.IndexFunc(members, func(m judge.Member) bool { return m.Node == leader.name })
 	if at < 0 {
 		return fmt.Errorf("%s is no member", leader.name)
