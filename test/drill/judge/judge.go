@@ -118,7 +118,7 @@ func (j *Judge) Watch(ctx context.Context, run func(context.Context) Command) (C
 	}
 	after := j.Await(ctx, patience, func(s State) bool { return checkClaim(c, s) == nil })
 	err := cmp.Or(ctx.Err(), checkClaim(c, after), checkWord(c, before, after), checkWrites(c, before, after))
-	if c.Changes() && c.Exit == 0 && saysLoss.MatchString(c.Output) {
+	if c.Changes() && c.Exit == 0 && c.admitsLoss() {
 		j.Excuse()
 	}
 	return c, err

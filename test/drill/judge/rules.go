@@ -86,11 +86,16 @@ var (
 	saysOK      = regexp.MustCompile(`(?m)^\W*(ok|done)\b`)
 	saysRefused = regexp.MustCompile(`(?m)^\W*refused\b|nothing was changed`)
 	saysLoss    = regexp.MustCompile(`(?i)\b(changes?|writes?|written)\b[^.;\n]*\b(lost|missing)\b|\bundone\b|\bmay lack\b|\b(\d+|all) changes?\b`)
+	saysNoLoss  = regexp.MustCompile(`\bundone +nothing\b`)
 	saysError   = regexp.MustCompile(`(?m)^error: .*`)
 )
 
 // Healthy reports whether the command has called the cluster healthy.
 func (c Command) Healthy() bool { return saysHealthy.MatchString(c.Output) }
+
+func (c Command) admitsLoss() bool {
+	return saysLoss.MatchString(saysNoLoss.ReplaceAllString(c.Output, ""))
+}
 
 // Failure returns the line with the command's error, or else its exit code.
 func (c Command) Failure() string {
@@ -142,7 +147,7 @@ func checkWord(c Command, before, after State) error {
 // checkWrites has the rule [KeepsWrites]. Writes that the trouble itself has taken away don't count.
 func checkWrites(c Command, before, after State) error {
 	lost := slices.DeleteFunc(slices.Clone(after.Lost), func(key string) bool { return slices.Contains(before.Lost, key) })
-	if len(lost) == 0 || saysLoss.MatchString(c.Output) {
+	if len(lost) == 0 || c.admitsLoss() {
 		return nil
 	}
 	return Broken(KeepsWrites, "%s has lost confirmed writes, and has not said so\n%d keys, such as %s", c.Name(), len(lost), lost[0])
