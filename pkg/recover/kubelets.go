@@ -20,6 +20,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // How long the controllers wait for a kubelet after the API server has answered. A stray is a pod that runs on a node
@@ -76,13 +77,25 @@ func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (d
 }
 
 // caughtUp reports whether nine out of ten kubelets have renewed their leases and none runs a stray, or whether they were
-// waited for long enough.
+// waited for long enough. Without any API server there is nothing to wait for.
 func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time.Duration) (bool, error) {
+	r.mu.Lock()
+	own := r.journal.State
+	lost := slices.Concat(own.Plan.Lost, r.Lost)
+	served := own.Broken == "" || slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool {
+		return m.Name != r.Member && !slices.Contains(lost, m.Name) && r.seen[m.Name].Broken == ""
+	})
+	r.mu.Unlock()
+	if !served { // no kubelet can report, or start a pod
+		return true, nil
+	}
 	if r.kubelets == nil {
-		r.say(sayKubelets)
+		if own.Broken == "" {
+			r.say(sayKubelets)
+		}
 		all, nodeKeys := kubelets{}, r.prefix().of(nodeKeys)
 		err := each(ctx, client, nodeKeys, func(key string, _ []byte, _ int64) error {
-			if name := strings.TrimPrefix(key, nodeKeys); !slices.Contains(r.journal.State.Plan.Lost, name) {
+			if name := strings.TrimPrefix(key, nodeKeys); !slices.Contains(lost, name) {
 				all[name] = nil
 			}
 			return nil
@@ -112,7 +125,7 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 	}
 	r.mu.Lock()
 	silent = slices.DeleteFunc(silent, func(node string) bool { // a kubelet may use only its own node's API server
-		return slices.Contains(r.journal.State.Plan.Lost, node) || node != r.Member && r.seen[node].Broken != ""
+		return slices.Contains(lost, node) || node != r.Member && r.seen[node].Broken != ""
 	})
 	r.mu.Unlock()
 	return waited >= silenceLimit || len(r.kubelets) == 0 && len(silent)*10 <= all, nil

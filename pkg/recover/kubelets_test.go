@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 func TestCaughtUp(t *testing.T) {
@@ -53,6 +54,7 @@ func TestCaughtUp(t *testing.T) {
 	}{
 		{"clean", 0, "true map[]"},
 		{"lost", 0, "true map[]"},
+		{"lost-meanwhile", 0, "true map[]"},
 		{"dead", 0, "false map[dead:[]]"},
 		{"dead", silenceLimit, "true map[dead:[]]"},
 		{"firewalled", silenceLimit, "false map[dead:[] firewalled:[]]"},
@@ -61,14 +63,30 @@ func TestCaughtUp(t *testing.T) {
 		{"stale", relistLimit + maxGrace, "true map[dead:[] firewalled:[] stale:[kube-system/db-stale]]"},
 	} {
 		write(t, client, nodeKeys+c.adds)
-		if c.adds == "dead" || c.adds == "lost" {
+		if c.adds == "dead" || strings.HasPrefix(c.adds, "lost") {
 			write(t, client, leaseKeys+c.adds) // before NewRevision
 		}
 		r := &run{Node: n, journal: &Journal{NewRevision: 1000, State: State{Plan: &Plan{Lost: []string{"lost"}}}}}
-		r.Notice = func(command.Text) {}
+		r.Notice, r.Lost = func(command.Text) {}, []string{"lost-meanwhile"}
 		done, err := r.caughtUp(t.Context(), client, c.waited)
 		if got := fmt.Sprint(done, r.kubelets); err != nil || got != c.want {
 			t.Errorf("with %s after %s: %s, want %s (%v)", c.adds, c.waited, got, c.want, err)
+		}
+	}
+}
+
+// A node whose API server has failed waits for the kubelets only if another one may serve them, and doesn't claim to.
+func TestCaughtUpWithoutAPIServer(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	write(t, client, nodeKeys+"worker")
+	write(t, client, leaseKeys+"worker")
+	own := State{Broken: "no API server", Plan: &Plan{Members: []restore.Target{{Name: "a"}, {Name: "b"}}}}
+	for _, other := range []State{{}, own} {
+		r := &run{Node: &Node{Member: "a", Kubernetes: t.TempDir()}, journal: &Journal{NewRevision: 1000, State: own}, seen: map[string]State{"b": other}}
+		r.Notice = func(text command.Text) { t.Errorf("it says: %s", text) }
+		if done, err := r.caughtUp(t.Context(), client, 0); err != nil || done != (other.Broken != "") {
+			t.Errorf("beside a node with the problem %q: %t, %v", other.Broken, done, err)
 		}
 	}
 }
