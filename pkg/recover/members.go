@@ -62,11 +62,11 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 	}
 	lists := slices.Concat(own, backup)
 	if plan.Members == nil {
-		chosen, _, unknown := members.Alone(ctx, r.host(), lists, members.Member{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
-		if len(unknown) > 0 {
-			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(unknown, ", "))
+		chosen := members.Alone(ctx, r.host(), lists, members.Member{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
+		if len(chosen.Unknown) > 0 {
+			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(chosen.Unknown, ", "))
 		}
-		plan.Members = members.Targets(chosen)
+		plan.Members = members.Targets(chosen.Planned)
 	}
 	return members.Compare(lists, members.OfTargets(plan.Members), r.Lost, nil), nil
 }

@@ -59,6 +59,7 @@ type recoverOptions struct {
 	program string
 	newest  bool               // the archive is restored only if no node has newer data
 	file    *source.Restorable // of --from-file
+	fetched *source.Restorable // of an archive, with --on-node; it is closed
 	telling sync.Mutex
 	allLost bool // no node had data to go back to
 }

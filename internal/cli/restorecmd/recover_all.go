@@ -125,7 +125,7 @@ func (o *recoverOptions) request() planning.Request {
 func (o *recoverOptions) resume(ctx context.Context, earlier *planning.Earlier) error {
 	if !earlier.UnderWay {
 		o.Noticef("the nodes went on after this command was interrupted, so no new recovery is started; wait for their result")
-		return o.finish(earlier.Finish(ctx, o.progress()))
+		return o.finishEarlier(ctx, earlier)
 	}
 	o.Noticef("a recovery to revision %d is under way", earlier.Revision)
 	if o.dryRun {
@@ -134,7 +134,17 @@ func (o *recoverOptions) resume(ctx context.Context, earlier *planning.Earlier) 
 	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == planning.NoQuestion); err != nil {
 		return err
 	}
-	return o.finish(earlier.Finish(ctx, o.progress()))
+	return o.finishEarlier(ctx, earlier)
+}
+
+// finishEarlier waits for the end of an earlier recovery. One that is abandoned in time has nothing to test.
+func (o *recoverOptions) finishEarlier(ctx context.Context, earlier *planning.Earlier) error {
+	proof, err := earlier.Finish(ctx, o.progress())
+	if err == nil && proof == nil && earlier.Abandoned {
+		o.Noticef("%s", command.Textf("the recovery was given up, and the old data is in place; see whether it works: %s", cli.SeeStatus).With(o.HintFlags))
+		return nil
+	}
+	return o.finish(proof, err)
 }
 
 // sourceName returns what the plan and the question call a source.
@@ -180,7 +190,7 @@ func (o *recoverOptions) explainRefusal(err error, nodes []*remote.Node) error {
 	case errors.As(err, &missing):
 		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", cli.SameAgain),
 			command.Textf("if you did not name it, add it to the nodes: %s", rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))),
-			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, missing.Members))...))))
+			o.leaveOut(missing.Members))
 	case errors.As(err, &managed):
 		return ownersWay(err, cli.OverrideHint)
 	case errors.Is(err, planning.ErrGivenUp):
@@ -199,6 +209,10 @@ func (o *recoverOptions) explainRefusal(err error, nodes []*remote.Node) error {
 		return cli.WithHints(err, append(hints, undeleteInstead, earlier)...)
 	}
 	return err
+}
+
+func (o *recoverOptions) leaveOut(gone []string) command.Text {
+	return command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, gone))...)))
 }
 
 // withRaise adds the command that raises the quota, if only that is in the way and etcd can be restarted member by member.
@@ -254,9 +268,9 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	if plan.Backup == nil && !o.Back {
 		viewUnseen(screen, plan.Nodes)
 	}
-	if first := plan.Nodes[0]; o.Back && first.New > 0 && first.Revision > first.New {
-		views.Fact(screen, "undone", "the %d changes since the recovery", first.Revision-first.New)
-	} else if plan.Undone != nil {
+	if o.Back {
+		viewUndoneSince(screen, plan.Nodes[0].Look)
+	} else if plan.Backup != nil && plan.archive == nil {
 		views.Fact(screen, "undone", "all later changes")
 	}
 	if plan.Undone != nil {
@@ -265,8 +279,9 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 	if plan.Backup != nil {
 		if a := plan.archive; a != nil {
 			loss, _ := a.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
+			o.source.reached = plan.Sources[0].Revision
 			viewMoment(screen, a, o.source.now())
-			viewLoss(screen, loss, a.Revision, a.Newest)
+			o.source.viewUndone(screen, a, loss)
 		}
 		viewReview(screen, plan.Backup, o.HintFlags)
 		if remote.Quorum(plan.Nodes) {
@@ -288,12 +303,9 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 		return cli.WithHint(err, "to go back to the old data now: %s", cli.SameAgain)
 	case err != nil:
 		return err
-	case proof == nil && !o.Back: // the node that was to test it is gone
+	case proof == nil: // the node that was to test it is gone
 		o.Noticef("%s", command.Textf("warning: the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus).With(o.HintFlags))
 		return cli.ExitWith(cli.ExitFindings)
-	case proof == nil:
-		o.Noticef("%s", command.Textf("the nodes have finished; check the result: %s", cli.SeeStatus).With(o.HintFlags))
-		return nil
 	case !o.allLost:
 		o.Noticef("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
@@ -22,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
@@ -48,7 +50,12 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 	}
 	switch {
 	case o.dryRun:
-		return o.check(ctx, journal)
+		if err := o.check(ctx, journal); err != nil || o.source.spec.NamesArchive() { // an archive's plan has its own last line
+			return err
+		}
+		screen := o.PlanScreen()
+		cli.NothingChanged(screen)
+		return screen.Flush()
 	case o.Snapshot != "" || !o.source.hasSource():
 	case journal.UnderWay():
 		o.Noticef("%s", command.Textf("this node goes on with its recovery to revision %d; to choose another state, give up first: %s",
@@ -170,12 +177,8 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 		}
 	}
 	plan, err := planning.PlanOnNode(ctx, left, backup, o.Lost, o.overruled)
-	if unknown, ok := errors.AsType[*planning.UnknownError](err); ok {
-		return cli.WithHints(err, command.Textf("name all nodes, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
-			command.Textf("if it is gone for good, switch it off, and leave it out: %s", rerun.Set("--lost", rerun.List(rerun.Each(slices.Concat(o.Lost, unknown.Members))...))))
-	}
 	if err != nil {
-		return err
+		return o.explainMembers(err)
 	}
 	var names []string
 	for _, m := range plan.Members {
@@ -187,16 +190,54 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 		if o.Survivor { // an undo also asks the old data
 			o.Members = members.Targets(plan.Members)
 		}
+		o.showLoss(ctx, screen, left, nil)
 		return screen.Flush()
 	}
 	o.Members = members.Targets(plan.Members)
 	viewSize(screen, backup.Size, fit.Quota{}.Min(left.Quota, "on "+left.Member))
+	o.showLoss(ctx, screen, left, backup)
 	viewReview(screen, backup, o.HintFlags)
 	return errors.Join(screen.Flush(), o.refuseOwner(backup.Owner))
 }
 
-// fetch writes the state to restore into a snapshot file, and shows which changes
-// the restore undoes.
+// explainMembers adds the next steps to an error of planning.PlanOnNode.
+func (o *recoverOptions) explainMembers(err error) error {
+	if unknown, ok := errors.AsType[*planning.UnknownError](err); ok {
+		return cli.WithHints(err, command.Textf("name all nodes, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
+			o.leaveOut(unknown.Members))
+	}
+	if silent, ok := errors.AsType[*planning.SilentError](err); ok {
+		return cli.WithHints(err, command.Textf("switch it on, or open etcd's peer port there; then run this again: %s", cli.SameAgain), o.leaveOut(silent.Members),
+			command.Textf("to wait for it anyway: %s", rerun.Set("--overrule", rerun.List(rerun.Each(append(slices.Clone(o.overrule), string(recover.ClosedPeerPort)))...))))
+	}
+	return err
+}
+
+// showLoss says which writes the recovery loses, as far as this node can tell. backup is nil if none is restored.
+func (o *recoverOptions) showLoss(ctx context.Context, s *render.Screen, left recover.Look, backup *recover.Review) {
+	o.source.reached = left.Revision
+	switch {
+	case o.Back:
+		viewUndoneSince(s, left)
+	case backup == nil:
+		if len(left.Members) > 1 {
+			warnOfUnseen(s)
+		}
+	case o.fetched != nil:
+		viewMoment(s, o.fetched.Plan, o.source.now())
+		o.source.viewUndone(s, o.fetched.Plan, o.fetched.Loss)
+	case o.source.spec.NamesArchive(): // a dry run ends with the archive's plan
+	case left.Revision <= backup.Revision || left.Damage != "":
+		views.Fact(s, "undone", "all later changes; this node's data shows none")
+	default:
+		views.Fact(s, "undone", "all later changes")
+		if loss, err := o.Node.Loss(ctx, o.Snapshot); err == nil { // it only adds details
+			viewLostResources(s, loss)
+		}
+	}
+}
+
+// fetch writes the state to restore into a snapshot file.
 func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -214,13 +255,10 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 		return err
 	}
 	o.Snapshot, o.Highest = path, from.Highest()
-	if from.Plan == nil {
-		return nil
+	if from.Plan != nil {
+		o.fetched = from
 	}
-	screen := o.PlanScreen()
-	viewMoment(screen, from.Plan, o.source.now())
-	viewLoss(screen, from.Loss, from.Plan.Revision, from.Plan.Newest)
-	return screen.Flush()
+	return nil
 }
 
 // connectOwn connects to this node's own member, with the node's certificates.

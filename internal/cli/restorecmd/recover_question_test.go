@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 func TestRecoverAsksToSwitchOffLostNodes(t *testing.T) {
@@ -18,6 +21,34 @@ func TestRecoverAsksToSwitchOffLostNodes(t *testing.T) {
 	} {
 		if got := o.questionText(question); !strings.Contains(got, want) || !strings.Contains(got, "node1 must be switched off") {
 			t.Errorf("the question is %q, want %q", got, want)
+		}
+	}
+}
+
+// With --yes or --dry-run there is no question, so the plan itself has to say what is lost.
+func TestPlanOnNodeSaysWhatIsLost(t *testing.T) {
+	left := recover.Look{Members: []string{"node0", "node1"}, New: 90, Revision: 100}
+	archive := &source.Plan{ArchivePlan: &restore.ArchivePlan{Revision: 80, Newest: 80}}
+	for want, show := range map[string]func(*recoverOptions, *render.Screen){
+		"all later changes\n": func(o *recoverOptions, s *render.Screen) {
+			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 80})
+		},
+		"node's data shows none": func(o *recoverOptions, s *render.Screen) {
+			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 100})
+		},
+		"confirmed writes": func(o *recoverOptions, s *render.Screen) { o.showLoss(t.Context(), s, left, nil) },
+		"the 10 changes since": func(o *recoverOptions, s *render.Screen) {
+			o.Back = true
+			o.showLoss(t.Context(), s, left, nil)
+		},
+		"revisions 81 to 100": func(o *recoverOptions, s *render.Screen) {
+			o.source.reached = left.Revision
+			o.source.viewUndone(s, archive, &restore.LossReport{})
+		},
+	} {
+		o := &recoverOptions{Options: recover.Options{Node: &recover.Node{DataDir: t.TempDir()}}}
+		if got := drawRestore(t, func(s *render.Screen) { show(o, s) }); !strings.Contains(got, want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestUndoAfterGivingUp(t *testing.T) {
 	}
 }
 
-// Only a recovery that was told to give up ends well without a proof.
+// Neither a recovery nor an undo ends well without a proof.
 func TestNoProof(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
 	o := &recoverOptions{Session: s}
@@ -35,7 +35,7 @@ func TestNoProof(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	o.Back = true
-	if err := o.finish(nil, nil); err != nil {
-		t.Errorf("after giving up: %v", err)
+	if code, _ := clitest.RunError(t.Context(), o.finish(nil, nil)); code != cli.ExitFindings {
+		t.Errorf("exit code %d of an undo", code)
 	}
 }

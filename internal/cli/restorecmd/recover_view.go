@@ -126,7 +126,20 @@ func viewUnseen(s *render.Screen, nodes []*remote.Node) {
 		}
 	}
 	if len(all)-read > len(all)/2 {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": the other members may have confirmed writes that this data lacks; those are lost"})
+		warnOfUnseen(s)
+	}
+}
+
+func warnOfUnseen(s *render.Screen) {
+	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": the other members may have confirmed writes that this data lacks; those are lost"})
+}
+
+// viewUndoneSince shows what an undo loses.
+func viewUndoneSince(s *render.Screen, left recover.Look) {
+	if left.New > 0 && left.Revision > left.New {
+		views.Fact(s, "undone", "the %d changes since the recovery", left.Revision-left.New)
+	} else {
+		views.Fact(s, "undone", "all changes since the recovery")
 	}
 }
 

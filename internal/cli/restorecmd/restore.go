@@ -72,6 +72,8 @@ Free pages, history that can't be read afterwards, and the old cluster's alarms 
 
 // restoreOptions are the options of "kubectl etcd restore".
 type restoreOptions struct {
+	reached int64 // the newest revision on the nodes of a recovery; 0 if it is not known
+
 	cli.Target
 	cli.ArchiveFlags
 	momentFlags

@@ -90,6 +90,11 @@ func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Re
 	viewLostResources(s, l)
 }
 
+// viewUndone is viewLoss for an archive that may end before the nodes' data does.
+func (o *restoreOptions) viewUndone(s *render.Screen, p *source.Plan, l *restore.LossReport) {
+	viewLoss(s, l, p.Revision, max(p.Newest, segment.Revision(o.reached)))
+}
+
 // viewLostResources shows what a restore does to each resource, and to objects that have something outside the cluster.
 func viewLostResources(s *render.Screen, l *restore.LossReport) {
 	for _, r := range l.Resources {

@@ -121,7 +121,7 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
 			views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
 			views.Fact(s, "", "the restored size is known once the archive has been read")
 		}
-		viewLoss(s, from.Loss, p.Revision, p.Newest)
+		o.viewUndone(s, p, from.Loss)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 	})
 }

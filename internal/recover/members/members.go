@@ -233,11 +233,25 @@ func URLs(others []Other, own []string) (urls []string) {
 }
 
 // Alone returns the members of a new cluster for a node that can't log in to the others: itself, and all that would be
-// missing otherwise. Each of them has to take part. unknown are those that lack a name or an address for that.
-func Alone(ctx context.Context, host node.Host, lists []List, own Member, lost []string) (planned []Member, others []Other, unknown []string) {
+// missing otherwise. Each of them has to take part.
+func Alone(ctx context.Context, host node.Host, lists []List, own Member, lost []string) Choice {
 	answers := Ask(ctx, host, URLs(Compare(lists, []Member{own}, lost, nil), Addresses())...)
-	planned, unknown = choose(lists, own, lost, answers)
-	return planned, Compare(lists, planned, lost, answers), unknown
+	planned, unknown := choose(lists, own, lost, answers)
+	c := Choice{Planned: planned, Others: Compare(lists, planned, lost, answers), Unknown: unknown}
+	for _, m := range planned[1:] {
+		if _, asked := answers[cmp.Or(m.PeerURLs...)]; asked && answers.of(m) == "" {
+			c.Silent = append(c.Silent, m.Name)
+		}
+	}
+	return c
+}
+
+// Choice is who takes part in a recovery that one node plans.
+type Choice struct {
+	Planned []Member
+	Others  []Other
+	Unknown []string // they would have to take part, but no source has both name and address
+	Silent  []string // they are planned, but no machine answers at their addresses
 }
 
 func choose(lists []List, own Member, lost []string, answers Answers) (planned []Member, unknown []string) {

@@ -47,6 +47,15 @@ func (e *UnknownError) Error() string {
 	return fmt.Sprintf("%v: %s may be a member, but this node doesn't know both its name and its address", recover.ErrRefused, strings.Join(e.Members, ", "))
 }
 
+// SilentError means that the recovery would wait for members whose machines don't answer.
+type SilentError struct{ Members []string }
+
+func (e *SilentError) Unwrap() error { return recover.ErrRefused }
+
+func (e *SilentError) Error() string {
+	return fmt.Sprintf("%v: %s must take part, but no machine answers there", recover.ErrRefused, strings.Join(e.Members, " and "))
+}
+
 // PlanOnNode chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
 // backup is nil if the data is the node's own.
 func PlanOnNode(ctx context.Context, left recover.Look, backup *recover.Review, lost []string, overruled []recover.ObstacleKind) (p OnNode, err error) {
@@ -59,9 +68,12 @@ func PlanOnNode(ctx context.Context, left recover.Look, backup *recover.Review, 
 		found = append(found, left.Lacks(recover.Needs{Restored: backup.Size})...)
 	}
 	p.Lists = lists
-	var unknown []string
-	if p.Members, p.Others, unknown = members.Alone(ctx, host, lists, members.Member{Name: left.Member, PeerURLs: left.PeerURLs}, lost); len(unknown) > 0 {
-		return p, &UnknownError{unknown}
+	chosen := members.Alone(ctx, host, lists, members.Member{Name: left.Member, PeerURLs: left.PeerURLs}, lost)
+	if p.Members, p.Others = chosen.Planned, chosen.Others; len(chosen.Unknown) > 0 {
+		return p, &UnknownError{chosen.Unknown}
+	}
+	if len(chosen.Silent) > 0 && !slices.Contains(overruled, recover.ClosedPeerPort) {
+		return p, &SilentError{chosen.Silent}
 	}
 	for _, o := range p.Others {
 		if f, runs := checks.LeftRunning(o); runs {

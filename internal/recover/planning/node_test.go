@@ -6,8 +6,10 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -32,6 +34,25 @@ func TestExamineNode(t *testing.T) {
 	err = examine(recover.Options{Port: listener.Addr().(*net.TCPAddr).Port})
 	if found, ok := errors.AsType[*recover.ObstacleError](err); !ok || found.Obstacles[0].Kind != recover.BusyPort {
 		t.Errorf("a port in use: %v", err)
+	}
+}
+
+// A recovery must not stop this node and then wait for a machine that is gone.
+func TestPlanOnNodeWithASilentMember(t *testing.T) {
+	own := members.Member{Name: "a", PeerURLs: []string{"https://127.0.0.1:1"}}
+	left := recover.Look{Node: recover.Node{Member: own.Name, PeerURLs: own.PeerURLs, Kubernetes: t.TempDir()}}
+	left.Lists = []members.List{{Source: members.Data, Binding: true, Members: []members.Member{
+		own, {Name: "down", PeerURLs: []string{"https://127.0.0.1:2"}}, {Name: "gone", PeerURLs: []string{"https://127.0.0.1:99999"}}, // it can't be dialed
+	}}}
+	_, err := PlanOnNode(t.Context(), left, nil, nil, nil)
+	if silent, ok := errors.AsType[*SilentError](err); !ok || !slices.Equal(silent.Members, []string{"gone"}) {
+		t.Errorf("it ends with %v", err)
+	}
+	if p, err := PlanOnNode(t.Context(), left, nil, []string{"gone"}, []recover.ObstacleKind{recover.BadCertificate}); err != nil || len(p.Members) != 2 {
+		t.Errorf("named as lost: %v, %v", p.Members, err)
+	}
+	if p, err := PlanOnNode(t.Context(), left, nil, nil, recover.Uncertain()); err != nil || len(p.Members) != 3 {
+		t.Errorf("overruled: %v, %v", p.Members, err)
 	}
 }
 

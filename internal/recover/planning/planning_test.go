@@ -310,3 +310,14 @@ func TestWarningsOnNode(t *testing.T) {
 		}
 	}
 }
+
+// recover undo gives up a recovery that is under way, but goes on with an undo, whose result then needs a proof.
+func TestAbandoned(t *testing.T) {
+	for undoes, want := range map[string]bool{"": true, "earlier": false} {
+		n := &remote.Node{}
+		n.State = recover.State{Phase: recover.Stopped, Plan: &recover.Plan{ID: "this", Undoes: undoes}}
+		if e, err := Next([]*remote.Node{n}, Request{Options: recover.Options{Back: true}}); err != nil || e.Abandoned != want {
+			t.Errorf("a plan that undoes %q: %+v, %v", undoes, e, err)
+		}
+	}
+}

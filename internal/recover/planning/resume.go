@@ -18,6 +18,8 @@ type Earlier struct {
 	// Revision and Question are set if it is under way.
 	Revision int64
 	Question Question
+	// Abandoned means that the request gives it up. An undo of a finished recovery is not given up, but goes on.
+	Abandoned bool
 
 	jobs        []remote.Job   // if it is under way
 	unseen      []*remote.Node // if not: the nodes with a result
@@ -39,7 +41,11 @@ func Next(nodes []*remote.Node, r Request) (*Earlier, error) {
 	if len(unseen) == 0 || !remote.Quorum(nodes) || r.DryRun {
 		return nil, nil
 	}
-	return &Earlier{unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: remote.Unreached(nodes, unseen[0].State.Plan, r.Lost)}, nil
+	last := unseen[0].State
+	return &Earlier{
+		Abandoned: r.Back && last.Phase == recover.Returned && last.Plan.Undoes == "",
+		unseen:    unseen, giveUpAfter: r.GiveUpAfter, unreached: remote.Unreached(nodes, last.Plan, r.Lost),
+	}, nil
 }
 
 // resume returns how the unfinished recovery of the node busy goes on.
@@ -49,7 +55,7 @@ func resume(nodes []*remote.Node, busy *remote.Node, r Request) (*Earlier, error
 	if other && r.namesBackup() {
 		return nil, fmt.Errorf("%w, to revision %d", recover.ErrOther, plan.Revision)
 	}
-	e := &Earlier{UnderWay: true, Revision: plan.Revision, unreached: remote.Unreached(nodes, plan, r.Lost)}
+	e := &Earlier{UnderWay: true, Revision: plan.Revision, Abandoned: r.Back && plan.Undoes == "", unreached: remote.Unreached(nodes, plan, r.Lost)}
 	if other && !r.Back {
 		e.Question, job.Request = AskFinishOther, busy.Request
 	}
