@@ -92,6 +92,7 @@ func (w *world) storeSystem(ctx context.Context, client *clientv3.Client) error 
 		"configmaps/kube-system/kubeadm-config":         &corev1.ConfigMap{ObjectMeta: lab.Meta(system, "kubeadm-config"), Data: map[string]string{"ClusterConfiguration": config}},
 		"deployments/kube-system/coredns":               &appsv1.Deployment{ObjectMeta: lab.Meta(system, "coredns")},
 		"namespaces/ci":                                 &corev1.Namespace{ObjectMeta: lab.Meta("", "ci")},
+		"namespaces/kube-system":                        &corev1.Namespace{ObjectMeta: lab.Meta("", system)},
 		"namespaces/shop":                               &corev1.Namespace{ObjectMeta: lab.Meta("", "shop")},
 	} {
 		if _, err := client.Put(ctx, "/registry/"+key, lab.Encode(object)); err != nil {
