@@ -15,7 +15,7 @@ type ArchiveOptions struct {
 	Archive *store.Archive
 	Sources []etcd.Source
 	// KubeSystemUID is the UID of the namespace kube-system, which identifies a Kubernetes cluster;
-	// empty when there is no Kubernetes.
+	// if it is empty, it is read from etcd, where that is possible.
 	KubeSystemUID string
 	// Every is the time between two bases. With 0 Follow takes none, and the archive must have one
 	// already.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -181,6 +184,9 @@ func identify(ctx context.Context, o ArchiveOptions) (segment.Identity, error) {
 		if err == nil {
 			status, err = source.Client.Status(ctx)
 		}
+		if err == nil && id.KubeSystemUID == "" {
+			id.KubeSystemUID = storedUID(ctx, source.Client.Raw())
+		}
 		cancel()
 		if err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", source.Name, err))
@@ -194,4 +200,20 @@ func identify(ctx context.Context, o ArchiveOptions) (segment.Identity, error) {
 		return id, nil
 	}
 	return id, fmt.Errorf("read etcd's cluster ID: %w", errors.Join(failed...))
+}
+
+// uidField finds metadata.uid in protobuf, where it is field 5 with 36 bytes, and in JSON.
+var uidField = regexp.MustCompile(`(?:\x2a\x24|"uid":")([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`)
+
+// storedUID returns the UID of the namespace kube-system, or "" if that is encrypted, forbidden or not in its usual place.
+// Unlike the cluster ID, it stays the same after a restore.
+func storedUID(ctx context.Context, kv clientv3.KV) string {
+	found, err := kv.Get(ctx, "/registry/namespaces/kube-system", clientv3.WithSerializable())
+	if err != nil || len(found.Kvs) == 0 {
+		return ""
+	}
+	if field := uidField.FindSubmatch(found.Kvs[0].Value); field != nil {
+		return string(field[1])
+	}
+	return ""
 }
