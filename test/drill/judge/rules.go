@@ -85,7 +85,7 @@ var (
 	saysHealthy = regexp.MustCompile(`(?m)^\W*healthy\b`)
 	saysOK      = regexp.MustCompile(`(?m)^\W*(ok|done)\b`)
 	saysRefused = regexp.MustCompile(`(?m)^\W*refused\b|nothing was changed`)
-	saysLoss    = regexp.MustCompile(`(?i)\b(changes?|writes?|written)\b[^.;\n]*\b(lost|missing)\b|\bundone\b|\bmay lack\b|\b(\d+|all) changes?\b`)
+	saysLoss    = regexp.MustCompile(`(?i)\b(changes?|writes?|written)\b([^.;\n]*\b(lost|missing)|[^.\n]*\bare lost)\b|\bundone\b|\bmay lack\b|\b(\d+|all) changes?\b`)
 	saysNoLoss  = regexp.MustCompile(`\bundone +nothing\b`)
 	saysError   = regexp.MustCompile(`(?m)^error: .*`)
 )

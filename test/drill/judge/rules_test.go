@@ -83,6 +83,7 @@ func TestRules(t *testing.T) {
 		{"defrag", Command{Exit: 1, Accepted: true}, old, old, KeepsWord},
 
 		{"recover", Command{Output: "LOSES\nnothing known"}, down, lost, KeepsWrites},
+		{"recover", Command{Output: "others may have writes that this data lacks; those are lost"}, down, lost, 0},
 		{"recover", Command{Output: "  undone    nothing"}, down, lost, KeepsWrites},
 		{"member replace b", Command{Output: "if it is lost, replace it"}, well, lost, KeepsWrites},
 		{"recover", Command{Output: "All later changes are lost."}, down, lost, 0},
