@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -128,7 +129,12 @@ func compare(ctx context.Context, answers []answer, all []etcd.Source, options O
 
 // sameCluster returns an error if the members belong to different clusters.
 func sameCluster(candidates []candidate) error {
-	for _, c := range candidates {
+	for i, c := range candidates {
+		for _, before := range candidates[:i] {
+			if before.status.MemberID == c.status.MemberID && before.Node != "" && c.Node != "" && before.Node != c.Node {
+				return &split.TwinsError{First: before.Name, Second: c.Name}
+			}
+		}
 		if first := candidates[0]; c.status.ClusterID != first.status.ClusterID {
 			return errors.Join(
 				fmt.Errorf("the members belong to different clusters: %s to %s, %s to %s",

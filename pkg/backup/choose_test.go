@@ -8,6 +8,18 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
+// Nodes that were restored apart have the same IDs, and other data. One etcd may also be named twice.
+func TestSameMemberOnTwoNodes(t *testing.T) {
+	on := func(node string) candidate {
+		return candidate{Source: etcd.Source{Node: node}, status: etcd.Status{ClusterID: 1, MemberID: 2}}
+	}
+	for node, separate := range map[string]bool{"node1": true, "node0": false, "": false} {
+		if err := sameCluster([]candidate{on("node0"), on(node)}); (err != nil) != separate {
+			t.Errorf("on node0 and %q: %v", node, err)
+		}
+	}
+}
+
 func TestRank(t *testing.T) {
 	member := func(name string, id etcd.ID, change func(*etcd.Status)) candidate {
 		status := etcd.Status{MemberID: id, Leader: 1, RaftIndex: 10000, RaftApplied: 10000, DBSize: 100}

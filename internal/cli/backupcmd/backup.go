@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -156,6 +157,11 @@ func (o *Options) run(ctx context.Context) (err error) {
 		return o.runArchive(ctx, c, sources)
 	}
 	report, err := o.save(ctx, c, sources)
+	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && c.Members[0].Err == nil {
+		o.NoticeWrapped("warning: %s; this backup has only the data of this node", err)
+		o.from = c.Members[0].Name
+		report, err = o.save(ctx, c, sources)
+	}
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
@@ -165,6 +171,9 @@ func (o *Options) run(ctx context.Context) (err error) {
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
 // still reported as the cause, even if an earlier request was refused.
 func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
+	if _, twins := errors.AsType[*split.TwinsError](err); twins {
+		return cli.WithHint(err, "name the one to take: %s", cli.FromMember)
+	}
 	if !errors.Is(err, backup.ErrNoMember) {
 		return err
 	}
