@@ -97,6 +97,13 @@ func (c Command) admitsLoss() bool {
 	return saysLoss.MatchString(saysNoLoss.ReplaceAllString(c.Output, ""))
 }
 
+var saysNext = regexp.MustCompile(`(?m)^\W*not finished\b.*\nnext: on `)
+
+// HandsOn reports whether the command has done its part without an error, and names the node on which to go on.
+func (c Command) HandsOn() bool {
+	return saysNext.MatchString(c.Output) && !saysError.MatchString(c.Output)
+}
+
 // Failure returns the line with the command's error, or else its exit code.
 func (c Command) Failure() string {
 	if line := saysError.FindString(c.Output); line != "" {
@@ -138,7 +145,7 @@ func checkWord(c Command, before, after State) error {
 		return Broken(KeepsWord, "%s --dry-run has changed the %s", c.Name(), changed[0])
 	case len(changed) > 0 && refused:
 		return Broken(KeepsWord, "%s has refused, but has changed the %s", c.Name(), changed[0])
-	case c.Accepted && c.Exit != 0:
+	case c.Accepted && c.Exit != 0 && !c.HandsOn():
 		return Broken(KeepsWord, "%s fails after its dry run has passed: %s", c.Name(), c.Failure())
 	}
 	return nil

@@ -81,6 +81,8 @@ func TestRules(t *testing.T) {
 		{"recover", Command{Output: "error: given up", Exit: 7}, old, changed, 0},
 		{"defrag --dry-run", Command{}, old, changed, KeepsWord},
 		{"defrag", Command{Exit: 1, Accepted: true}, old, old, KeepsWord},
+		{"tune --apply", Command{Output: "not finished: 1 of 3\nnext: on node1, run", Exit: 3, Accepted: true}, old, changed, 0},
+		{"tune --apply", Command{Output: "not finished: 1 of 3\nnext: on node1, run\nerror: no", Exit: 1, Accepted: true}, old, changed, KeepsWord},
 
 		{"recover", Command{Output: "LOSES\nnothing known"}, down, lost, KeepsWrites},
 		{"recover", Command{Output: "others may have writes that this data lacks; those are lost"}, down, lost, 0},

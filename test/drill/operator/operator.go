@@ -229,6 +229,9 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 		case err != nil:
 			return false, err
 		case !c.Changes() && c.Exit == 0 && o.Referee.Last().Well():
+		case c.HandsOn(): // the same command on each node counts once
+			o.commands--
+			return true, o.follow(ctx, c, here)
 		case c.Exit != 0 && (c.Changes() || c.Exit != findings || !more):
 			return true, o.follow(ctx, c, here)
 		case hasSteps(c.Output):
