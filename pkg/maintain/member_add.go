@@ -19,6 +19,7 @@ func (p *memberPlanner) add(member NewMember) {
 	}
 	p.collides(member)
 	p.spareForAdd()
+	p.unreachable(member)
 	p.warnOfURLs(member.PeerURLs)
 	if member.Voter {
 		p.after(1, 0, 0) // it counts toward the quorum even before it runs
@@ -73,6 +74,28 @@ func (p *memberPlanner) collides(member NewMember) {
 	}
 }
 
+// isLocal reports whether a URL leads to the machine that it is used on.
+func isLocal(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(u.Hostname())
+	return u.Hostname() == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
+}
+
+// unreachable refuses to add another machine to a member that serves clients on the network, and is listed at a loopback
+// address. etcdutl's defaults leave it so, and the new member would never start.
+func (p *memberPlanner) unreachable(member NewMember) {
+	remote := func(urls []string) bool { return slices.ContainsFunc(urls, func(u string) bool { return !isLocal(u) }) }
+	for _, view := range p.list {
+		if m := view.Member; remote(member.PeerURLs) && remote(m.ClientURLs) && len(m.PeerURLs) > 0 && !remote(m.PeerURLs) {
+			p.refuse(command.Textf("get the command that corrects it, as root on its node: %s; or correct it: etcdctl member update %s --peer-urls=URL",
+				command.New(command.Nothing, "status", "--on-node"), m.ID), "%s is listed at %s, where %s can't reach it", listName(view), m.PeerURLs[0], member.Name)
+		}
+	}
+}
+
 // warnOfURLs warns about peer URLs that etcd accepts but that are probably a mistake.
 func (p *memberPlanner) warnOfURLs(peers []string) {
 	for _, text := range peers {
@@ -80,7 +103,7 @@ func (p *memberPlanner) warnOfURLs(peers []string) {
 		if err != nil {
 			continue
 		}
-		if ip := net.ParseIP(u.Hostname()); u.Hostname() == "localhost" || ip != nil && (ip.IsLoopback() || ip.IsUnspecified()) {
+		if isLocal(text) {
 			p.warn("the other members can't reach %s from their machines: answer no, and put the new machine's address into --peer-urls", text)
 		}
 		same := func(v etcd.MemberView) bool {
@@ -99,7 +122,7 @@ func (p *memberPlanner) warnOfURLs(peers []string) {
 func (p *memberPlanner) spareForAdd() {
 	after := p.plan.After
 	if grown := newShape(after.Voters+1, after.Healthy, 0); after.Voters > 1 && grown.CanLose < 0 {
-		p.refuse(othersFirst, "etcd takes no new member while only %d of %d voters are healthy", after.Healthy, after.Voters)
+		p.refuse(p.startOrRemove(), "etcd takes no new member while only %d of %d voters are healthy", after.Healthy, after.Voters)
 		return
 	}
 	if after.Healthy == after.Voters {
@@ -107,10 +130,21 @@ func (p *memberPlanner) spareForAdd() {
 	}
 	for _, view := range p.list {
 		if view.Status != nil && wantsAllConnected(view.Status.Version) {
-			p.refuse(othersFirst, "%s runs etcd %s, which takes no new member while any voter is down", listName(view), view.Status.Version)
+			p.refuse(p.startOrRemove(), "%s runs etcd %s, which takes no new member while any voter is down", listName(view), view.Status.Version)
 			return
 		}
 	}
+}
+
+// startOrRemove is the advice when a voter that is down keeps a new member out.
+func (p *memberPlanner) startOrRemove() command.Text {
+	at := slices.IndexFunc(p.list, func(v etcd.MemberView) bool {
+		return v.Status == nil && !v.NotAsked && !v.HiddenByKubelet() && !v.Member.Learner
+	})
+	if at < 0 {
+		return othersFirst
+	}
+	return command.Textf("%s; if %s can't be started, remove it first: %s", othersFirst, listName(p.list[at]), removeCommand(p.list[at]))
 }
 
 // wantsAllConnected reports whether an etcd version needs all voters to add a member. Since 3.5.30,

@@ -94,7 +94,12 @@ func TestMemberPlans(t *testing.T) {
 		{name: "one of three is down", change: func(o *etcd.Overview) { fell(o, 2) }, plan: add(d), refuses: "only 2 of 3 voters are healthy", instead: "kubectl etcd status"},
 		{name: "one of five is down", n: 5, change: func(o *etcd.Overview) { fell(o, 2) }, plan: add(NewMember{Name: "f", PeerURLs: []string{peerOf(5)}}), steps: "add f as a learner, at https://10.0.0.6:2380"},
 		{name: "one of five is down, and an old one is there", n: 5, change: func(o *etcd.Overview) { fell(o, 2); o.Members[4].Status.Version = "3.5.29" },
-			plan: add(NewMember{Name: "f", PeerURLs: []string{peerOf(5)}}), refuses: "e runs etcd 3.5.29, which takes no new member while any voter is down", instead: "kubectl etcd status"},
+			plan: add(NewMember{Name: "f", PeerURLs: []string{peerOf(5)}}), refuses: "e runs etcd 3.5.29, which takes no new member while any voter is down", instead: "member remove c"},
+		{name: "two of five are lost, on an old etcd", n: 5, change: func(o *etcd.Overview) { fell(o, 1, 2); o.Members[4].Status.Version = "3.5.12" },
+			plan: replace("b", ReplaceOptions{With: NewMember{Name: "b", PeerURLs: []string{peerOf(1)}}}), refuses: "while any voter is down", instead: "member remove c"},
+		{name: "the only one was restored with etcdutl's defaults", n: 1, change: func(o *etcd.Overview) {
+			o.Members[0].Member.PeerURLs, o.Members[0].Member.ClientURLs = []string{"http://localhost:2380"}, []string{"https://10.0.0.1:2379"}
+		}, plan: add(d), refuses: "a is listed at http://localhost:2380", instead: "member update 1"},
 		{name: "it is there, and waits", n: 4, change: func(o *etcd.Overview) { learns(o); o.Members[3].Member.Name = "" }, plan: add(d)},
 		{name: "it is there, and quorum is lost without it", n: 2, change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Verdict.HasQuorum = new(false) },
 			plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
