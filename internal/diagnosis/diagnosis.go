@@ -97,7 +97,7 @@ func (found finding) overrule(v *etcd.Verdict) {
 func worse(found finding, v etcd.Verdict) bool {
 	levels := []etcd.Level{etcd.LevelCritical, etcd.LevelWarning, etcd.LevelOK}
 	states := []etcd.State{etcd.Down, etcd.Unknown, etcd.AtRisk, etcd.ReadOnly, etcd.Degraded, etcd.Attention, etcd.Healthy}
-	if v.State == etcd.Degraded && found.level == etcd.LevelWarning { // nothing is changed while a member is missing
+	if v.State == etcd.Degraded && found.level == etcd.LevelWarning && v.Healthy < v.Voters { // nothing is changed while a voter is missing
 		return false
 	}
 	return cmp.Or(slices.Index(levels, found.level)-slices.Index(levels, v.Level), slices.Index(states, found.state)-slices.Index(states, v.State)) < 0

@@ -106,6 +106,15 @@ func TestJudge(t *testing.T) {
 		{"a node without a member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b"}) }, warning, "b has no etcd member", "member add b"},
 		{"a node that needs no member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", Client: true}) }, ok, "fine", ""},
 		{"a node with its own etcd", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true}) }, critical, "not in this cluster", "stop etcd on b"},
+		{"the first node, after each was restored alone", 1, func(f *Facts) {
+			f.Members[0].Member.PeerURLs = []string{"http://localhost:2380"}
+			f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true})
+		}, critical, "not in this cluster", "recover FILE"},
+		{"a learner can't reach the only voter", 2, func(f *Facts) {
+			f.Members[0].Member.PeerURLs, f.Members[1].Member.Name = []string{"http://localhost:2380"}, ""
+			f.stop(1)
+			f.Verdict.Level, f.Verdict.State, f.Verdict.Voters, f.Verdict.HasQuorum = warning, etcd.Degraded, 1, new(true)
+		}, warning, "at http://localhost:2380", "member update 1"},
 		{"empty", 1, func(f *Facts) { f.onNode(); f.Empty = true }, critical, "objects are not in it", "recover FILE --on-node"},
 		{"empty, and others may have the data", 3, func(f *Facts) { f.onNode(); f.stop(2); f.Empty = true }, critical, "not in it", "if no other control plane node has"},
 		{"the others are empty", 3, func(f *Facts) {
@@ -113,10 +122,9 @@ func TestJudge(t *testing.T) {
 			f.stop(0)
 		}, critical, "this node still has its data", "--from-this-node"},
 		{"the first member has started anew", 3, func(f *Facts) {
-			f.onNode()
 			f.stop(1)
-			f.Empty, f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = true, true, false, 0, 900
-		}, critical, "node2 still has its data", "on node2: kubectl etcd recover"},
+			f.Verdict.Healthy, f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = 1, true, false, 0, 900
+		}, critical, "node0 is a cluster of its own at revision 50; node2 has later data", "on node2: kubectl etcd recover"},
 		{"wiped, and no other member is known", 1, func(f *Facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) },
 			critical, "is gone", "on another control plane node: kubectl etcd member replace node0 --on-node; otherwise restore"},
 		{"empty, with data elsewhere", 1, func(f *Facts) { f.onNode().Elsewhere.Dir, f.Empty = "/data", true }, critical, "the data is in /data", "back to /data"},

@@ -25,7 +25,7 @@ func (f Facts) emptiness() finding {
 		return found
 	}
 	restore := command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
-	switch pod, survivor := &f.Node.Pods[0], f.aheadOfTheEmpty(); {
+	switch pod := &f.Node.Pods[0]; {
 	case onNoVolume(pod):
 		found.text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
 		found.fix = command.Textf("change --data-dir and its volume in %s back to %s", f.Node.Manifest, cmp.Or(f.Node.Elsewhere.Dir, "where the data is"))
@@ -33,9 +33,9 @@ func (f Facts) emptiness() finding {
 		moved := f.Node.Moved()
 		found.text = "etcd is empty: " + moved.Cause
 		found.fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, restore)
-	case survivor != "":
-		found.text = "etcd has started anew, without the cluster's objects; " + survivor + " still has its data"
-		found.fix = f.recoverFromNodes(survivor)
+	case f.ownDataIsAhead():
+		found.text = "etcd has started anew, without the cluster's objects; this node still has its data"
+		found.fix = f.recoverFromNodes("this node")
 	case len(f.Members) == 1 || len(f.silentOthers()) > 0: // kubeadm's first member starts anew without the others
 		found.fix = command.Textf("if no other control plane node has the data, %s", restore)
 	default:
@@ -44,21 +44,20 @@ func (f Facts) emptiness() finding {
 	return found
 }
 
-// aheadOfTheEmpty returns a node whose member doesn't work, and has a later revision than all that do, or "".
-func (f Facts) aheadOfTheEmpty() string {
-	var served int64
+// ownDataIsAhead reports whether this node's member doesn't work, and has a later revision than all that do.
+func (f Facts) ownDataIsAhead() bool {
+	own, _ := f.own()
+	return !own.Healthy && f.Node.Data.Database != nil && f.Node.Data.Database.Revision > f.served()
+}
+
+// served returns the latest revision of the members that work, or 0.
+func (f Facts) served() (revision int64) {
 	for _, m := range f.Members {
 		if m.Healthy {
-			served = max(served, m.Status.Revision)
+			revision = max(revision, m.Status.Revision)
 		}
 	}
-	if own, _ := f.own(); !own.Healthy && f.Node.Data.Database != nil && f.Node.Data.Database.Revision > served {
-		return "this node"
-	}
-	if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && m.Status.Revision > served }); at >= 0 && f.Disagree {
-		return nodeOf(f.Members[at])
-	}
-	return ""
+	return revision
 }
 
 // nodeFindings returns what is wrong on this node, whether or not etcd works.
@@ -170,11 +169,7 @@ func (f Facts) placementByFlags(m etcd.MemberView) (all []finding) {
 		all = append(all, f.forcedAnew(nodeOf(m), "its manifest or service"))
 	}
 	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
-	if m.Member == nil || len(m.Member.PeerURLs) == 0 || peers[0] == "" {
-		return all
-	}
-	listed, _ := addressOf(m.Member.PeerURLs[0])
-	if wanted, _ := addressOf(peers[0]); !listed.IsLoopback() || wanted.IsLoopback() {
+	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) || peers[0] == "" || wanted.IsLoopback() {
 		return all
 	}
 	found := f.misplaced(m, peers)
@@ -182,6 +177,14 @@ func (f Facts) placementByFlags(m etcd.MemberView) (all []finding) {
 		found.fix = command.Textf("get the command that corrects it, as root on %s: %s", nodeOf(m), statusOnNode)
 	}
 	return append(all, found)
+}
+
+func listedAtLoopback(m etcd.MemberView) bool {
+	if m.Member == nil || len(m.Member.PeerURLs) == 0 {
+		return false
+	}
+	listed, _ := addressOf(m.Member.PeerURLs[0])
+	return listed.IsLoopback()
 }
 
 func (f Facts) misplaced(m etcd.MemberView, peers []string) finding {
@@ -258,8 +261,11 @@ func (f Facts) outsiders() (all []finding) {
 	for _, n := range f.Outsiders() {
 		add := addAgain(n.Name, []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")})
 		if n.RunsEtcd {
-			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "control plane node " + n.Name + " runs an etcd that is not in this cluster",
-				command.Textf("stop etcd on %s: "+stopEtcd+"; then, on this node, %s", n.Name, add)})
+			fix := command.Textf("stop etcd on %s, whose own writes this cluster lacks: "+stopEtcd+"; then, on this node, %s", n.Name, add)
+			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself
+				fix = keepOne
+			}
+			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "control plane node " + n.Name + " runs an etcd that is not in this cluster", fix})
 			continue
 		}
 		all = append(all, finding{etcd.Degraded, etcd.LevelWarning, "control plane node " + n.Name + " has no etcd member",

@@ -34,8 +34,33 @@ func (f Facts) clusters() (groups [][]etcd.MemberView) {
 	return groups
 }
 
+// leftBehind finds a member without a leader that has later data than the working members, whose list is another. A wiped
+// first member of kubeadm starts such a cluster of its own, even with the old IDs. To restart or replace the other one would lose the data.
+func (f Facts) leftBehind() (finding, bool) {
+	served := f.served()
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
+		return m.Status != nil && m.Status.Leader == 0 && m.Status.Revision > served
+	})
+	if !f.Disagree || served == 0 || at < 0 || f.Verdict.Healthy > 1 {
+		return finding{}, false
+	}
+	survivor, alone := f.Members[at], f.Members[slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Healthy })]
+	found := finding{etcd.AtRisk, etcd.LevelCritical, fmt.Sprintf("%s is a cluster of its own at revision %d; %s has later data, up to revision %d, but no quorum",
+		nodeOf(alone), served, nodeOf(survivor), survivor.Status.Revision), byHand}
+	if f.onNodes() {
+		found.fix = f.recoverFromNodes(nodeOf(survivor))
+	}
+	if f.Empty && f.Node != nil && f.Node.Elsewhere.Dir != "" {
+		found.fix = command.Textf("%s; or %s", f.Node.Moved().Fix, found.fix)
+	}
+	return found, true
+}
+
 // split returns the finding if the members are not one cluster.
 func (f Facts) split() (finding, bool) {
+	if found, ok := f.leftBehind(); ok {
+		return found, true
+	}
 	groups := f.clusters()
 	if !f.Disagree || len(groups) < 2 {
 		return finding{}, false
@@ -59,14 +84,16 @@ func (f Facts) split() (finding, bool) {
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty:
 		found.fix = f.Node.Moved().Fix
 	case f.onNodes():
-		restore := command.New(command.Nothing, "recover", "FILE", "--on-node")
-		found.fix = command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
-			command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), restore)
+		found.fix = keepOne
 	default:
 		found.fix = command.Textf("name only the members of one cluster; if these should be one, %s", byHand)
 	}
 	return found, true
 }
+
+// keepOne is the fix for separate clusters, of which none is more likely than another to have the right data.
+var keepOne = command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
+	command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), command.New(command.Nothing, "recover", "FILE", "--on-node"))
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f Facts) rejoin(stray, main etcd.MemberView) command.Text {
