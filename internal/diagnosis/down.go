@@ -93,8 +93,9 @@ func (f Facts) newData(own etcd.MemberView) command.Text {
 	case at >= 0:
 		return f.recoverFromNodes(nodeOf(f.Members[at]))
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
+		name := cmp.Or(f.Node.MemberName, "NAME")
 		return command.Textf("if there are other members, replace this one, as root on another control plane node: %s; otherwise restore a backup, on this node: %s",
-			command.New(command.Nothing, "member", "replace", cmp.Or(f.Node.MemberName, "NAME"), "--on-node"), fromBackup)
+			command.New(command.Nothing, "member", "replace", name, "--on-node"), fromBackup)
 	case len(f.silentOthers()) == 0:
 		return command.Textf("restore a backup, on this node: %s", fromBackup)
 	}
