@@ -10,7 +10,7 @@ import (
 )
 
 // fixedSeeds are the drills of CI. They run side by side, and together may take three minutes.
-const fixedSeeds = "3,21,26"
+const fixedSeeds = "1000,1008,1013,1018,1030"
 
 func TestFixedSeeds(t *testing.T) {
 	dir := t.TempDir()
