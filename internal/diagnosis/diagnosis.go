@@ -119,7 +119,7 @@ func (f Facts) explain(v *etcd.Verdict) (cause string) {
 	case v.State == etcd.Degraded:
 		cause, fix = f.bringBack()
 	case full != fullness.None && (v.State == etcd.ReadOnly || v.State == etcd.AtRisk && v.Level == etcd.LevelWarning):
-		cause, fix = fullness.Describe(full, f.Contents), fullness.Fix(full, f.Overview, f.TuneFlags()...)
+		cause, fix = fullness.Explain(full, f.Overview, f.Contents, f.TuneFlags()...)
 	}
 	if cause != "" {
 		v.Reasons = slices.Insert(v.Reasons, 0, cause)

@@ -30,6 +30,7 @@ const (
 	nearlyFull = 0.85 // as in the verdict of package etcd
 	mostlyFree = 0.6  // with less in use, it doesn't matter how much of that is history
 	roomy      = 0.8  // a fix must bring the database below this
+	mostlyLive = 0.65 // with more live data, a fix that frees the rest doesn't last
 )
 
 // largestQuota is the largest quota that etcd doesn't warn about (server/v3 storage.MaxQuotaBytes).
@@ -75,6 +76,22 @@ func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
 		return FreePages
 	}
 	return LiveData
+}
+
+// Explain returns [Describe] and [Fix] for a cause. If live data takes most of the quota, it names that, even though a
+// defragmentation would end the alarm.
+func Explain(cause Cause, o etcd.Overview, contents *Contents, nodes ...string) (string, command.Text) {
+	crowded := func(m etcd.MemberView) bool {
+		return m.Quota > 0 && float64(contents.Stored) > mostlyLive*float64(m.Quota)
+	}
+	if cause != History && cause != FreePages || contents == nil || !slices.ContainsFunc(o.Members, crowded) {
+		return Describe(cause, contents), Fix(cause, o, nodes...)
+	}
+	defrag := command.New(command.Cluster, "defrag")
+	if cause == History {
+		defrag = command.New(command.Cluster, "defrag", "--compact")
+	}
+	return Describe(LiveData, contents), command.Textf("%s; or make a little room: %s", raiseQuota(o, nodes), defrag)
 }
 
 // Describe returns the cause as the end of a sentence, or "" if it is not known.

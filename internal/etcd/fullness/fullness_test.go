@@ -48,6 +48,20 @@ func TestOf(t *testing.T) {
 	}
 }
 
+func TestMuchLiveDataIsNamed(t *testing.T) {
+	o := etcd.Overview{Members: []etcd.MemberView{member(101, 99, 100, "NOSPACE")}}
+	for stored, want := range map[int64]string{
+		30: "history fills it: delete the history, and free its space: kubectl etcd defrag --compact",
+		75: "live data fills it: raise the quota: kubectl etcd tune --apply --set quota-backend-bytes=1MiB --on-node; or make a little room: kubectl etcd defrag --compact",
+		90: "live data fills it: raise the quota: kubectl etcd tune --apply --set quota-backend-bytes=1MiB --on-node",
+	} {
+		contents := &Contents{Stored: stored, HasHistory: true}
+		if cause, fix := Explain(Of(o, contents), o, contents, "--on-node"); cause+": "+fix.String() != want {
+			t.Errorf("%d%% live: %s: %s", stored, cause, fix)
+		}
+	}
+}
+
 func TestRaisedQuotaHasRoom(t *testing.T) {
 	for size, want := range map[int64]string{17 << 20: "32MiB", 2<<30 + 5: "4GiB", 6 << 30: "8GiB", 8 << 30: "16GiB"} {
 		got := Fix(LiveData, etcd.Overview{Members: []etcd.MemberView{member(size, size, size)}}, "--on-node").String()
