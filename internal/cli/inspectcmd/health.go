@@ -1,6 +1,7 @@
 package inspectcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,17 +167,17 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 	if err := o.print(clusters); err != nil {
 		return err
 	}
-	if byChecks != nil || o.level == "" {
-		return byChecks
+	if o.level == "" {
+		return nil
 	}
 	for i, c := range reached { // a few checks pass without a login, which must not look like health
 		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 {
-			if err := c.Obstacle(ctx, o.Timeout); err != nil {
+			if err := c.Obstacle(ctx, o.Timeout); err != nil && (byChecks == nil || errors.Is(err, etcd.ErrLogin)) {
 				return err
 			}
 		}
 	}
-	return o.verdict(clusters)
+	return cmp.Or(byChecks, o.verdict(clusters))
 }
 
 // withVerdict returns the level of the checks, or that of status if it is worse. With --check or --skip, only an etcd that
