@@ -768,15 +768,27 @@ func TestKilledAfterItsAPIServerFailed(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 1)
 	n := p.nodes[0]
-	write(t, n.open(), leaseKeys+"worker0") // the last step waits for this kubelet
+	write(t, n.open(), leaseKeys+"worker0") // this kubelet can't report, so it is not waited for
 	o := Options{Snapshot: takeSnapshot(t, n.open()), GiveUpAfter: ample}
 	n.lose()
 	n.APIServer, n.haste.APIServer = n.Host+":1", soon
-	p.interrupt([]string{"waiting for the kubelets"}, o)[0].kill()
-	write(t, n.open(), leaseKeys+"worker0")
-	if err := n.recover(o).wait(t); err == nil || !strings.Contains(err.Error(), "the API server of node0 does not answer") {
-		t.Errorf("it ends with %v", err)
+	fails := func() {
+		t.Helper()
+		err := n.recover(o).wait(t)
+		if err == nil || !strings.Contains(err.Error(), "the API server of node0 does not answer") || strings.Contains(err.Error(), sayKubelets) {
+			t.Errorf("it ends with %v", err)
+		}
 	}
+	fails()
+	j, err := ReadJournal(n.Kubernetes)
+	if err == nil {
+		j.State.Phase = Answering // as after a kill during the last step, which is too short to aim at
+		err = j.write()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	fails()
 	p.recover(o)
 }
 
