@@ -60,7 +60,7 @@ func TestStartedAnew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.Close() //nolint:errcheck // it only read
+	defer client.Close()
 	const (
 		system    = "/namespaces/kube-system"
 		namespace = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","creationTimestamp":"2026-01-01T00:00:00Z"}}`
