@@ -246,7 +246,7 @@ func TestFullEtcd(t *testing.T) {
 	}
 	for _, line := range [][]string{{"status"}, {"health", "--sample", "0", "--check", "H20,H21"}} {
 		_, out, _ := execute(t, slices.Concat(line, reach)...)
-		if _, fix, _ := strings.Cut(out, "Fix: "); !strings.Contains(out, "read-only") || fix == "" || strings.Contains(out, "history fills it") {
+		if _, fix, _ := strings.Cut(out, "Fix: "); !strings.Contains(out, "read-only") || !strings.Contains(fix, "raise the quota") && !strings.Contains(fix, "defrag --compact") || strings.Contains(out, "history fills it") {
 			t.Errorf("%s:\n%s", line[0], out)
 		}
 	}
