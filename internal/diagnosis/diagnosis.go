@@ -63,7 +63,7 @@ func Judge(f Facts) etcd.Verdict {
 		return v
 	}
 	cause := ""
-	if f.Empty { // whatever else is wrong, no member may be mended from its data
+	if f.Empty { // whatever else is wrong, no member may be rebuilt from its data
 		f.emptiness().overrule(&v)
 	} else {
 		cause = f.explain(&v)

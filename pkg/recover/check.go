@@ -29,7 +29,7 @@ type Review struct {
 	Members  []string  `json:"members"`
 	// Lists are the members according to each source in the snapshot.
 	Lists []members.List `json:"memberLists,omitempty"`
-	// Size is about that of the restored database.
+	// Size is the estimated size of the restored database.
 	Size int64 `json:"size,omitempty"`
 	// Owner is set if another tool manages the control plane.
 	Owner *discover.Owner `json:"owner,omitempty"`

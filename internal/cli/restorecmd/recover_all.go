@@ -31,7 +31,7 @@ type recoverPlan struct {
 	Undone *restore.LossReport `json:"undone,omitempty"`
 	// LeftOut are the members that a source lists, and that won't be in the new cluster.
 	LeftOut []members.Other `json:"leftOut,omitempty"`
-	// Size is about that of the restored database.
+	// Size is the estimated size of the restored database.
 	Size int64 `json:"size,omitempty"`
 
 	archive *source.Plan

@@ -93,7 +93,7 @@ func look(ctx context.Context, members []etcd.Source, timeout time.Duration, id 
 	return Holder{}, nil, fmt.Errorf("look at the lock: %w", err)
 }
 
-// anyHolder returns a holder of either form of the lock, other than that of the lease own.
+// anyHolder returns a holder of either form of the lock. It ignores the lease own.
 func anyHolder(ctx context.Context, m control.Member, own int64) (Holder, error) {
 	if own != ID {
 		if h, err := holderOf(ctx, m, ID); err != nil || h.Work != 0 {

@@ -30,7 +30,7 @@ type APIServer struct {
 	ca, cert, key string
 }
 
-// readAPIServer reads the manifest that kubeadm writes next to that of the main etcd.
+// readAPIServer reads the manifest that kubeadm writes for the API server, next to the main etcd's.
 func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 	name := filepath.Join(filepath.Dir(c.Manifest), "kube-apiserver.yaml")
 	pod, err := staticpod.Read(name)
