@@ -46,24 +46,27 @@ type reading struct {
 }
 
 // read asks one source. It requests the status first and alone, because the other answers are useless without
-// it, and because other requests would distort its latency.
+// it, and because other requests would distort its latency. Both rounds have the whole timeout: with etcdctl in a pod,
+// each waits for a process to start.
 func read(ctx context.Context, source Source, timeout time.Duration) reading {
 	r := reading{source: source, timeout: timeout, err: source.Err}
 	if source.Reader == nil || r.err != nil {
 		return r
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	first, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	began := time.Now()
-	status, err := source.Reader.Status(ctx)
+	status, err := source.Reader.Status(first)
 	if err != nil {
-		r.err = deadlineError(ctx, err)
+		r.err = deadlineError(first, err)
 		if waited := time.Since(began).Round(100 * time.Millisecond); waited < timeout-timeout/10 { // the tunnel has a shorter timeout
 			r.timeout = waited
 		}
 		return r
 	}
 	r.status, r.certs = &status, certificatesOf(source.Reader)
+	ctx, cancel = context.WithTimeout(ctx, timeout)
+	defer cancel()
 	var asked sync.WaitGroup
 	if source.Client != nil {
 		asked.Go(func() { r.quota = source.Client.Quota(ctx, status) })

@@ -213,6 +213,32 @@ func TestObserveLateReads(t *testing.T) {
 	}
 }
 
+// deadlines is a Reader that notes how long it may take.
+type deadlines struct {
+	etcd.HealthReader
+	status, read time.Time
+}
+
+func (d *deadlines) Status(ctx context.Context) (etcd.Status, error) {
+	d.status, _ = ctx.Deadline()
+	time.Sleep(10 * time.Millisecond)
+	return d.HealthReader.Status(ctx)
+}
+
+func (d *deadlines) Health(ctx context.Context) error {
+	d.read, _ = ctx.Deadline()
+	return d.HealthReader.Health(ctx)
+}
+
+func TestObserveASlowStatusLeavesTheReadItsTime(t *testing.T) {
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	reader := &deadlines{HealthReader: cluster.Open(0)}
+	etcd.Observe(t.Context(), []etcd.Source{{Name: "a", Reader: reader}}, deadline)
+	if later := reader.read.Sub(reader.status); later < 10*time.Millisecond {
+		t.Errorf("the read's deadline is %s after that of the status", later)
+	}
+}
+
 // impatient is a Reader with a timeout of its own.
 type impatient struct{ etcd.Reader }
 
