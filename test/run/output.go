@@ -119,6 +119,11 @@ func (o *output) endPackage(end event) {
 	}
 	o.failed = append(o.failed, failed...)
 	o.aborted = o.aborted || len(failed) == 0 || !slices.Contains(said[""], "FAIL\n") // the last word of package testing
+	for _, e := range events {
+		if e.Action == fail && e.Test != "" {
+			l.causes = append(l.causes, beginnings(e.Test, said[e.Test])...)
+		}
+	}
 	o.results.print(failures(events))
 }
 
@@ -135,6 +140,17 @@ func reason(said []string) string {
 		}
 	}
 	return "the test gives no reason"
+}
+
+// beginnings returns the first line of each of a test's last messages. The end of a long log then says why it has failed.
+func beginnings(test string, said []string) (lines []string) {
+	const messages, width = 6, 200
+	for _, text := range said {
+		if position.MatchString(text) {
+			lines = append(lines, fmt.Sprintf("\t%s: %.*s\n", test, width, strings.TrimSpace(text)))
+		}
+	}
+	return lines[max(len(lines)-messages, 0):]
 }
 
 // failures returns the output of a failed package, test by test, without the tests that have passed or were skipped. The

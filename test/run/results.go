@@ -30,6 +30,7 @@ type period struct {
 type line struct {
 	text   string
 	failed bool
+	causes []string // lines about its failed tests
 	took   time.Duration
 }
 
@@ -101,7 +102,7 @@ func (r *results) write() {
 	var passed, times, skips, failed strings.Builder
 	for _, l := range r.lines {
 		if l.failed {
-			failed.WriteString(l.text + "\n")
+			failed.WriteString(l.text + "\n" + strings.Join(l.causes, ""))
 		} else {
 			passed.WriteString(l.text + "\n")
 		}

@@ -40,7 +40,7 @@ func TestResults(t *testing.T) {
 		"=== TestA\n    a_test.go:1: no\nFAIL\tp/a\t0.02s\nok  \tp/quick\t0.1s\n" +
 		"killed\n=== TestB\nhalf\nFAIL\tp/b\t[go test has ended early]\n" +
 		"\nok  \tp/quick\t0.1s\nok  \tp/slow\t71.5s\n" +
-		"\nFAIL\tp/b\t[go test has ended early]\nFAIL\tp/a\t0.02s\n"
+		"\nFAIL\tp/b\t[go test has ended early]\nFAIL\tp/a\t0.02s\n\tTestA: a_test.go:1: no\n"
 	if out.String() != want {
 		t.Errorf("got:\n%s\nwant:\n%s", out.String(), want)
 	}
