@@ -159,6 +159,9 @@ func fail(err error) int {
 	return 1
 }
 
+// execTimeout is a --timeout in which etcdctl starts in a pod, also beside a second cluster on two cores.
+const execTimeout = "10s"
+
 // result is one run of the plugin.
 type result struct {
 	args   []string

@@ -147,19 +147,19 @@ func TestReplaceMember(t *testing.T) {
 		}
 		return nil
 	})
-	refused := runWithCerts(t, "member", "remove", "node1", "--yes", "--timeout", "3s")
+	refused := runWithCerts(t, "member", "remove", "node1", "--yes", "--timeout", execTimeout)
 	refused.wantExit(t, 1)
 	refused.wantStderr(t, "without node1 there would be no quorum", "hint: ")
-	refused = runWithCerts(t, "member", "add", "node9", "--peer-urls", "https://10.0.0.9:2380", "--yes", "--timeout", "3s")
+	refused = runWithCerts(t, "member", "add", "node9", "--peer-urls", "https://10.0.0.9:2380", "--yes", "--timeout", execTimeout)
 	refused.wantExit(t, 1)
 	refused.wantStderr(t, "only 2 of 3 voters are healthy", "hint: ")
-	run(t, "member", "list", "--timeout", "3s").wantStdout(t, "3 voters", "can lose 0", "no answer")
+	run(t, "member", "list", "--timeout", execTimeout).wantStdout(t, "3 voters", "can lose 0", "no answer")
 
-	planned := runWithCerts(t, "member", "replace", "node2", "--dry-run", "--timeout", "3s")
+	planned := runWithCerts(t, "member", "replace", "node2", "--dry-run", "--timeout", execTimeout)
 	planned.wantExit(t, 0)
 	planned.wantStdout(t, "remove", "add", "node2")
-	fix := printedFix(t, runWithCerts(t, "status", "--timeout", "3s"), "node2 is down")
-	got := run(t, append(fix, "--yes", "--timeout", "3s", "-o", "json")...)
+	fix := printedFix(t, runWithCerts(t, "status", "--timeout", execTimeout), "node2 is down")
+	got := run(t, append(fix, "--yes", "--timeout", execTimeout, "-o", "json")...)
 	got.wantExit(t, 0)
 	var report struct {
 		Steps []walk.Step `json:"nextSteps"`
