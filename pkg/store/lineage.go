@@ -10,9 +10,10 @@ import (
 //
 // It is the one that no other continues, and if there are several, the one opened last. A timeline without a document
 // has only its name to show when it was opened, and may be a planted copy. So it needs a newer state of the same
-// cluster than the others.
+// cluster than the others. It is none of the [Copies].
 func Current(all []*Contents) (current *Contents) {
-	ends := unfollowed(all)
+	copies := Copies(all)
+	ends := slices.DeleteFunc(unfollowed(all, copies), func(c *Contents) bool { return copies[c.Timeline.ID] })
 	for _, c := range ends {
 		if c.Timeline.Damage == nil {
 			current = c
@@ -26,15 +27,65 @@ func Current(all []*Contents) (current *Contents) {
 	return current
 }
 
+// Copies returns the timelines of restored etcds that ran while their original went on: a copy on other machines, or a
+// recovery that was given up. all must be in the order of Timelines.
+//
+// Of two etcds that ran side by side, the original is the one whose cluster ID came into the archive first. Parents don't
+// show that: a writer may have continued the other etcd's timeline.
+func Copies(all []*Contents) map[TimelineID]bool {
+	all = slices.DeleteFunc(slices.Clone(all), func(c *Contents) bool { return len(c.Bases) == 0 || c.Timeline.Damage != nil })
+	copies := map[TimelineID]bool{}
+	if len(all) < 2 {
+		return copies
+	}
+	first, ends := map[string]int{}, make([]Mark, len(all))
+	for i, c := range slices.Backward(all) {
+		first[c.Timeline.Identity.Cluster] = i
+		ends[i].Revision, ends[i].Time = c.Latest()
+	}
+	for i, c := range all {
+		id, own := c.Timeline.ID, first[c.Timeline.Identity.Cluster]
+		for j, older := range all[:i] {
+			switch other := first[older.Timeline.Identity.Cluster]; {
+			case copies[older.Timeline.ID]:
+				copies[id] = copies[id] || other == own && copies[all[own].Timeline.ID]
+			case !older.wentOn(c, ends[j]):
+			case own < other:
+				copies[older.Timeline.ID] = true
+			default:
+				copies[id] = true
+			}
+		}
+	}
+	return copies
+}
+
+// handOver is how long a writer may still upload what it had captured when the next one began.
+const handOver = 90 * time.Second
+
+// wentOn reports whether c's etcd, whose last state is end, still ran after a timeline of another etcd was opened. Times
+// alone don't show that, because a clock may be wrong. Nor do revisions, because an upload may be late.
+func (c *Contents) wentOn(next *Contents, end Mark) bool {
+	t := next.Timeline
+	sameEtcd := t.Identity.Cluster == c.Timeline.Identity.Cluster && (t.Reason == Gap || t.Parent == c.Timeline.Parent) // two writers overlapped
+	if sameEtcd || !c.sameCluster(next) || !end.Time.After(t.Opened) {
+		return false
+	}
+	if c.writtenAt.After(next.openedAt) {
+		return c.writtenAt.Sub(next.openedAt) > handOver || next.writtenAt.Sub(c.writtenAt) < handOver
+	}
+	return t.Parent == c.Timeline.ID && 0 < t.After && t.After < end.Revision // a copied archive has new times of upload
+}
+
 func (c *Contents) sameCluster(other *Contents) bool {
 	return SameCluster(c.Timeline.Identity.Segment(), other.Timeline.Identity.Segment()) == nil
 }
 
-// unfollowed returns the timelines that have a base, and no descendant with one.
-func unfollowed(all []*Contents) []*Contents {
+// unfollowed returns the timelines that have a base, and no descendant with one. A copy ends no timeline.
+func unfollowed(all []*Contents, copies map[TimelineID]bool) []*Contents {
 	continued := map[TimelineID]bool{}
 	for _, c := range slices.Backward(all) { // children first
-		if len(c.Bases) > 0 || continued[c.Timeline.ID] {
+		if len(c.Bases) > 0 && !copies[c.Timeline.ID] || continued[c.Timeline.ID] {
 			continued[c.Timeline.Parent] = true
 		}
 	}

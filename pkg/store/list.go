@@ -44,6 +44,9 @@ type Contents struct {
 		Segment
 		at time.Time
 	}
+	// openedAt and writtenAt are when the store received timeline.json, and the last segment or idle note.
+	openedAt, writtenAt time.Time
+
 	infoBytes     map[Mark]int64 // sizes of the .info files
 	documentBytes int64          // size of the other documents
 	runs          []run          // of Segments; computed by joined
@@ -106,14 +109,14 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		c.cut = append(c.cut, s)
 		return Mark{}, false
 	} else if ok {
-		c.Segments = append(c.Segments, s)
+		c.Segments, c.writtenAt = append(c.Segments, s), later(c.writtenAt, o.at)
 		if o.at.After(c.lastPut.at) {
 			c.lastPut.Segment, c.lastPut.at = s, o.at
 		}
 		return Mark{}, false
 	}
 	if m, ok := parseMark(idlePattern, o.name); ok {
-		c.Idle = append(c.Idle, m)
+		c.Idle, c.writtenAt = append(c.Idle, m), later(c.writtenAt, o.at)
 		return Mark{}, false
 	}
 	if name, ok := strings.CutSuffix(o.name, infoSuffix); ok {
@@ -124,6 +127,9 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 	if _, ok := parseData(o.name); ok {
 		data[o.name] = o
 		return Mark{}, false
+	}
+	if o.name == timelineObject {
+		c.openedAt = o.at
 	}
 	if o.name == timelineObject || o.name == prunedObject || o.name == verifiedObject {
 		c.documentBytes += min(o.size, maxInfo) // a planted one must not fill the archive

@@ -156,7 +156,7 @@ func newRetention(lines []*line, keep Keep, now time.Time) *retention {
 	r.readings = readTimes(r.bases, now)
 	r.elapsed = ages(r.latest, newest, r.pause)
 	r.ages = slices.Clone(r.elapsed)
-	current, ends := Current(counted), unfollowed(counted)
+	current, ends := Current(counted), unfollowed(counted, nil)
 	for _, l := range lines {
 		if l.first == l.limit {
 			continue
