@@ -64,11 +64,15 @@ func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Clus
 	case len(pods) == 0:
 		return e.WithoutPods(listing, k.Apps)
 	}
-	return agent.Judge(agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+	agents := agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
 		conn, err := k.DialPod(ctx, namespace, pod, port)
 		if errors.Is(err, tunnel.ErrForbidden) {
 			err = errors.New("the right to create pods/portforward is missing")
 		}
 		return conn, err
-	}, pods, timeout))
+	}, pods, timeout)
+	reading, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	completeLocations(reading, k.Client.CoreV1(), agents, pods)
+	return agent.Judge(agents)
 }

@@ -18,7 +18,7 @@ type Report struct {
 	Pod     string `json:"pod"`
 	Node    string `json:"node"`
 	Version string `json:"version"`
-	// Archive is the location without secrets, and Name the archive in it, such as "prod/main".
+	// Archive is the location as [store.Bucket.String] returns it, and Name the archive in it, such as "prod/main".
 	Archive string `json:"archive"`
 	Name    string `json:"name"`
 	// Flush is the longest time that a change may wait, and Every the time between full backups.

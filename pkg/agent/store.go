@@ -26,6 +26,8 @@ type Store struct {
 	Bucket *store.Bucket
 	// Credentials are the caller's own, for a Secret. They are nil if the agents have others.
 	Credentials map[string]string
+	// Location is the requested one, with what the agents' variables add to it.
+	Location store.Location
 	// InCluster means that the store is a Service of the cluster itself.
 	InCluster bool
 	Warnings  []string
@@ -45,6 +47,7 @@ type StoreRequest struct {
 // TryStore writes, reads, lists and deletes an object, with the credentials that the agents will have. It changes
 // nothing else. Errors are ErrExpiringKeys and those of [store.Bucket.Try].
 func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err error) {
+	s.Location = r.Location
 	if r.Location.Scheme() == "" { // a folder on the nodes
 		return s, nil
 	}
@@ -78,6 +81,7 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	if env["AWS_SESSION_TOKEN"] != "" {
 		return s, fmt.Errorf("%w: Secret %s has a session token", ErrExpiringKeys, r.Options.EnvFrom)
 	}
+	s.Location = r.Location.With(env)
 	s.InCluster = InCluster(ctx, in.Client.CoreV1(), r.Location, r.Options.Namespace, env)
 	s.Warnings = hostWarnings(hostOf(r.Location, env), s.InCluster)
 	if r.Untried || s.InCluster || r.Options.ServiceAccount != "" {

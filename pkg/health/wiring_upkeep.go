@@ -18,7 +18,7 @@ func judgeBackups(f *Facts, limits Limits, o *outcome) {
 		o.unknown("archive", f.Archive.Reason)
 		f.judgeJobs(limits, o)
 	case archive.LastCapture.IsZero():
-		o.warn("archive %s contains nothing of this etcd that can be restored", archive.Location)
+		o.warn("archive %s contains nothing of this etcd that can be restored", command.Quote(archive.Location))
 		f.judgeJobs(limits, o)
 	default:
 		f.judgeArchive(archive, limits, o)
@@ -38,17 +38,17 @@ const clockTolerance = 5 * time.Minute
 func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 	if age := f.At.Sub(archive.LastCapture); age < -clockTolerance {
 		o.warn("the newest time in archive %s, %s, is in the future: a clock is wrong, and how old the archive is can't be known",
-			archive.Location, archive.LastCapture.UTC().Format(time.RFC3339))
+			command.Quote(archive.Location), archive.LastCapture.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the one that writes the archive: timedatectl set-ntp true")
 	} else {
 		o.graded(age.Seconds(), limits.at("backup-age"), limits.at("backup-age-critical"),
-			"the newest change in archive %s is from %s ago", archive.Location, inWords(age))
+			"the newest change in archive %s is from %s ago", command.Quote(archive.Location), inWords(age))
 		if o.level.AtLeast(Warning) {
 			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
 	}
 	if archive.LastVerify.IsZero() {
-		o.info("archive %s was never read back", archive.Location)
+		o.info("archive %s was never read back", command.Quote(archive.Location))
 		if !o.level.AtLeast(Warning) {
 			o.fix("check that it can be restored: %s", command.New(command.Archive, "verify"))
 		}

@@ -30,12 +30,8 @@ func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error
 	if err != nil {
 		return err
 	}
-	env := map[string]string{}
-	for _, name := range azureVariables {
-		if value := access.getenv(name); value != "" {
-			env[name] = value
-		}
-	}
+	env := azureEnv(access.getenv)
+	b.name = l.atAzure(env).String()
 	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Transport: newClient(roots, b.limit),
 		Retry:     policy.RetryOptions{MaxRetries: 2, RetryDelay: b.limit / 25},
@@ -52,6 +48,17 @@ func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error
 	}
 	b.Bucket, err = azureblob.OpenBucket(ctx, client, nil)
 	return err
+}
+
+// azureEnv returns those of azureVariables that are set.
+func azureEnv(getenv func(string) string) map[string]string {
+	env := map[string]string{}
+	for _, name := range azureVariables {
+		if value := getenv(name); value != "" {
+			env[name] = value
+		}
+	}
+	return env
 }
 
 // azureClient returns a client with the keys in env, or ErrNoKeys.

@@ -43,6 +43,8 @@ type Bucket struct {
 
 var _ map[Bucket]bool // it was released as a type that can be compared
 
+// String returns the bucket's location as [Location.String] does, with what the environment or a profile has added. The
+// path of a folder is absolute.
 func (b *Bucket) String() string { return b.name }
 
 // OpenBucket is OpenBucketWith, with the credentials of this process and the usual root certificates.

@@ -26,14 +26,6 @@ type Location struct {
 	query                  string // encoded, with each option under its main name
 }
 
-// String returns the location without its query, which may contain secrets.
-func (l Location) String() string {
-	if l.scheme == "" {
-		return l.folder
-	}
-	return strings.TrimRight(l.scheme+"://"+l.bucket+"/"+l.prefix, "/")
-}
-
 // Text returns the whole location in its normal form, which ParseLocation reads as the same location.
 func (l Location) Text() string {
 	if l.scheme == "" {

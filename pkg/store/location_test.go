@@ -62,7 +62,7 @@ func TestSpellings(t *testing.T) {
 		}
 	}
 	l, err := ParseLocation("https://rgw.example.com/bucket/etcd?region=eu")
-	if err != nil || l.String() != "s3://bucket/etcd" || l.Scheme() != "s3" || l.Folder() != "" || l.Endpoint() != "https://rgw.example.com" {
+	if err != nil || l.String() != "https://rgw.example.com/bucket/etcd?region=eu" || l.Scheme() != "s3" || l.Folder() != "" || l.Endpoint() != "https://rgw.example.com" {
 		t.Errorf("%#v, %v", l, err)
 	}
 }

@@ -84,7 +84,7 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 	if err != nil {
 		return err
 	}
-	b.account = server
+	b.account, b.name = server, l.atS3(endpoint, unquote(cfg.Region)).String()
 	b.Bucket, err = s3blob.OpenBucket(ctx, server.client, l.bucket, &s3blob.Options{
 		EncryptionType: encryption, KMSEncryptionID: options.Get("kmskeyid"), RequestChecksumCalculation: cfg.RequestChecksumCalculation,
 	})

@@ -82,8 +82,8 @@ func NewArchive(bucket *Bucket, id ArchiveID, keys Keys) (*Archive, error) {
 // ID returns the archive's ID.
 func (a *Archive) ID() ArchiveID { return a.id }
 
-// Location returns the location of the bucket, without secrets, followed by the archive's ID.
-func (a *Archive) Location() string { return a.bucket.String() + "/" + a.id.String() }
+// Location returns the location of the bucket as [Bucket.String] does, with the archive's ID at the end of its path.
+func (a *Archive) Location() string { return a.bucket.below(a.id.String()) }
 
 func (a *Archive) key(timeline TimelineID, object string) string {
 	return a.id.String() + "/" + string(timeline) + "/" + object

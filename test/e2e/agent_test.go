@@ -33,9 +33,9 @@ func TestAgentJourney(t *testing.T) {
 	wantFiles(t, o.dir)
 	wantNoAgent(t)
 
-	o.install("").wantStdout(t, "creates archive-key.txt", "copies your keys", "the same hash as on", "archive-key.txt opens the backup", "ok: etcd is backed up to s3://bucket/etcd")
-	o.runIn(nil, "status").wantStdout(t, "backup: up to ", "s ago in s3://bucket/etcd, proven ")
-	o.runIn(nil, "health --check H57 --sample 0 --fail-on warning -o wide").wantStdout(t, "ago in s3://bucket/etcd")
+	o.install("").wantStdout(t, "creates archive-key.txt", "copies your keys", "the same hash as on", "archive-key.txt opens the backup", "ok: etcd is backed up to "+o.store.endpoint+"/bucket/etcd")
+	o.runIn(nil, "status").wantStdout(t, "backup: up to ", "s ago in "+o.store.endpoint+"/bucket/etcd, proven ")
+	o.runIn(nil, "health --check H57 --sample 0 --fail-on warning -o wide").wantStdout(t, "ago in "+o.store.endpoint+"/bucket/etcd")
 	if key := strings.TrimSpace(string(readFile(t, filepath.Join(o.dir, "archive-key.txt")))); strings.Contains(
 		kubectl(t, "get", "daemonsets,secrets,configmaps", "-n", "kube-system", "-o", "yaml"), key[strings.LastIndex(key, "AGE-SECRET-KEY-"):]) {
 		t.Error("the private key is in the cluster")

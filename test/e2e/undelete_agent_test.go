@@ -48,7 +48,7 @@ func TestUndeleteFindsTheAgent(t *testing.T) {
 
 	got := run(t, "undelete", "configmaps/settings", "-n", s.ns, "--identity", key, "--yes", "--wait", "0", "-o", "json")
 	got.wantExit(t, 0)
-	got.wantStderr(t, "s3://")
+	got.wantStderr(t, server.Endpoint)
 	s.same(before)
 	var done struct{ Plan struct{ Revision int64 } }
 	got.decode(t, &done)

@@ -158,6 +158,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if err != nil {
 		return r, o.explainStore(err)
 	}
+	o.place = r.Store.Location
 	if r.Store.Bucket == nil {
 		return r, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -18,7 +19,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 		verb = "update"
 	}
 	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name), Tone: render.Strong})
-	views.Fact(s, "archive", "%s", o.place)
+	views.Fact(s, "archive", "%s", command.Quote(o.place.String()))
 	views.Fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
 	views.Fact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
 	views.Fact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
@@ -79,8 +80,8 @@ func (o *installOptions) viewInstalled(s *render.Screen, r *agent.Result) {
 	}
 	views.Warnings(s, slices.Concat(r.Warnings, r.Missing))
 	if len(r.Missing) > 0 {
-		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", but see the warnings", Tone: render.Strong})
+		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + command.Quote(r.Backup.Archive) + ", but see the warnings", Tone: render.Strong})
 		return
 	}
-	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": etcd is backed up to " + r.Backup.Archive + ", and the backup was read back", Tone: render.Strong})
+	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": etcd is backed up to " + command.Quote(r.Backup.Archive) + ", and the backup was read back", Tone: render.Strong})
 }

@@ -56,7 +56,7 @@ func agentRole(s *render.Screen, a agent.Agent) render.Cell {
 }
 
 func viewWriter(s *render.Screen, r *agent.Report) {
-	views.Fact(s, "archive", "%s, under the name %s", r.Archive, r.Name)
+	views.Fact(s, "archive", "%s, under the name %s", command.Quote(r.Archive), r.Name)
 	if r.Stored != nil {
 		views.Fact(s, "stored", "up to revision %d, %s", r.Stored.Revision, views.Ago(r.Stored.Age))
 	}

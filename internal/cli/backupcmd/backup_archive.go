@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -118,7 +119,7 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 		return err
 	}
 	defer func() { err = errors.Join(err, bucket.Close()) }()
-	o.Noticef("backing up to archive %s in %s", options.Archive.ID(), bucket)
+	o.Noticef("backing up to archive %s in %s", options.Archive.ID(), command.Quote(bucket.String()))
 	options.Sources, options.Snapshot = sources, o.snapshotOptions(c)
 	if o.Follow {
 		return o.followInto(ctx, options)
@@ -219,7 +220,7 @@ func archiveFolder(cluster, uid string) string {
 }
 
 func (o *Options) viewBase(s *render.Screen, a *store.Archive, b *backup.BaseNotice) {
-	viewSaved(s, "base in "+a.Location(), b.Warnings)
+	viewSaved(s, "base in "+command.Quote(a.Location()), b.Warnings)
 	views.Fact(s, "revision", "%d; every one from %d on can be restored", b.Info.Last, max(b.Info.Floor, 1))
 	views.Fact(s, "keys", "%d, %d leases", b.Info.Keys, b.Info.Leases)
 	views.Fact(s, "size", "%s, stored as %s", render.Bytes(b.Info.Size), render.Bytes(b.Info.StoredSize))

@@ -109,7 +109,7 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		list = append(list, h)
 	}
 	if len(list) == 0 && damage == nil {
-		return cli.WithHint(fmt.Errorf("archive %s is empty: %w", a.Location(), store.ErrNotFound), "take a first backup: %s", cli.TakeBase)
+		return cli.WithHint(fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound), "take a first backup: %s", cli.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
 	return errors.Join(o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, o.view) }), damage)

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -84,7 +85,7 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	if err := o.Print(result, func(s *render.Screen) { viewPruning(s, plan) }); err != nil || o.dryRun || !plan.Deletes() {
 		return err
 	}
-	if err := o.Agreed(ctx, fmt.Sprintf("delete these old backups from %s?", a.Location()), o.yes); err != nil {
+	if err := o.Agreed(ctx, fmt.Sprintf("delete these old backups from %s?", command.Quote(a.Location())), o.yes); err != nil {
 		return err
 	}
 	err = o.keep.pruner.Apply(ctx, a, plan, func(p *store.Pruning) {

@@ -289,7 +289,7 @@ func (o *restoreOptions) planOptions() restore.Options {
 func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable, space room) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
-		Others: o.others(&report.Plan, o.sourceArgs(from, absolute)), Next: o.steps(&report.Plan, found, space), OwnersWay: found.cluster.Owner.Restore,
+		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(&report.Plan, found, space), OwnersWay: found.cluster.Owner.Restore,
 		room: space,
 	}
 	if from.Plan != nil {

@@ -113,7 +113,7 @@ func viewLostResources(s *render.Screen, l *restore.LossReport) {
 
 // viewMoment shows the state that an archive restores.
 func viewMoment(s *render.Screen, p *source.Plan, now time.Time) {
-	views.Fact(s, "archive", "%s, timeline %s", p.Archive.Location(), p.Timeline.ID)
+	views.Fact(s, "archive", "%s, timeline %s", command.Quote(p.Archive.Location()), p.Timeline.ID)
 	if !p.Asked.IsZero() {
 		views.Fact(s, "asked for", "%s", momentText(p.Asked, now))
 	}

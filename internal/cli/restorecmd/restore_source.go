@@ -3,6 +3,7 @@ package restorecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -90,6 +91,15 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, place func(string) 
 	}
 	if from.Revision > 0 {
 		argv = append(argv, "--to-revision", strconv.FormatInt(from.Revision, 10))
+	}
+	return argv
+}
+
+// sourceArgsElsewhere is sourceArgs for another machine, which has neither this folder nor this environment.
+func (o *restoreOptions) sourceArgsElsewhere(from *source.Restorable) []string {
+	argv := o.sourceArgs(from, absolute)
+	if at := slices.Index(argv, "--archive"); at >= 0 && from.Plan != nil {
+		argv[at+1] = from.Plan.Location()
 	}
 	return argv
 }

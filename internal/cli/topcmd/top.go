@@ -151,8 +151,8 @@ func (o *options) run(ctx context.Context) (err error) {
 			return err
 		})
 	case o.spec.NamesArchive():
-		r.Source = cli.WithoutPassword(o.spec.Archive.Location)
 		err = source.ReadPeriod(ctx, o.spec, o.first, o.last, func(p *source.Period) (err error) {
+			r.Source = p.Location
 			r.Report, err = top.Growth(ctx, p, rows)
 			return err
 		})

@@ -48,18 +48,18 @@ func BackupSummary(b agent.Backup) string {
 		}
 		return "no agent writes; stored at least " + stored
 	case agent.Damaged:
-		return "the proof of " + b.Archive + " failed " + Ago(b.Proofs.Failed.Age)
+		return "the proof of " + command.Quote(b.Archive) + " failed " + Ago(b.Proofs.Failed.Age)
 	case agent.Late:
 		if b.Stored != nil {
 			stored = "only " + stored
 		}
-		return stored + " in " + b.Archive
+		return stored + " in " + command.Quote(b.Archive)
 	}
 	proven := "not proven"
 	if b.Proofs.Passed != nil {
 		proven = "proven " + Ago(b.Proofs.Passed.Age)
 	}
-	return stored + " in " + b.Archive + ", " + proven
+	return stored + " in " + command.Quote(b.Archive) + ", " + proven
 }
 
 // BackupFix returns the next step for a backup, if it needs one.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -86,9 +87,9 @@ type NoArchiveError struct {
 
 func (e *NoArchiveError) Error() string {
 	if len(e.Others) == 0 {
-		return fmt.Sprintf("there is no archive in %s: %v", e.Location, store.ErrNotFound)
+		return fmt.Sprintf("there is no archive in %s: %v", command.Quote(e.Location), store.ErrNotFound)
 	}
-	return fmt.Sprintf("this archive is not in %s: %v", e.Location, store.ErrNotFound)
+	return fmt.Sprintf("this archive is not in %s: %v", command.Quote(e.Location), store.ErrNotFound)
 }
 
 func (e *NoArchiveError) Unwrap() error { return store.ErrNotFound }
@@ -103,7 +104,7 @@ type SeveralArchivesError struct {
 }
 
 func (e *SeveralArchivesError) Error() string {
-	return fmt.Sprintf("there are %d archives in %s: %s", len(e.Matching), e.Location, names(e.All))
+	return fmt.Sprintf("there are %d archives in %s: %s", len(e.Matching), command.Quote(e.Location), names(e.All))
 }
 
 func names(ids []store.ArchiveID) string {
@@ -121,7 +122,7 @@ type NoTimelineError struct {
 }
 
 func (e *NoTimelineError) Error() string {
-	return fmt.Sprintf("archive %s has no timeline %s: %v", e.Location, e.ID, store.ErrNotFound)
+	return fmt.Sprintf("archive %s has no timeline %s: %v", command.Quote(e.Location), e.ID, store.ErrNotFound)
 }
 
 func (e *NoTimelineError) Unwrap() error { return store.ErrNotFound }
@@ -180,9 +181,9 @@ type NoBaseError struct {
 
 func (e *NoBaseError) Error() string {
 	if e.Damage != nil {
-		return fmt.Sprintf("archive %s has no full backup that can be used: %v", e.Location, e.Damage)
+		return fmt.Sprintf("archive %s has no full backup that can be used: %v", command.Quote(e.Location), e.Damage)
 	}
-	return fmt.Sprintf("archive %s has no full backup yet: %v", e.Location, store.ErrNoBase)
+	return fmt.Sprintf("archive %s has no full backup yet: %v", command.Quote(e.Location), store.ErrNoBase)
 }
 
 func (e *NoBaseError) Unwrap() error { return cmp.Or(e.Damage, store.ErrNoBase) }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -37,6 +38,7 @@ type Archive struct {
 type Opened struct {
 	*store.Archive
 	bucket *store.Bucket
+	given  string // the Spec's location, in the form for another machine
 }
 
 // Close closes the connection to the store.
@@ -48,6 +50,8 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 	if err != nil {
 		return nil, err
 	}
+	typed := s.Archive.Location
+	s.Archive = s.Archive.outside(ctx)
 	bucket, err := s.Archive.openBucket(ctx, false)
 	if err != nil {
 		return nil, err
@@ -65,11 +69,14 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 	if err != nil {
 		return nil, &NameError{err}
 	}
-	s.notice("reading archive %s in %s", id, bucket)
+	s.notice("reading archive %s in %s", id, command.Quote(bucket.String()))
 	if s.WritesBack && !a.Origin().Proven {
 		s.notice("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
 	}
-	return &Opened{a, bucket}, nil
+	if typed != s.Archive.Location {
+		return &Opened{a, bucket, a.Location()}, nil
+	}
+	return &Opened{a, bucket, bucket.String()}, nil
 }
 
 // CreateBucket opens the location of s.Archive for a writer, and creates it if it is a folder that doesn't exist.

@@ -19,6 +19,7 @@ import (
 // Period is the part of an archive between two revisions, with the state at its start.
 type Period struct {
 	From, To int64
+	Location string // of the archive, to be shown
 
 	plan     *Plan
 	scratch  *tmpfile.Scratch // has the base
@@ -38,7 +39,7 @@ func ReadPeriod(ctx context.Context, s Spec, from, to Moment, read func(*Period)
 		return err
 	}
 	defer plan.Close() //nolint:errcheck // only read
-	p := &Period{To: int64(plan.Revision), plan: plan}
+	p := &Period{To: int64(plan.Revision), Location: plan.Location(), plan: plan}
 	if plan.ArchivePlan, err = p.planStart(ctx, from); err != nil {
 		return err
 	}
