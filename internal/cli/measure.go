@@ -26,6 +26,12 @@ func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters [
 		}
 		nodes := relayNodes(k.Clusters)
 		if len(nodes) > 1 && !allowed && t.AtTerminal() {
+			if err := t.findBuilds(ctx, k.Clusters); err != nil {
+				t.NoticeWrapped("warning: not every round trip can be measured: %v", err)
+				nodes = nil
+			}
+		}
+		if len(nodes) > 1 && !allowed && t.AtTerminal() {
 			if allowed, err = t.askToMeasure(ctx, nodes); err != nil {
 				return nil, false, err
 			}
@@ -65,10 +71,26 @@ func relayNodes(clusters []discover.Cluster) (nodes []string) {
 	return slices.Compact(nodes)
 }
 
+// findBuilds returns an error if relays would need a build that is missing.
+func (t *Target) findBuilds(ctx context.Context, clusters []discover.Cluster) error {
+	if t.relayImage != "" {
+		return nil
+	}
+	var pods []discover.Pod
+	for _, c := range clusters {
+		pods = append(pods, c.Pods...)
+	}
+	_, err := t.Builds().LoadForPod(ctx, t.NodeProgram(t.Program), pods)
+	return err
+}
+
 func (t *Target) askToMeasure(ctx context.Context, nodes []string) (bool, error) {
 	how := "They use the image " + t.relayImage + "."
-	if t.relayImage == "" {
+	switch t.relayImage {
+	case "":
 		how = "First a privileged pod puts this program into " + nodeprogram.Home + " there."
+	case t.ReleaseImage:
+		how += " " + copyIfNotPulled
 	}
 	t.NoticeWrapped("Measuring every round trip needs a temporary pod on each of %s. %s They reach etcd with the nodes' certificates, and change nothing in it.", strings.Join(nodes, ", "), how)
 	return t.Confirm(ctx, "Start these pods?")

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
@@ -53,6 +54,8 @@ type Session struct {
 	running *cobra.Command // nil until its line is accepted: before that, HintFlags.Typed may differ from it
 	flags   *pflag.FlagSet // of the command that runs
 
+	saidOfBuilds *sync.Map // the notices of Builds
+
 	Format render.Format
 	Colors render.Color
 	Log    *slog.Logger
@@ -65,6 +68,8 @@ func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) 
 		Getenv:    getenv,
 		Kube:      genericclioptions.NewConfigFlags(true),
 		Log:       slog.New(slog.DiscardHandler),
+
+		saidOfBuilds: new(sync.Map),
 	}
 }
 

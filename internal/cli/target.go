@@ -21,17 +21,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// programEnv corresponds to --program.
-const programEnv = "KUBECTL_ETCD_PROGRAM"
-
-// NodeProgram returns the file to copy to nodes, given the value of --program. It is empty for the running program.
-func (s *Session) NodeProgram(flag string) string { return cmp.Or(flag, s.Getenv(programEnv)) }
-
-// AddProgram adds --program.
-func AddProgram(flags *pflag.FlagSet, file *string) {
-	flags.StringVar(file, "program", "", "`FILE` of kubectl-etcd for the nodes, if this one can't run on them (or "+programEnv+")")
-}
-
 // Target holds the flags that say which etcd to use and how to reach it. Every command's options
 // embed it. Its connect methods turn the flags into connect.Options and open the members.
 type Target struct {
@@ -245,7 +234,7 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 		Endpoints: t.URLs, AllMembers: t.allMembers, AskOthers: t.AskOthers,
 		Name: t.Name, Namespace: *t.Kube.Namespace, All: t.all,
 		Files: t.certificateFiles(), Secret: t.certSecret,
-		RelayImage: t.relayImage, HelperImage: t.HelperImage, Program: t.NodeProgram(t.Program),
+		RelayImage: t.relayImage, HelperImage: t.HelperImage, Program: t.NodeProgram(t.Program), Builds: t.Builds(),
 		Timeout: t.Timeout, Logger: t.Log,
 		Notice: func(text string) { t.Noticef("%s", text) },
 	}
@@ -375,6 +364,9 @@ func (t *Target) offer(ctx context.Context, access connect.Access) (bool, error)
 			"%s, %s and %s.\n"+
 			"The keys stay on the nodes. The pods are deleted when this command ends, or stop within a minute if it is killed.",
 			access.Cluster, first.Namespace, strings.Join(nodes, ", "), access.Image, first.CA, first.Cert, first.Key)
+		if access.Image == t.ReleaseImage {
+			t.NoticeWrapped("%s", copyIfNotPulled)
+		}
 		return t.Confirm(ctx, "Start these temporary pods, to reach etcd?")
 	}
 	t.Noticef("etcd %q needs a client certificate.\n"+

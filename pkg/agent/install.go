@@ -50,7 +50,7 @@ func (in *Installer) Install(ctx context.Context, p *Plan) (*Result, error) {
 	set, err := in.start(ctx, p)
 	if errors.Is(err, errNotPulled) && p.request.CopyIfNotPulled && p.program == nil {
 		in.Notice(err.Error())
-		if err = p.useCopy(); err == nil {
+		if err = p.useCopy(ctx); err == nil {
 			set, err = in.start(ctx, p)
 		}
 	}

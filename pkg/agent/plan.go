@@ -19,6 +19,8 @@ type Request struct {
 	Options Options
 	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
 	Program, EtcdImage string
+	// Load returns the program for the nodes' processors, if it is needed. If it is nil, Program is read.
+	Load func(context.Context) (*nodeprogram.Program, error)
 	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
 	CopyIfNotPulled bool
 	Store           Store
@@ -77,7 +79,7 @@ func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (
 	}
 	p.Warnings = slices.Concat(p.Warnings, in.WaitingChanges(ctx, installed))
 	if r.Options.Image == "" {
-		if err := p.useCopy(); err != nil {
+		if err := p.useCopy(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -144,8 +146,13 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 }
 
 // useCopy changes the plan from an image to a copy of the program.
-func (p *Plan) useCopy() (err error) {
-	if p.program, err = nodeprogram.LoadForPod(p.request.Program); err != nil {
+func (p *Plan) useCopy(ctx context.Context) (err error) {
+	if p.request.Load != nil {
+		p.program, err = p.request.Load(ctx)
+	} else {
+		p.program, err = nodeprogram.Finder{}.LoadForPod(ctx, p.request.Program, nil)
+	}
+	if err != nil {
 		return err
 	}
 	p.Image, p.Program = p.request.EtcdImage, p.program.Path()

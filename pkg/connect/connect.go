@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -55,6 +56,8 @@ type Options struct {
 	RelayImage  string // relays are only offered if it is set; without it, Relay copies Program to the nodes
 	Program     string // a file of kubectl-etcd; by default the running one
 	HelperImage string // by default an image that is already on the node
+	// Builds finds the builds that Relay copies. If RelayImage is its Image, nodes that can't pull that get a copy too.
+	Builds nodeprogram.Finder
 
 	Timeout time.Duration // for each request to a member
 

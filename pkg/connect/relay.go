@@ -36,14 +36,24 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 		return nil, err
 	}
 	rights := needs(Relay, cluster.Namespace)
-	var program *nodeprogram.Program
-	if o.RelayImage == "" {
-		if program, err = nodeprogram.LoadForPod(o.Program); err != nil {
+	load := sync.OnceValues(func() (*nodeprogram.Program, error) {
+		program, err := o.Builds.LoadForPod(ctx, o.Program, cluster.Pods)
+		if err != nil {
 			return nil, err
 		}
 		program.Prepare()
+		why := "there is no image for the relay"
+		if o.RelayImage != "" {
+			why = "note: the relay's image can't be pulled"
+		}
+		o.Notice(why + ", so a temporary privileged pod puts this program into " + nodeprogram.Home + " on each node")
+		return program, nil
+	})
+	if o.RelayImage == "" {
+		if _, err := load(); err != nil {
+			return nil, err
+		}
 		rights = append(rights, needs(Exec, cluster.Namespace)...)
-		o.Notice("there is no image for the relay, so a temporary privileged pod puts this program into " + nodeprogram.Home + " on each node")
 	}
 	if err := o.preflight(ctx, k.Client, rights); err != nil {
 		return nil, err
@@ -70,8 +80,15 @@ func (o *opener) openRelays(ctx context.Context, k *Kubernetes, cluster discover
 					return conn, err
 				},
 			}
-			if program == nil {
+			if o.RelayImage != "" {
 				relays[i], m.Err = o.startRelay(ctx, options)
+				if o.RelayImage != o.Builds.Image || !errors.As(m.Err, new(nodeprogram.NotPulledError)) {
+					return
+				}
+			}
+			program, err := load()
+			if err != nil {
+				m.Err = errors.Join(m.Err, err)
 				return
 			}
 			options.Image, options.Program = m.Pod.Image, program.Path()

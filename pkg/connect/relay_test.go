@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
@@ -129,6 +130,25 @@ func TestThroughRelays(t *testing.T) {
 	}
 	if diff := cmp.Diff([]relay.Place{want}, places); diff != "" {
 		t.Errorf("place (-want +got):\n%s", diff)
+	}
+}
+
+// Only the release's image is replaced by a copy, and only if it can't be pulled.
+func TestRelayWithoutTheRegistry(t *testing.T) {
+	for _, c := range []struct {
+		image  string
+		fails  error
+		copies bool
+	}{
+		{"example.com/relay:1", nodeprogram.NotPulledError("ImagePullBackOff"), true},
+		{"example.com/relay:1", relay.ErrLate, false},
+		{"example.com/release:1", nodeprogram.NotPulledError("ImagePullBackOff"), false},
+	} {
+		o := relayOpener(t, relayCluster(), func(relay.Options) (startedRelay, error) { return nil, c.fails })
+		o.Transport, o.Builds.Image, o.Program = Relay, c.image, t.TempDir()
+		if _, err := o.open(t.Context()); !errors.Is(err, c.fails) || errors.Is(err, nodeprogram.ErrBuild) != c.copies {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 

@@ -72,6 +72,7 @@ type Pod struct {
 	Node            string
 	PodIP, HostIP   string
 	Zone            string // the node's topology.kubernetes.io/zone, if the node could be read
+	Architecture    string `json:"-"` // of the node, such as amd64, if the node could be read
 	NodeReady       bool   // also true if the node could not be read
 	Ready           bool   // the container is ready
 	Restarts        int32

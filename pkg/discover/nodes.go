@@ -47,6 +47,13 @@ func (n nodeState) zone() string {
 	return n.node.Labels[corev1.LabelTopologyZone]
 }
 
+func (n nodeState) architecture() string {
+	if n.node == nil {
+		return ""
+	}
+	return n.node.Status.NodeInfo.Architecture
+}
+
 // memory returns the allocatable memory in bytes, or 0 if the node could not be read.
 func (n nodeState) memory() int64 {
 	if n.node == nil {

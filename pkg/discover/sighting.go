@@ -82,6 +82,7 @@ func (p *Pod) addState(status corev1.ContainerStatus) {
 func (s *sighting) addNode(nodes nodeSet) {
 	node := nodes[s.pod.Node]
 	s.pod.Zone, s.pod.NodeReady, s.pod.NodeMemory = node.zone(), node.isReady(), node.memory()
+	s.pod.Architecture = node.architecture()
 	if !node.isControlPlane() {
 		s.pod.NodeFiles, s.pod.PodFiles = nil, nil
 	}

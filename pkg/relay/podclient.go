@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
 const (
@@ -138,11 +139,15 @@ func (k podClient) awaitRunning(ctx context.Context, i *instance) error {
 type podState struct {
 	running, final bool   // a final state doesn't change any more
 	reason         string // why the pod does not run
+	notPulled      bool
 }
 
 func (s podState) err() error {
 	if s.running {
 		return nil
+	}
+	if s.notPulled {
+		return nodeprogram.NotPulledError(s.reason)
 	}
 	return errors.New(s.reason)
 }
@@ -163,7 +168,7 @@ func describe(pod *corev1.Pod) podState {
 	for _, status := range pod.Status.ContainerStatuses {
 		switch {
 		case status.State.Waiting != nil:
-			s.running = false
+			s.running, s.notPulled = false, status.State.Waiting.Reason == "ImagePullBackOff"
 			s.final = s.final || slices.Contains(fatalReasons, status.State.Waiting.Reason)
 			s.reason = strings.TrimSuffix(status.State.Waiting.Reason+": "+status.State.Waiting.Message, ": ")
 		case status.State.Terminated != nil:

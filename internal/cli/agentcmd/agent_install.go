@@ -141,10 +141,10 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		options.StoreCA = site.installed.Options().StoreCA
 	}
 	r = agent.Request{
-		Options: options, Program: o.NodeProgram(o.Program), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
+		Options: options, Load: o.programFor(site.cluster.Pods, options.Node), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
 		CopyIfNotPulled: !o.flags.Changed("image"), HasKey: o.NoEncryption || len(o.key.identities) > 0,
 	}
-	if r.Program != "" && !o.flags.Changed("image") {
+	if o.Program != "" && !o.flags.Changed("image") {
 		r.Options.Image = ""
 	}
 	if o.defrag {

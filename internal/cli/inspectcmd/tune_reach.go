@@ -83,7 +83,7 @@ func (o *tuneOptions) reach(ctx context.Context, s *site) error {
 	if err != nil {
 		return err
 	}
-	program, err := nodeprogram.Load(o.NodeProgram(o.Program))
+	program, err := o.Builds().Load(ctx, o.NodeProgram(o.Program), main.Pods)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (o *tuneOptions) reach(ctx context.Context, s *site) error {
 		o.Noticef("%s", text)
 	})
 	switch {
-	case s.nodes == nil && len(o.ssh) > 0 && !errors.Is(err, nodeprogram.ErrBuild):
+	case s.nodes == nil && len(o.ssh) > 0 && !nodeprogram.CannotRun(err):
 		return cli.LoginHint(err, targets[0])
 	case err != nil:
 		return err

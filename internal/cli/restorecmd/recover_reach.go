@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
@@ -58,19 +59,23 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	}
 	shells := &cli.PodShells{Session: o.Session, Image: o.image}
 	defer shells.Close(ctx)
-	found, err := o.targets(ctx, shells)
+	var program *nodeprogram.Program
+	found, err := o.targets(ctx, shells, func(pods []discover.Pod) (err error) {
+		program, err = o.Builds().Load(ctx, o.NodeProgram(o.program), pods)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	nodes, failed := o.open(ctx, found)
+	nodes, failed := o.open(ctx, found, program)
 	if more := o.moreTargets(found, nodes); len(more) > 0 {
 		found = append(found, more...)
-		nodes, failed = o.open(ctx, found)
+		nodes, failed = o.open(ctx, found, program)
 	}
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, remote.ErrProgram), refuses(err) && (len(nodes) == 0 || !o.onlyLooks && remote.UnderWay(nodes) == nil):
+	case errors.Is(err, remote.ErrProgram), (refuses(err) || nodeprogram.CannotRun(err)) && (len(nodes) == 0 || !o.onlyLooks && remote.UnderWay(nodes) == nil):
 		return err
 	case len(nodes) == 0 && len(o.ssh) > 0:
 		return cli.LoginHint(err, found[0])
@@ -84,12 +89,12 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	return do(ctx, nodes)
 }
 
-func (o *recoverOptions) open(ctx context.Context, found []node.Target) ([]*remote.Node, []error) {
+func (o *recoverOptions) open(ctx context.Context, found []node.Target, program *nodeprogram.Program) ([]*remote.Node, []error) {
 	var targets []remote.Target
 	for _, t := range found {
 		targets = append(targets, remote.Target{Name: t.Name, Host: t.Host, Shell: remote.Shell(t.Shell), Parallel: t.Parallel})
 	}
-	return remote.Open(ctx, targets, o.NodeProgram(o.program), o.tell)
+	return remote.OpenWith(ctx, targets, program, o.tell)
 }
 
 // moreTargets returns the hosts that {node} stands for according to the nodes, and that were not tried. A backup may be
@@ -145,10 +150,10 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 }
 
 // targets returns the hosts of --ssh, or else pods. The names for {node} come from Kubernetes, or else from the snapshot
-// file.
-func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells) ([]node.Target, error) {
+// file. It calls load with the pods that are known, before it asks anything.
+func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, load func([]discover.Pod) error) ([]node.Target, error) {
 	if len(o.ssh) > 0 && !strings.Contains(strings.Join(o.ssh, ","), "{node}") {
-		return o.ssh.Targets(nil), nil
+		return o.ssh.Targets(nil), load(nil)
 	}
 	k, main, err := o.findMain(ctx)
 	if err := o.refuseOwner(&main.Owner); err != nil {
@@ -156,6 +161,9 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells) ([]
 	}
 	if len(o.ssh) == 0 {
 		if err != nil {
+			return nil, err
+		}
+		if err := load(main.Pods); err != nil {
 			return nil, err
 		}
 		return shells.Ask(ctx, k, main, o.yes, bySSH)
@@ -169,5 +177,5 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells) ([]
 	if len(targets) == len(o.ssh.Targets(nil)) {
 		return nil, cli.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
 	}
-	return targets, nil
+	return targets, load(main.Pods)
 }

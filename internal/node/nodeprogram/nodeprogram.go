@@ -1,23 +1,20 @@
 // Package nodeprogram copies this program to control plane nodes. recover runs the copy on the node itself. The
 // relay and the agent run it in a pod, in an image that the node already has, so they need no image of their own.
+//
+// A [Finder] finds a build of the running version for each node's processor: the running program itself, a file that
+// came with it, or one that it builds.
 package nodeprogram
 
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"debug/elf"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/klauspost/compress/gzip"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -26,89 +23,63 @@ import (
 // Home is the folder on each node that has the copies.
 const Home = node.Home
 
-const (
-	// maxSize is several times the size of any build, in bytes.
-	maxSize = 512 << 20
-	// answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
-	answerLimit = 3 * time.Minute
-)
+// answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
+const answerLimit = 3 * time.Minute
 
 var (
 	// ErrBuild means that the program is built for another system or processor than the node's.
 	ErrBuild = errors.New("the node needs another build of kubectl-etcd")
 	// ErrDynamic means that the program needs the system's C library, which etcd's image doesn't have.
-	ErrDynamic = errors.New("this build of kubectl-etcd needs the C library, so it can't run in a pod")
+	ErrDynamic = errors.New("this build of kubectl-etcd needs the C library, which pods and some nodes lack")
 )
 
-// Program is a build of kubectl-etcd.
+// Program is one version of kubectl-etcd, with a build for each processor. It is safe for concurrent use.
 type Program struct {
-	machine string // as uname -m prints it; empty if it is not for Linux
-	dynamic bool
-	sha256  string
-	packed  func() ([]byte, error)
+	id     string // the SHA-256 of the only build, or one made of all
+	static bool   // it runs in pods
+	search search
+
+	mu      sync.Mutex
+	results map[need]result
 }
 
-// Load reads a program from a file, or the running one if file is empty.
-func Load(file string) (_ *Program, err error) {
-	if file == "" {
-		if file, err = os.Executable(); err != nil {
-			return nil, fmt.Errorf("find this program: %w", err)
+// result is the result of a search. It is kept, so that the user is asked only once.
+type result struct {
+	build *build
+	err   error
+}
+
+func (p *Program) buildFor(ctx context.Context, n need) (*build, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r, known := p.results[n]
+	if !known {
+		r.build, r.err = p.search.find(ctx, n)
+		p.results[n] = r
+	}
+	return r.build, r.err
+}
+
+// Prepare starts to compress the builds, so that a later copy doesn't wait for that.
+func (p *Program) Prepare() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.results {
+		if r.err == nil {
+			go func() { _, _ = r.build.packed() }() // send gets the error again
 		}
 	}
-	info, err := os.Stat(file)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxSize {
-		return nil, fmt.Errorf("%w: %s is not a program", ErrBuild, file)
-	}
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	p := &Program{sha256: fmt.Sprintf("%x", sha256.Sum256(content))}
-	if parsed, err := elf.NewFile(bytes.NewReader(content)); err == nil {
-		p.machine = map[elf.Machine]string{elf.EM_X86_64: "x86_64", elf.EM_AARCH64: "aarch64", elf.EM_PPC64: "ppc64le", elf.EM_S390: "s390x"}[parsed.Machine]
-		p.dynamic = slices.ContainsFunc(parsed.Progs, func(h *elf.Prog) bool { return h.Type == elf.PT_INTERP })
-	}
-	p.packed = sync.OnceValues(func() ([]byte, error) {
-		var out bytes.Buffer
-		w, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is valid
-		_, err := w.Write(content)
-		err = errors.Join(err, w.Close())
-		return out.Bytes(), err
-	})
-	return p, nil
 }
 
-// LoadForPod is Load for a program that has to run in a container. Errors are ErrBuild and ErrDynamic.
-func LoadForPod(file string) (*Program, error) {
-	p, err := Load(file)
-	switch {
-	case err != nil:
-		return nil, err
-	case p.machine == "":
-		return nil, fmt.Errorf("%w: for Linux", ErrBuild)
-	case p.dynamic:
-		return nil, ErrDynamic
-	}
-	return p, nil
-}
-
-// Prepare starts to compress the program, so that a later copy doesn't wait for that.
-func (p *Program) Prepare() {
-	go func() { _, _ = p.packed() }() // replace gets the error again
-}
-
-// Path returns where a node keeps this build for pods. Each build has its own folder, so a pod never gets another
-// one, and the pods of a restored cluster find theirs.
-func (p *Program) Path() string { return path.Join(Home, p.sha256, node.Program) }
+// Path returns where the nodes keep this program for pods. It is the same for all processors, so one DaemonSet serves
+// them. Each program has its own folder, so a pod never gets another one, and the pods of a restored cluster find theirs.
+func (p *Program) Path() string { return path.Join(Home, p.id, node.Program) }
 
 // found is what a node has at a path.
 type found struct {
-	path    string
-	machine string
-	sha256  string // empty if there is no file
+	path         string
+	architecture string
+	sha256       string // empty if there is no file
 }
 
 // look asks a node for its processor, and for the file at a path.
@@ -117,7 +88,7 @@ func look(ctx context.Context, shell node.Shell, file string) (found, error) {
 	defer cancel()
 	answer, err := shell.Ask(ctx, `echo "$(uname -m)" "$(sha256sum `+command.Quote(file)+` 2>/dev/null)"`, nil)
 	fields := append(strings.Fields(string(answer)), "", "")
-	return found{path: file, machine: fields[0], sha256: fields[1]}, err
+	return found{path: file, architecture: architectureOf(fields[0]), sha256: fields[1]}, err
 }
 
 // copyScript stores its input as $file, provided the input's SHA-256 is $sum. It deletes what a killed copy has left.
@@ -125,21 +96,39 @@ const copyScript = `set -e; umask 077; mkdir -p "${file%/*}"; cd "${file%/*}"; `
 	`find . -maxdepth 1 -type f -name 'new.[0-9]*' -mmin +10 -delete 2>/dev/null || true; trap "rm -f new.$$" EXIT; gzip -d >new.$$; ` +
 	`echo "$sum  new.$$" | sha256sum -c >/dev/null; chmod 700 new.$$; sync new.$$; mv new.$$ "$file"`
 
-// replace puts the program in the place of what look has found, unless that is the same. The file appears whole or
-// not at all. copying is called before the transfer.
+// replace puts the node's build in the place of what look has found, and checks that it starts. copying is called before
+// a transfer.
 func (p *Program) replace(ctx context.Context, shell node.Shell, found found, copying func()) error {
-	switch {
-	case p.machine != found.machine:
-		return fmt.Errorf("%w: for Linux on %s", ErrBuild, found.machine)
-	case p.sha256 == found.sha256:
-		return nil
-	}
-	copying()
-	packed, err := p.packed()
+	b, err := p.buildFor(ctx, need{found.architecture, p.static})
 	if err != nil {
 		return err
 	}
-	return shell(ctx, "sum="+p.sha256+"; file="+command.Quote(found.path)+"; "+copyScript, bytes.NewReader(packed), io.Discard)
+	err = p.send(ctx, shell, b, found, copying)
+	failed, ok := errors.AsType[*StartError](err)
+	if !ok || failed.Mount != "" || !b.dynamic {
+		return err
+	}
+	// The node may lack the C library of this machine.
+	if b, err = p.buildFor(ctx, need{found.architecture, true}); err != nil {
+		return fmt.Errorf("%w: %w", failed, err)
+	}
+	found.sha256 = "" // the file was replaced meanwhile
+	return p.send(ctx, shell, b, found, copying)
+}
+
+// send is replace for one build. The file appears whole or not at all.
+func (p *Program) send(ctx context.Context, shell node.Shell, b *build, found found, copying func()) error {
+	if b.sha256 != found.sha256 {
+		copying()
+		packed, err := b.packed()
+		if err != nil {
+			return err
+		}
+		if err := shell(ctx, "sum="+b.sha256+"; file="+command.Quote(found.path)+"; "+copyScript, bytes.NewReader(packed), io.Discard); err != nil {
+			return err
+		}
+	}
+	return start(ctx, shell, found.path, p.static)
 }
 
 // Copy makes sure that a node has the program at its Path.

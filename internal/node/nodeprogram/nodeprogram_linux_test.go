@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,7 @@ func local(t *testing.T) (shell node.Shell, home string) {
 }
 
 func TestCopy(t *testing.T) {
-	program, err := nodeprogram.Load("/bin/sh")
+	program, err := nodeprogram.Finder{Self: "/bin/true"}.Load(t.Context(), "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,31 +59,50 @@ func TestCopy(t *testing.T) {
 		t.Errorf("want only the transfer that may still run: %v", left)
 	}
 	got, _ := os.ReadFile(file)
-	if want, _ := os.ReadFile("/bin/sh"); copies != 2 || !bytes.Equal(got, want) {
+	if want, _ := os.ReadFile("/bin/true"); copies != 2 || !bytes.Equal(got, want) {
 		t.Errorf("%d transfers, want the first and one for the damaged copy; it has %d bytes of %d", copies, len(got), len(want))
 	}
 }
 
 func TestProgramsThatCannotRun(t *testing.T) {
-	script := filepath.Join(t.TempDir(), "script")
-	if err := os.WriteFile(script, []byte("#!/bin/sh\n"), 0o700); err != nil {
-		t.Fatal(err)
+	finder := nodeprogram.Finder{Self: "/bin/true"}
+	if _, err := finder.LoadForPod(t.Context(), "", podsOn(runtime.GOARCH)); !errors.Is(err, nodeprogram.ErrDynamic) {
+		t.Error(err)
 	}
-	for file, want := range map[string]error{"/bin/sh": nodeprogram.ErrDynamic, script: nodeprogram.ErrBuild, "/dev/zero": nodeprogram.ErrBuild} {
-		if _, err := nodeprogram.LoadForPod(file); !errors.Is(err, want) {
-			t.Errorf("%s: %v", file, err)
+	if _, err := finder.Load(t.Context(), "/dev/zero", nil); !errors.Is(err, nodeprogram.ErrBuild) {
+		t.Error(err)
+	}
+	program, err := finder.Load(t.Context(), "", nil)
+	must(t, err)
+	if err := program.Copy(t.Context(), fakeNode("mips", nil), func() {}); !errors.Is(err, nodeprogram.ErrBuild) || !strings.Contains(err.Error(), "mips") {
+		t.Error(err)
+	}
+}
+
+// A copy is labelled and started each time, because the node may have changed since it got the file.
+func TestCopyIsStarted(t *testing.T) {
+	dir := folder(t, map[string][]byte{"kubectl-etcd": fake(runtime.GOARCH, "v1")})
+	program, err := nodeprogram.Finder{Self: filepath.Join(dir, "kubectl-etcd")}.LoadForPod(t.Context(), "", nil)
+	must(t, err)
+	shell, home := local(t)
+	mounts, labels := filepath.Join(dir, "mounts"), filepath.Join(dir, "labels")
+	selinux := func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		return shell(ctx, `chcon() { echo "$@" >>`+labels+`; false; }; `+strings.ReplaceAll(script, "/proc/self/mounts", mounts), stdin, stdout)
+	}
+	parent := filepath.Dir(home)
+	for table, want := range map[string]string{
+		"a / ext4 rw 0 0\nb " + parent + " xfs rw,noexec,nodev 0 0\nc " + home + "2 xfs rw 0 0\n": parent,
+		"a / ext4 rw,noexec 0 0\nb " + home + " xfs rw 0 0\n":                                     "",
+	} {
+		must(t, os.WriteFile(mounts, []byte(table), 0o600))
+		err := program.Copy(t.Context(), selinux, func() {})
+		if failed, ok := errors.AsType[*nodeprogram.StartError](err); !ok || failed.Mount != want || !strings.Contains(err.Error(), want) {
+			t.Errorf("with the mounts %q: %v", table, err)
 		}
 	}
-	program, err := nodeprogram.Load("/bin/sh")
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := func(_ context.Context, _ string, _ io.Reader, stdout io.Writer) error {
-		_, err := io.WriteString(stdout, "Welcome!\nriscv64 \n")
-		return err
-	}
-	if err := program.Copy(t.Context(), other, func() {}); !errors.Is(err, nodeprogram.ErrBuild) || !strings.Contains(err.Error(), "riscv64") {
-		t.Error(err)
+	label := "-t container_file_t " + strings.Replace(program.Path(), nodeprogram.Home, home, 1) + "\n"
+	if got, _ := os.ReadFile(labels); string(got) != label+label {
+		t.Errorf("chcon got %q", got)
 	}
 }
 

@@ -11,6 +11,11 @@ const (
 	inPod  = "/" + node.Program
 )
 
+// NotPulledError is the kubelet's reason why a node can't get a pod's image. A copy of the program can stand in for it.
+type NotPulledError string
+
+func (e NotPulledError) Error() string { return string(e) }
+
 // RunIn makes the first container of a pod run the node's copy at a path, instead of its image's own program.
 func RunIn(pod *corev1.PodSpec, file string) {
 	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: volume, VolumeSource: corev1.VolumeSource{

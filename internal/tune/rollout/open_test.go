@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,7 +25,25 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
+// fakeProgram returns a program that is only the header of one for x86_64.
+func fakeProgram(t *testing.T) *nodeprogram.Program {
+	t.Helper()
+	header := make([]byte, 64)
+	copy(header, "\x7fELF\x02\x01\x01")
+	header[16], header[18], header[20], header[52] = 2, 62, 1, 64
+	file := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(file, header, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	program, err := nodeprogram.Finder{Self: file}.Load(t.Context(), "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
 func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
+	program := fakeProgram(t)
 	forbidden := &apierrors.StatusError{ErrStatus: metav1.Status{Code: http.StatusForbidden}}
 	untrusted := &url.Error{Op: "Post", Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}}
 	for _, c := range []struct {
@@ -50,10 +70,12 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 				}
 				if request != nil {
 					_, err = io.WriteString(answer, "{}")
+				} else {
+					_, err = io.WriteString(answer, "x86_64")
 				}
 				return err
 			}
-			if _, err := Open(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, &nodeprogram.Program{}, func(string) {}); !errors.Is(err, c.want) {
+			if _, err := Open(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, program, func(string) {}); !errors.Is(err, c.want) {
 				t.Errorf("%v for %s: got %v, want %v", c.failure, c.lasts, err, c.want)
 			}
 		})
@@ -62,13 +84,16 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 
 // By SSH, a login script may print something, and a name may lead to the node of another cluster.
 func TestOpenBySSH(t *testing.T) {
+	program := fakeProgram(t)
 	shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
 		if request != nil {
 			_, err = io.WriteString(answer, "Welcome!\n"+`{"Member":"node0","Host":"10.0.0.1"}`+"\n")
+		} else {
+			_, err = io.WriteString(answer, "Welcome!\nx86_64\n")
 		}
 		return err
 	}
-	r, err := Open(t.Context(), []node.Target{{Name: "root@node0", Shell: shell}}, &nodeprogram.Program{}, func(string) {})
+	r, err := Open(t.Context(), []node.Target{{Name: "root@node0", Shell: shell}}, program, func(string) {})
 	if err != nil || r.Nodes[0].Member != "node0" {
 		t.Fatalf("got %+v, %v", r, err)
 	}

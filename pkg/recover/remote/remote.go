@@ -64,10 +64,15 @@ type Node struct {
 // default the running one. It returns the nodes that have answered, the one with the newest data first, and why the
 // others have not.
 func Open(ctx context.Context, targets []Target, program string, notice func(string)) (nodes []*Node, failed []error) {
-	own, err := nodeprogram.Load(program)
+	own, err := nodeprogram.Finder{Notice: notice}.Load(ctx, program, nil)
 	if err != nil {
 		return nil, []error{err}
 	}
+	return OpenWith(ctx, targets, own, notice)
+}
+
+// OpenWith is [Open] for a program that is already loaded.
+func OpenWith(ctx context.Context, targets []Target, own *nodeprogram.Program, notice func(string)) (nodes []*Node, failed []error) {
 	var all []node.Target
 	for _, t := range targets {
 		all = append(all, node.Target{Name: t.Name, Shell: node.Shell(t.Shell), Parallel: t.Parallel})
