@@ -32,7 +32,38 @@ func Current(all []*Contents) (current *Contents) {
 //
 // Of two etcds that ran side by side, the original is the one whose cluster ID came into the archive first. Parents don't
 // show that: a writer may have continued the other etcd's timeline.
+//
+// A copy becomes the original's successor when it has run alone for longer than both ran together: for at least five
+// minutes, and at most a day.
 func Copies(all []*Contents) map[TimelineID]bool {
+	beside, copies := sideBySide(all), map[TimelineID]bool{}
+	for _, c := range all {
+		if beside[c.Timeline.ID] {
+			together, alone := overlap(all, beside, c.Timeline.Identity.Cluster)
+			copies[c.Timeline.ID] = alone <= min(max(together, maxSkew), spared)
+		}
+	}
+	return copies
+}
+
+// overlap returns how long the copy with a cluster ID ran beside its original, and how long after it.
+func overlap(all []*Contents, copies map[TimelineID]bool, cluster string) (together, alone time.Duration) {
+	var began, ended, original time.Time
+	for _, c := range slices.Backward(all) {
+		if t := c.Timeline; copies[t.ID] && t.Identity.Cluster == cluster {
+			began, ended = t.Opened, later(ended, c.reached())
+		}
+	}
+	for _, c := range all {
+		if t := c.Timeline; !copies[t.ID] && t.Opened.Before(ended) {
+			original = later(original, c.reached())
+		}
+	}
+	return original.Sub(began), ended.Sub(original)
+}
+
+// sideBySide is Copies, including those that have become successors.
+func sideBySide(all []*Contents) map[TimelineID]bool {
 	all = slices.DeleteFunc(slices.Clone(all), func(c *Contents) bool { return len(c.Bases) == 0 || c.Timeline.Damage != nil })
 	copies := map[TimelineID]bool{}
 	if len(all) < 2 {
@@ -78,7 +109,9 @@ func (c *Contents) wentOn(next *Contents, end Mark) bool {
 }
 
 func (c *Contents) sameCluster(other *Contents) bool {
-	return SameCluster(c.Timeline.Identity.Segment(), other.Timeline.Identity.Segment()) == nil
+	a, b := c.Timeline.Identity, other.Timeline.Identity
+	encrypted := (a.KubeSystemUID == "" || b.KubeSystemUID == "") && a.Fingerprint != ""
+	return SameCluster(a.Segment(), b.Segment()) == nil || encrypted && a.Fingerprint == b.Fingerprint
 }
 
 // unfollowed returns the timelines that have a base, and no descendant with one. A copy ends no timeline.

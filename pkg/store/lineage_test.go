@@ -42,6 +42,10 @@ func TestCopies(t *testing.T) {
 		"the original is recovered beside its copy": {
 			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 30), line("c", "b", "3", 21, 30)}, []TimelineID{"b"}, "c",
 		},
+		"the copy has outlived its original": {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31)}, nil, "b"},
+		"and is then restored in place": {
+			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31), line("c", "b", "3", 32, 99)}, nil, "c",
+		},
 		"two writers of one etcd": {[]*Contents{line("a", "", "1", 0, 9), line("b", "a", "2", 10, 15), line("c", "a", "2", 10, 30)}, nil, "c"},
 	} {
 		found := Copies(test.all)

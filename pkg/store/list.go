@@ -99,6 +99,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 		c.Unsigned, c.Idle = c.Idle, nil // idle notes have no signature
 	}
 	c.order()
+	c.completeIdentity()
 	return c, nil
 }
 

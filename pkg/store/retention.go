@@ -73,9 +73,13 @@ func (c *Contents) PlanPruning(keep Keep, now time.Time) *Pruning {
 // planPruning is PlanPruning for all timelines of an archive, which are in the order of Timelines. It returns a plan for
 // each. Timelines of different clusters don't count against each other, because anyone could have added one.
 func planPruning(all []*Contents, keep Keep, now time.Time) (plans []*Pruning) {
-	var clusters [][]*line
+	var lines []*line
 	for _, c := range all {
-		l := newLine(c, now)
+		lines = append(lines, newLine(c, now))
+	}
+	separateCopies(lines, now)
+	var clusters [][]*line
+	for _, l := range lines {
 		plans = append(plans, l.plan)
 		i := slices.IndexFunc(clusters, l.belongsTo)
 		if i < 0 {
@@ -101,6 +105,10 @@ type line struct {
 	first, limit int
 	ended        time.Duration // how long ago it was last written to, at least
 	active       bool          // its newest base and the changes after it always stay
+	// isCopy means that it is of a restored copy, and copied that one began from it. apart is the copy's cluster ID, if its
+	// backups are counted by themselves.
+	isCopy, copied bool
+	apart          string
 }
 
 func newLine(c *Contents, now time.Time) *line {
@@ -116,6 +124,8 @@ func newLine(c *Contents, now time.Time) *line {
 func (l *line) belongsTo(cluster []*line) (same bool) {
 	for _, other := range cluster {
 		switch {
+		case l.apart != other.apart:
+			return false
 		case l.contents.sameCluster(other.contents):
 			same = true
 		case l.contents.Timeline.Identity.KubeSystemUID != "" && other.contents.Timeline.Identity.KubeSystemUID != "":
@@ -167,7 +177,7 @@ func newRetention(lines []*line, keep Keep, now time.Time) *retention {
 		end := later(l.contents.end(now), r.latest[l.first])
 		l.ended = max(r.ageAt(end, l.first+1), r.elapsed[l.first]-end.Sub(r.latest[l.first]))
 		unordered := l.contents.Timeline.Damage != nil && slices.Contains(ends, l.counted) // it may be the newest
-		l.active = l.first == 0 || l.ended < spared || l.counted == current || unordered
+		l.active = l.first == 0 || l.ended < spared || l.counted == current || unordered || l.copied
 	}
 	return r
 }
@@ -178,6 +188,9 @@ func newestFirst(lines []*line, now time.Time) (sorted []*line) {
 	var timelines []Timeline
 	for _, l := range lines {
 		t := l.contents.Timeline
+		if l.isCopy && l.apart == "" {
+			t.Parent = "" // that has outlived it
+		}
 		timelines, byID[t.ID] = append(timelines, t), l
 		for _, b := range l.counted.Bases {
 			last[t.ID] = later(last[t.ID], b.atMost(now))

@@ -61,6 +61,15 @@ func TestRetentionOverTimelines(t *testing.T) {
 			c.inFolder = true
 		}
 	}
+	beside := func(all []*Contents) { // the second is a restored copy of the first
+		all[1].Timeline.After = 2
+		for i, c := range all {
+			c.Timeline.Identity = Identity{KubeSystemUID: "u", Cluster: fmt.Sprint(i)}
+			for j := range c.Bases {
+				c.Bases[j].Info.Identity = c.Timeline.Identity
+			}
+		}
+	}
 	for _, test := range []struct {
 		name   string
 		days   [][]int
@@ -89,6 +98,15 @@ func TestRetentionOverTimelines(t *testing.T) {
 		{"the newest is dated before its parent", three, func(all []*Contents) { shift(all[2], -365*day, -365*day) }, Keep{Last: 1}, 9, "gone 1+2 1+2"},
 		{"the parent is written to as well", [][]int{{0, 1, 2, 3, 4, 5}, {1, 2, 3, 4, 5}}, nil, Keep{Within: 2 * day}, 6, "3+3 3+3"},
 		{"a document is needed for the order", three, func(all []*Contents) { all[0].Timeline.Opened = at(20 * minutesPerDay) }, Keep{Within: 2 * day}, 30, "gone 0+0 3+3"},
+
+		{"a copy's don't count", [][]int{{0, 1, 2, 3, 4, 5}, {2, 3, 4, 5}}, beside, Keep{Last: 3}, 6, "3+3 3+3"},
+		{"nor after the original has stopped", [][]int{{0, 1, 2, 3}, {2, 3, 4, 5, 6, 7, 8}}, beside, Keep{Last: 3}, 9, "3+3 3+3"},
+		{"a copy that has ended", [][]int{{0, 1, 2, 3, 4, 5, 6}, {1, 2}}, beside, Keep{Last: 3}, 7, "3+3 gone"},
+		{"but not before its time", [][]int{{0, 1, 2, 3, 4, 5, 6}, {3, 4}}, beside, Keep{Within: 4 * day}, 7, "5+5 2+2"},
+		{"a successor after a short overlap", [][]int{{0, 1, 2}, {2, 3, 4, 5, 6}}, func(all []*Contents) {
+			beside(all)
+			all[1].Timeline.Opened = at(2*minutesPerDay + 50)
+		}, Keep{Last: 3}, 7, "gone 3+3"},
 
 		{"another cluster's doesn't count", three, func(all []*Contents) {
 			all[2].Timeline.Identity.Cluster = "bad"

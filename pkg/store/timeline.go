@@ -50,6 +50,19 @@ type Identity struct {
 	KubeSystemUID string   `json:"kubeSystemUID,omitempty"`
 	Cluster       string   `json:"clusterID"`
 	Members       []string `json:"memberIDs"`
+	// Fingerprint is of the key of the namespace kube-system, which it identifies even if that is encrypted:
+	// the revisions of its creation and its last change, and a hash of its value.
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// completeIdentity takes from the bases what the timeline's document lacks: etcd may have been empty when it was opened.
+func (c *Contents) completeIdentity() {
+	id := &c.Timeline.Identity
+	for _, b := range c.Bases {
+		if from := b.Info.Identity; b.Refused == nil && SameCluster(id.Segment(), from.Segment()) == nil {
+			id.KubeSystemUID, id.Fingerprint = cmp.Or(id.KubeSystemUID, from.KubeSystemUID), cmp.Or(id.Fingerprint, from.Fingerprint)
+		}
+	}
 }
 
 // OpenTimeline writes a timeline's document.
