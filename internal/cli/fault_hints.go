@@ -195,7 +195,7 @@ var PlainRules = rules{
 	is(restore.ErrExists, "nothing was changed; choose a new folder: %s", otherDir),
 	is(store.ErrSealed, "pass the private key file of this archive: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrKeys, "--recipient needs a public key (age1…), --identity the file with its private key; create both: %s", createKey),
-	is(store.ErrOtherCluster, "choose a new name for this cluster's backups: %s", rerun.Set("--archive-name", rerun.ArchiveName)),
+	is(store.ErrOtherCluster, "choose a new name for this cluster's backups: %s", rerun.Set("--archive-name", rerun.ArchiveName).Without("--cluster-uid")),
 	is(store.ErrNoBase, "choose a time from this list: %s", SeeBackups).thenRestore(),
 	is(restore.ErrClocks, "add the revision that you want: %s", rerun.Set("--to-revision", rerun.Revision).Without("--at")),
 	notInLocation,

@@ -14,8 +14,9 @@ import (
 type ArchiveOptions struct {
 	Archive *store.Archive
 	Sources []etcd.Source
-	// KubeSystemUID is the UID of the namespace kube-system, which identifies a Kubernetes cluster;
-	// if it is empty, it is read from etcd, where that is possible.
+	// KubeSystemUID is the UID of the namespace kube-system, which identifies a Kubernetes cluster.
+	// If it is empty, it is read from etcd, where that is possible. If the archive is that of the main etcd, and
+	// etcd has another UID, the error is store.ErrOtherCluster.
 	KubeSystemUID string
 	// Every is the time between two bases. With 0 Follow takes none, and the archive must have one
 	// already.
@@ -64,6 +65,11 @@ type Notice struct {
 	// revision.
 	Waiting  int
 	Captured segment.Revision
+	// OtherWriter is set with Start and Base, if a restored copy and its original both write to the archive. It says
+	// which of them this is.
+	OtherWriter string
+	// KeepAll is set with Base if AfterBase must not prune: the cluster is a restored copy, or may turn out to be one.
+	KeepAll bool
 }
 
 // SegmentNotice reports a segment that was written to the archive.

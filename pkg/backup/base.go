@@ -23,7 +23,7 @@ const callTimeout = 5 * time.Second
 type base struct {
 	options  ArchiveOptions
 	writer   segment.WriterID
-	identity segment.Identity
+	identity identity
 	timeline store.TimelineID
 	// atLeast is a revision that the timeline already has. A cluster whose head is lower has
 	// another history.
@@ -115,7 +115,7 @@ func (b *base) info(report *Report, c *snapshot.Base) store.Info {
 		Size: report.Size, SHA256: report.SHA256,
 		Started: report.Started, Finished: report.Started.Add(report.Duration),
 		Member: report.Member, ServerVersion: report.ServerVersion,
-		Identity: store.NewIdentity(b.identity), WithoutQuorum: report.WithoutQuorum,
+		Identity: b.identity.document(), WithoutQuorum: report.WithoutQuorum,
 	}
 }
 

@@ -92,7 +92,8 @@ const (
 type session struct {
 	options  ArchiveOptions
 	writer   segment.WriterID
-	identity segment.Identity
+	identity identity
+	began    time.Time
 	reason   error       // why the last capture could not continue
 	disagree atomic.Bool // members hold different data, so no more bases are taken
 
@@ -101,6 +102,8 @@ type session struct {
 	timeline store.TimelineID
 	document store.Timeline // of timeline
 	state    state
+	parent   *tip // of a new timeline, if another writer may still continue it
+	company  company
 	up       *uploader
 }
 
@@ -108,7 +111,7 @@ func newSession(options ArchiveOptions) *session {
 	options = options.withDefaults()
 	tmpfile.Sweep(options.ScratchDir, options.Now())
 	options.OnNotice = oneAtATime(options.OnNotice)
-	return &session{options: options, writer: segment.WriterID(options.Random())}
+	return &session{options: options, writer: segment.WriterID(options.Random()), began: options.Now()}
 }
 
 // oneAtATime returns a function that several goroutines may call.
@@ -167,13 +170,13 @@ func (s *session) follow(ctx context.Context) error {
 		s.notify(Notice{Warning: fmt.Sprintf("the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
-	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}})
+	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}, OtherWriter: s.company.other})
 	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
 	}
 	s.up = newUploader()
-	s.up.archive, s.up.identity, s.up.writer = s.options.Archive, s.identity, s.writer
+	s.up.archive, s.up.identity, s.up.writer = s.options.Archive, s.identity.Identity, s.writer
 	s.up.notify = s.notify
 	rec := &recorder{flush: s.options.Flush, spool: spool, seal: s.options.Archive.SealBody, now: s.options.Now, done: s.up.add}
 	if s.state == decided {
@@ -190,12 +193,13 @@ func (s *session) notify(n Notice) {
 }
 
 func (s *session) work(ctx context.Context, rec *recorder) error {
+	take := s.identity.guard(rec.take)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		return capture.Follow(ctx, s.point, capture.Options{
 			Sources: s.options.Sources, Every: s.options.Flush, Timeout: callTimeout, Hashes: true,
 			OnEvent: s.captureEvent, Now: s.options.Now,
-		}, rec.take)
+		}, take)
 	})
 	group.Go(func() error { return s.flush(ctx, rec) })
 	group.Go(func() error { return s.up.run(ctx) })
@@ -244,6 +248,7 @@ func (s *session) noteIdle(ctx context.Context, idle segment.Progress) error {
 
 // bases takes a base whenever one is due.
 func (s *session) bases(ctx context.Context) error {
+	s.awaitParent(ctx)
 	due := s.tip.lastBase.Add(s.options.Every)
 	switch now := s.options.Now(); {
 	case s.state == undecided || s.tip.point.Revision == 0:
@@ -263,6 +268,11 @@ func (s *session) bases(ctx context.Context) error {
 			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w, so it could be wrong", capture.ErrDisagree), NoBase: true})
 			due = began.Add(s.options.Every)
 			continue
+		}
+		if s.identity.none { // Kubernetes may have been installed since
+			if id, err := identify(ctx, s.options); err == nil && id.Cluster == s.identity.Cluster {
+				s.identity = id
+			}
 		}
 		notice, err := s.base().take(ctx)
 		switch {
@@ -285,7 +295,11 @@ func (s *session) bases(ctx context.Context) error {
 			s.up.decide(s.timeline, before)
 		}
 		s.repair(ctx, s.document)
-		s.notify(Notice{Base: notice})
+		unknown := s.lookAround(ctx)
+		if unknown != nil && ctx.Err() == nil {
+			s.notify(Notice{Warning: "look for other writers: " + unknown.Error()})
+		}
+		s.notify(Notice{Base: notice, OtherWriter: s.company.other, KeepAll: s.company.keepAll || unknown != nil})
 		if s.options.AfterBase != nil {
 			if err := s.options.AfterBase(ctx); err != nil {
 				s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})

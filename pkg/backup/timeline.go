@@ -15,11 +15,14 @@ func (s *session) locate(ctx context.Context) error {
 	if s.identity, err = identify(ctx, s.options); err != nil { // asked each time: the cluster may have been replaced
 		return err
 	}
-	tip, err := findTip(ctx, s.options.Archive, s.identity)
+	tip, err := findTip(ctx, s.options.Archive, s.identity, s.pick)
 	if err != nil {
 		return err
 	}
-	s.tip, s.state = tip, decided
+	s.tip, s.state, s.parent = tip, decided, nil
+	if s.up == nil || s.up.decided() != tip.timeline.ID { // or else this writer has ended it
+		s.parent = tip
+	}
 	for _, err := range tip.unusable {
 		s.notify(Notice{Warning: err.Error()})
 	}
@@ -45,6 +48,8 @@ func (s *session) locate(ctx context.Context) error {
 		return s.openTimeline(ctx, store.Fork, s.reason.Error())
 	case head < was.Revision:
 		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd is at revision %d, and had been at %d", head, was.Revision))
+	case s.raised(was, head):
+		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd's revision was raised from %d to %d", was.Revision, head))
 	case s.reason != nil, head-was.Revision > capture.MaxBehind, was.Change.IsZero():
 		if s.options.Every <= 0 {
 			return fmt.Errorf("%w: etcd is at revision %d, and the archive ends at %d", ErrBaseNeeded, head, was.Revision)
@@ -53,6 +58,8 @@ func (s *session) locate(ctx context.Context) error {
 	default:
 		s.point = was
 	}
+	s.parent = nil
+	s.setCompany(tip.all)
 	s.notifyTimeline(tip.timeline, false)
 	return nil
 }
@@ -60,6 +67,9 @@ func (s *session) locate(ctx context.Context) error {
 func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail string) error {
 	if s.options.Every <= 0 {
 		return fmt.Errorf("%w: %s", ErrBaseNeeded, detail)
+	}
+	if reason == store.Fork && s.identity.wiped(s.tip.timeline.Identity) {
+		return fmt.Errorf("nothing is backed up, because etcd has lost its data: it has no namespace kube-system, and the cluster in %s had one; restore etcd first", s.options.Archive.Location())
 	}
 	if spare := s.tip.spare; spare != nil && s.canUse(spare) {
 		s.notifyTimeline(spare.timeline, false)
@@ -86,7 +96,7 @@ func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail s
 	now := s.options.Now().UTC()
 	t := store.Timeline{
 		ID: store.NewTimelineID(now, s.options.Random()), Opened: now, Reason: reason, Writer: s.writer,
-		Identity: store.NewIdentity(s.identity), Parent: s.tip.timeline.ID, After: s.tip.point.Revision, Detail: detail,
+		Identity: s.identity.document(), Parent: s.tip.timeline.ID, After: s.tip.point.Revision, Detail: detail,
 	}
 	if err := s.options.Archive.OpenTimeline(ctx, t); err != nil {
 		return "", err

@@ -24,7 +24,7 @@ func TestTimelineWithoutBaseAfterAnotherRestore(t *testing.T) {
 		"a lower revision":         {1, 1010, nil, false},
 		"other events":             {1, 1600, capture.ErrFork, false},
 	} {
-		s := &session{identity: segment.Identity{Cluster: test.cluster}, point: capture.Point{Revision: test.head}, reason: test.reason}
+		s := &session{identity: identity{Identity: segment.Identity{Cluster: test.cluster}}, point: capture.Point{Revision: test.head}, reason: test.reason}
 		if got := s.canUse(spare); got != test.want {
 			t.Errorf("%s: the timeline is used again: %t", name, got)
 		}

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -30,27 +27,33 @@ type tip struct {
 	unusable []error
 	// lost are the documents of timelines that are missing or can't be read.
 	lost []store.Timeline
+	all  []*store.Contents // of the cluster's timelines
 }
 
-// findTip returns the newest timeline (store.Current) and its end. Its cluster must match identity.
+// picker chooses among the ends of all timelines. current is that of store.Current.
+type picker func(ctx context.Context, tips []*tip, current *tip) (*tip, error)
+
+func contentsOf(tips []*tip) (all []*store.Contents) {
+	for _, p := range tips {
+		all = append(all, p.contents)
+	}
+	return all
+}
+
+// findTip returns the timeline that pick chooses, and its end. Its cluster must match identity.
 //
 // Unusable timelines are ignored, except if there are only those of another cluster. Otherwise anyone who can write to
 // the bucket could stop the backup by adding one.
-func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (*tip, error) {
+func findTip(ctx context.Context, a *store.Archive, identity identity, pick picker) (*tip, error) {
 	tips, unusable, err := tipsOf(ctx, a, identity)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(unusable...); len(tips) == 0 && errors.Is(err, store.ErrOtherCluster) {
-		return nil, errors.Join(slices.DeleteFunc(unusable, func(err error) bool { return errors.Is(err, store.ErrDamaged) })...)
-	}
-	var all []*store.Contents
-	for _, p := range tips {
-		all = append(all, p.contents)
-	}
-	best := &tip{}
+	all, best := contentsOf(tips), &tip{}
 	if i := slices.Index(all, store.Current(all)); i >= 0 {
-		best = tips[i]
+		if best, err = pick(ctx, tips, tips[i]); err != nil {
+			return nil, err
+		}
 		best.lost = lostDocuments(all, all[i])
 	}
 	for _, p := range tips {
@@ -58,7 +61,7 @@ func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (
 			best.spare = p
 		}
 	}
-	best.unusable = unusable
+	best.unusable, best.all = unusable, all
 	if own := a.Own(); own.Origin().Proven && best.point.Revision > 0 {
 		signed, err := own.Contents(ctx, best.timeline)
 		if err != nil {
@@ -71,8 +74,9 @@ func findTip(ctx context.Context, a *store.Archive, identity segment.Identity) (
 	return best, nil
 }
 
-// tipsOf returns the ends of a cluster's timelines, and why others are ignored.
-func tipsOf(ctx context.Context, a *store.Archive, identity segment.Identity) (tips []*tip, unusable []error, err error) {
+// tipsOf returns the ends of a cluster's timelines, and why others are ignored. It fails if there are only those of
+// another cluster.
+func tipsOf(ctx context.Context, a *store.Archive, identity identity) (tips []*tip, unusable []error, err error) {
 	timelines, err := a.Timelines(ctx)
 	if err != nil && !store.OnlyDamaged(err) {
 		return nil, nil, err
@@ -83,26 +87,31 @@ func tipsOf(ctx context.Context, a *store.Archive, identity segment.Identity) (t
 	for _, t := range timelines {
 		if t.Damage != nil {
 			var usable bool
-			if t, usable, err = identified(ctx, a, t, identity); err != nil {
+			if t, usable, err = identified(ctx, a, t, identity.Identity); err != nil {
 				return nil, nil, err
 			}
 			if !usable {
 				continue
 			}
 		}
-		if err := store.SameCluster(t.Identity.Segment(), identity); err != nil {
+		contents := &store.Contents{Timeline: t}
+		if t.Identity.KubeSystemUID == "" || identity.owns(t.Identity) == nil { // its bases may say more
+			if contents, err = a.Contents(ctx, t); err != nil {
+				return nil, nil, err
+			}
+		}
+		if err := identity.owns(contents.Timeline.Identity); err != nil {
 			unusable = append(unusable, fmt.Errorf("archive %s, timeline %s: %w", a.Location(), t.ID, err))
 			continue
-		}
-		contents, err := a.Contents(ctx, t)
-		if err != nil {
-			return nil, nil, err
 		}
 		p, err := tipIn(ctx, a, contents)
 		if err != nil {
 			return nil, nil, err
 		}
 		tips = append(tips, p)
+	}
+	if len(tips) == 0 && errors.Is(errors.Join(unusable...), store.ErrOtherCluster) {
+		return nil, nil, errors.Join(slices.DeleteFunc(unusable, func(err error) bool { return errors.Is(err, store.ErrDamaged) })...)
 	}
 	return tips, unusable, nil
 }
@@ -171,49 +180,4 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 		p.point.Time = at
 	}
 	return p, nil
-}
-
-// identify asks the members for the IDs of the cluster and its members.
-func identify(ctx context.Context, o ArchiveOptions) (segment.Identity, error) {
-	id := segment.Identity{KubeSystemUID: o.KubeSystemUID}
-	var failed []error
-	for _, source := range o.Sources {
-		ctx, cancel := context.WithTimeout(ctx, callTimeout)
-		members, err := source.Client.Members(ctx)
-		var status etcd.Status
-		if err == nil {
-			status, err = source.Client.Status(ctx)
-		}
-		if err == nil && id.KubeSystemUID == "" {
-			id.KubeSystemUID = storedUID(ctx, source.Client.Raw())
-		}
-		cancel()
-		if err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", source.Name, err))
-			continue
-		}
-		id.Cluster = segment.ID(status.ClusterID)
-		for _, m := range members {
-			id.Members = append(id.Members, segment.ID(m.ID))
-		}
-		slices.Sort(id.Members)
-		return id, nil
-	}
-	return id, fmt.Errorf("read etcd's cluster ID: %w", errors.Join(failed...))
-}
-
-// uidField finds metadata.uid in protobuf, where it is field 5 with 36 bytes, and in JSON.
-var uidField = regexp.MustCompile(`(?:\x2a\x24|"uid":")([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`)
-
-// storedUID returns the UID of the namespace kube-system, or "" if that is encrypted, forbidden or not in its usual place.
-// Unlike the cluster ID, it stays the same after a restore.
-func storedUID(ctx context.Context, kv clientv3.KV) string {
-	found, err := kv.Get(ctx, "/registry/namespaces/kube-system", clientv3.WithSerializable())
-	if err != nil || len(found.Kvs) == 0 {
-		return ""
-	}
-	if field := uidField.FindSubmatch(found.Kvs[0].Value); field != nil {
-		return string(field[1])
-	}
-	return ""
 }

@@ -26,12 +26,12 @@ func TestTipAfterPruningAndLoss(t *testing.T) {
 	defer bucket.Close()
 	a, err := store.NewArchive(bucket, store.ArchiveID{Name: "c", Etcd: "main"}, store.Keys{})
 	must(err)
-	identity, start := segment.Identity{Cluster: 1}, time.Date(2025, 6, 28, 12, 0, 0, 0, time.UTC)
+	id, start := identity{Identity: segment.Identity{Cluster: 1}}, time.Date(2025, 6, 28, 12, 0, 0, 0, time.UTC)
 	var last store.Timeline
 	for day := range 9 {
 		m := store.Mark{Revision: segment.Revision(day + 1), Time: start.AddDate(0, 0, day), Writer: 1}
 		if day%3 == 0 {
-			last = store.Timeline{ID: store.NewTimelineID(m.Time, 1), Opened: m.Time, Parent: last.ID, Identity: store.NewIdentity(identity)}
+			last = store.Timeline{ID: store.NewTimelineID(m.Time, 1), Opened: m.Time, Parent: last.ID, Identity: id.document()}
 			if day == 0 {
 				last.Opened = start.AddDate(0, 1, 0)
 			}
@@ -44,7 +44,7 @@ func TestTipAfterPruningAndLoss(t *testing.T) {
 	}
 	want := func(when string, lost int) *tip {
 		t.Helper()
-		p, err := findTip(t.Context(), a, identity)
+		p, err := findTip(t.Context(), a, id, new(session).pick)
 		if err != nil || p.timeline.ID != last.ID || p.point.Revision != 9 || len(p.lost) != lost {
 			t.Fatalf("%s: %+v, %v; want revision 9 in %s, and %d lost documents", when, p, err, last.ID, lost)
 		}

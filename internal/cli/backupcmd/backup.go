@@ -107,7 +107,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Rate, "rate", "0", "maximum `SPEED` of a full backup per second, such as 20MB; 0 for no limit")
 	flags.StringVar(&o.Metrics, "metrics", "", "with --follow: serve Prometheus metrics on this `ADDRESS`, such as 127.0.0.1:9979")
 	o.Keep.add(flags)
-	flags.StringVar(&o.uid, "cluster-uid", "", "with --endpoints or --on-node: `UID` of the namespace kube-system, which identifies the cluster")
+	flags.StringVar(&o.uid, "cluster-uid", "", "with --endpoints or --on-node: refuse an etcd whose namespace kube-system has another `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
 	flags.BoolVar(&o.Keep.All, "keep-all", false, "with --follow: keep all backups forever")
 }

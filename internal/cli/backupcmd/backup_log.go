@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -51,12 +52,19 @@ func (o *Options) followInto(ctx context.Context, options backup.ArchiveOptions)
 
 // Observed returns the options with the log, the metrics, and the pruning after each base.
 func (o *Options) Observed(options backup.ArchiveOptions, log *FollowLog, watch *Metrics) backup.ArchiveOptions {
+	var keepAll atomic.Bool
 	options.OnNotice = func(n backup.Notice) {
+		if n.Base != nil {
+			keepAll.Store(n.KeepAll)
+		}
 		watch.see(n)
 		log.see(n)
 	}
 	if !o.Keep.All {
 		options.AfterBase = func(ctx context.Context) error {
+			if keepAll.Load() {
+				return nil
+			}
 			return o.Keep.apply(ctx, options.Archive.Own(), o.Now(), log.pruned)
 		}
 	}
