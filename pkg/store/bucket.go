@@ -159,7 +159,12 @@ func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOpti
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
 	options.MaxConcurrency, options.BeforeWrite = 2, b.ownerOnly
-	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) { return b.NewWriter(writing, key, &options) })
+	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) {
+		if err := b.share.checkArchive(key); err != nil {
+			return nil, err
+		}
+		return b.NewWriter(writing, key, &options)
+	})
 	if err != nil {
 		return putError(key, explain(ctx, err))
 	}
@@ -175,7 +180,7 @@ func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOpti
 		if err := w.Close(); err != nil {
 			return putError(key, explain(ctx, err))
 		}
-		return b.sync(key)
+		return cmp.Or(b.share.checkArchive(key), b.sync(key))
 	})
 }
 

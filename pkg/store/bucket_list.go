@@ -93,8 +93,8 @@ func (b *Bucket) isListed(ctx context.Context, key string) (listed bool, err err
 func (b *Bucket) listFolder(ctx context.Context, folder string, progress func(), each func(*blob.ListObject)) error {
 	dir := filepath.Join(b.dir, filepath.FromSlash(folder))
 	names, err := sortedNames(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = b.checkFolder()
+	if gone := b.share.checkArchive(folder); errors.Is(err, fs.ErrNotExist) {
+		err = cmp.Or(b.checkFolder(), gone)
 	}
 	if err != nil {
 		return fmt.Errorf("list the archive: %w", err)

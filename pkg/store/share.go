@@ -2,8 +2,14 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -22,6 +28,25 @@ type share struct {
 	dir   string
 	limit time.Duration
 	stuck atomic.Int32 // calls that were left behind, and still wait
+	seen  sync.Map     // the paths of the archives that were in the folder
+}
+
+// checkArchive returns ErrNoBucket if the archive that a key belongs to was there before, and is gone. A share that is
+// unmounted leaves an empty folder behind, in which the next upload would begin a new archive.
+func (s *share) checkArchive(key string) error {
+	parts := strings.SplitN(key, "/", 3)
+	if s == nil || len(parts) < 3 {
+		return nil
+	}
+	dir := filepath.Join(s.dir, parts[0], parts[1])
+	_, err := os.Stat(dir)
+	if err == nil {
+		s.seen.Store(dir, true)
+	}
+	if _, seen := s.seen.Load(dir); seen && errors.Is(err, fs.ErrNotExist) {
+		return &failure{ErrNoBucket, fmt.Errorf("the folder %s has disappeared: mount its share again", dir)}
+	}
+	return nil
 }
 
 // await returns the result of call, or ErrUnreachable if call neither returns nor reports progress within the limit

@@ -98,6 +98,8 @@ type follower struct {
 	errs    []error
 	lost    []error
 	over    bool
+	started bool
+	idle    bool
 }
 
 func (a *archived) follow(clients []*etcd.Client, change func(*backup.ArchiveOptions)) *follower {
@@ -132,6 +134,10 @@ func (f *follower) see(n backup.Notice) {
 		f.last = max(f.last, int64(n.Segment.Summary.Last))
 	case n.Base != nil:
 		f.bases++
+	case n.Start != nil:
+		f.started = true
+	case n.Idle != nil:
+		f.idle = true
 	case n.Timeline != nil && n.Timeline.Opened:
 		f.opened = append(f.opened, n.Timeline.Timeline)
 	case n.Err != nil:

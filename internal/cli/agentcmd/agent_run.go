@@ -48,7 +48,7 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *agentRunOptions) complete([]string) (err error) {
-	o.Follow, o.DryRun = true, false
+	o.Follow, o.InPod, o.DryRun = true, true, false
 	if len(o.Endpoints) == 0 {
 		return cli.RunThis(cli.Usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))
 	}

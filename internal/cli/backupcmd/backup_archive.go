@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -30,6 +33,7 @@ type archiving struct {
 	cli.ArchiveFlags
 	Follow      bool
 	writes      bool // this process takes the backups, and doesn't make a manifest for another one
+	InPod       bool // it is an agent
 	DryRun      bool
 	Every       time.Duration
 	Flush       time.Duration
@@ -151,6 +155,16 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
 	}
+	dir, err := source.ScratchDir(o.ScratchDir)
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, err
+	}
+	folder, isFolder := o.localFolder(id, dir)
+	if isFolder {
+		if err := folder.Check(); err != nil {
+			return backup.ArchiveOptions{}, nil, cli.WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
+		}
+	}
 	bucket, err := source.CreateBucket(ctx, o.SourceSpec(o.ArchiveFlags, ""))
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
@@ -159,9 +173,8 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, errors.Join(cli.BadArchiveName(err), bucket.Close())
 	}
-	dir, err := source.ScratchDir(o.ScratchDir)
-	if err != nil {
-		return backup.ArchiveOptions{}, nil, errors.Join(err, bucket.Close())
+	if isFolder {
+		_ = folder.Remember() // the backup reports a folder that it can't write to
 	}
 	return backup.ArchiveOptions{
 		Archive: archive, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
@@ -169,6 +182,16 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 		Snapshot: backup.Options{AbortAtQuota: o.QuotaShare, Timeout: o.Timeout},
 		Now:      o.Now, Random: rand.Uint32,
 	}, bucket, nil
+}
+
+// localFolder returns where the archive is on this machine, if it is in a folder.
+func (o *Options) localFolder(id store.ArchiveID, scratch string) (mounted.Folder, bool) {
+	place, err := store.ParseLocation(o.Location)
+	if err != nil || place.Folder() == "" {
+		return mounted.Folder{}, false
+	}
+	dir, err := filepath.Abs(filepath.Join(place.Folder(), id.Name, id.Etcd))
+	return mounted.Folder{Archive: dir, Scratch: scratch, InPod: o.InPod, Root: os.DirFS("/")}, err == nil
 }
 
 // ArchiveIdentity returns the archive's name, and the UID that identifies the Kubernetes cluster.

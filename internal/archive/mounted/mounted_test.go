@@ -1,0 +1,49 @@
+package mounted_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/fstest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
+)
+
+func TestCheck(t *testing.T) {
+	needs.Unix(t, "a table of mounts")
+	for name, test := range map[string]struct {
+		inPod, ranBefore, inFstab, wasMounted, isMounted, refused bool
+	}{
+		"a pod's first start":            {inPod: true},
+		"a pod's archive is gone":        {inPod: true, ranBefore: true, wasMounted: true, isMounted: true, refused: true},
+		"a local archive was deleted":    {ranBefore: true},
+		"a share's archive was deleted":  {ranBefore: true, inFstab: true, wasMounted: true, isMounted: true},
+		"the share is no longer mounted": {ranBefore: true, wasMounted: true, refused: true},
+		"the share was never mounted":    {inFstab: true, refused: true},
+	} {
+		share := t.TempDir()
+		table := func(has bool) *fstest.MapFile {
+			text := "/dev/a / ext4 rw 0 0\n# nas:/b " + share + " nfs rw 0 0\n"
+			if has {
+				text += "nas:/b " + share + "/ nfs rw 0 0\n"
+			}
+			return &fstest.MapFile{Data: []byte(text)}
+		}
+		root := fstest.MapFS{"etc/fstab": table(test.inFstab), "proc/self/mounts": table(test.wasMounted)}
+		f := mounted.Folder{Archive: filepath.Join(share, "c", "main"), Scratch: t.TempDir(), InPod: test.inPod, Root: root}
+		if test.ranBefore {
+			if err := errors.Join(f.Check(), f.Remember(), f.Check(), os.RemoveAll(f.Archive)); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+		}
+		root["proc/self/mounts"] = table(test.isMounted)
+		if err := f.Check(); (err != nil) != test.refused {
+			t.Errorf("%s: %v", name, err)
+		}
+		if err := errors.Join(os.MkdirAll(f.Archive, 0o700), f.Check()); err != nil {
+			t.Errorf("%s, after mkdir: %v", name, err)
+		}
+	}
+}
