@@ -28,6 +28,8 @@ func (s State) Fails() bool { return s == Late || s == Stopped || s == Damaged }
 const (
 	// grace is how much longer than Flush a change may wait, as it does while etcd elects a leader.
 	grace = 20 * time.Second
+	// takeover is how long two agents may write while one takes over from the other.
+	takeover = 30 * time.Second
 	// FailureShown is how long a gap is reported, and a failed proof after the next one has passed.
 	FailureShown = 24 * time.Hour
 )
@@ -96,10 +98,26 @@ func (b *Backup) judge() {
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the agent on "+r.Node+" is catching up")}
 	default:
 		b.State, b.Reasons = Good, slices.Concat(doubts(r), spareProblems(b.Agents))
-		if len(b.Reasons) > 0 {
-			b.State = Degraded
+	}
+	if b.Reasons = append(otherWriters(writer, b.Agents), b.Reasons...); b.State == Good && len(b.Reasons) > 0 {
+		b.State = Degraded
+	}
+}
+
+// otherWriters returns who else writes. The agents of one archive agree on a writer through the store, so two that go on
+// writing don't see the same one.
+func otherWriters(writer Agent, agents []Agent) (reasons []string) {
+	if other := writer.Report.OtherWriter; other != "" {
+		reasons = append(reasons, other)
+	}
+	for _, a := range agents {
+		if r := a.Report; r != nil && r != writer.Report && r.Writes && min(r.Since, writer.Report.Since) > takeover {
+			why := cmp.Or(r.Problem, writer.Report.Problem, "they don't see the same archive; if it is on a share, check that both nodes have mounted it")
+			nodes := slices.Sorted(slices.Values([]string{writer.Node, a.Node}))
+			reasons = append(reasons, fmt.Sprintf("two agents write, on %s: %s", strings.Join(nodes, " and "), why))
 		}
 	}
+	return reasons
 }
 
 func (b *Backup) judgeWithoutWriter() {

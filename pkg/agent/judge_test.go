@@ -18,6 +18,9 @@ func TestJudge(t *testing.T) {
 		return agent.Agent{Node: "a", Report: r}
 	}
 	good := writer(func(*agent.Report) {})
+	since := func(node string, since time.Duration) agent.Agent {
+		return agent.Agent{Node: node, Report: writer(func(r *agent.Report) { r.Since = since }).Report}
+	}
 	standby := func(writer, problem string) agent.Agent {
 		return agent.Agent{Node: "b", Report: &agent.Report{Node: "b", Writer: writer, Ready: problem == "", Problem: problem}}
 	}
@@ -34,6 +37,9 @@ func TestJudge(t *testing.T) {
 		"a long flush is not late":       {[]agent.Agent{writer(func(r *agent.Report) { r.Stored.Age, r.Flush = time.Minute, time.Minute })}, agent.Good, ""},
 		"no base yet":                    {[]agent.Agent{writer(func(r *agent.Report) { r.Stored = nil })}, agent.Late, "first full backup"},
 		"two write, and one keeps up":    {[]agent.Agent{writer(func(r *agent.Report) { r.Stored.Age = time.Hour }), good}, agent.Good, ""},
+		"two write for a long time":      {[]agent.Agent{since("a", time.Hour), since("b", time.Minute)}, agent.Degraded, "two agents write, on a and b"},
+		"one takes over":                 {[]agent.Agent{since("a", time.Hour), since("b", 5*time.Second)}, agent.Good, ""},
+		"a copy writes too":              {[]agent.Agent{writer(func(r *agent.Report) { r.OtherWriter = "a copy" })}, agent.Degraded, "a copy"},
 		"bases fail":                     {[]agent.Agent{writer(func(r *agent.Report) { r.Base.Age, r.Problem = 2*time.Hour, "no space" })}, agent.Degraded, "2h0m0s old: no space"},
 		"a gap":                          {[]agent.Agent{writer(func(r *agent.Report) { r.GapAge = new(time.Hour) })}, agent.Degraded, "has a gap"},
 		"a gap last week":                {[]agent.Agent{writer(func(r *agent.Report) { r.GapAge = new(170 * time.Hour) })}, agent.Good, ""},

@@ -40,6 +40,10 @@ type Report struct {
 	Disagree bool `json:"membersDisagree,omitempty"`
 	// NotPruned is why the writer could not delete old backups.
 	NotPruned string `json:"notPruned,omitempty"`
+	// OtherCluster means that the agent writes nothing, because the archive is another cluster's.
+	OtherCluster bool `json:"otherCluster,omitempty"`
+	// OtherWriter is set while a restored copy and its original both write to the archive. It says which of them this is.
+	OtherWriter string `json:"otherWriter,omitempty"`
 	// GapAge is set if changes are missing before the writer's timeline. It is how long ago that was found.
 	GapAge *time.Duration `json:"gapAge,omitempty"`
 

@@ -24,6 +24,7 @@ type progress struct {
 	lastBase time.Time
 	waiting  int
 	disagree bool
+	other    string // backup.Notice.OtherWriter
 
 	// What this capture has written itself, and so can read back.
 	base     *backup.BaseNotice
@@ -73,12 +74,12 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		}
 	case n.Start != nil:
 		*p = progress{
-			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap,
+			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap, other: n.OtherWriter,
 			stored: n.Start.Revision, until: asOf(n.Start.Until, now), lastBase: asOf(n.Start.LastBase, now),
 		}
 	case n.Base != nil:
 		p.base, p.timeline, p.lastBase, p.noBase = n.Base, n.Base.Timeline, now, trouble{}
-		p.stored = max(p.stored, p.uploaded, n.Base.Info.Last)
+		p.stored, p.other = max(p.stored, p.uploaded, n.Base.Info.Last), n.OtherWriter
 		p.confirm(n.Base.Info.Last, asOf(n.Base.Mark.Time, now))
 	case n.Segment != nil:
 		p.uploaded, p.waiting, p.failed = n.Segment.Summary.Last, n.Segment.Waiting, trouble{}

@@ -3,11 +3,13 @@ package daemon
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Report returns the agent's state.
@@ -27,7 +29,7 @@ func (a *Agent) Report() agent.Report {
 	}
 	r.Ready = problem == nil && a.joined
 	if r.Writes {
-		r.Since, r.Waiting, r.Disagree = now.Sub(a.turn.began), p.waiting, p.disagree
+		r.Since, r.Waiting, r.Disagree, r.OtherWriter = now.Sub(a.turn.began), p.waiting, p.disagree, p.other
 		r.Ready = r.Ready && !p.stuck(a.ticks(stuckAfter), now)
 		problem = cmp.Or(problem, p.problem())
 		if a.unpruned != nil {
@@ -38,7 +40,7 @@ func (a *Agent) Report() agent.Report {
 		}
 	}
 	if problem != nil {
-		r.Problem = problem.Error()
+		r.Problem, r.OtherCluster = problem.Error(), errors.Is(problem, store.ErrOtherCluster)
 	}
 	if p.stored > 0 {
 		r.Stored = &agent.Stored{Revision: int64(p.stored), Age: p.age(now)}

@@ -75,6 +75,10 @@ func BackupFix(b agent.Backup) command.Text {
 		return command.Textf("see why: kubectl describe daemonset -n %s %s", command.Quote(b.Namespace), command.Quote(b.Name))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
 		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Kubernetes, "agent", "install"))
+	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherCluster }):
+		return command.Textf("give this cluster an archive of its own: %s", command.New(command.Kubernetes, "agent", "install", "--archive-name", "NAME"))
+	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherWriter != "" }):
+		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; this is checked again at each full backup")
 	case b.Name == "":
 		return command.Text{}
 	}
