@@ -13,6 +13,8 @@ builds:
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
     mod_timestamp: "{{ .Env.COMMIT_TIME }}" # the same commit gives the same bytes
+    hooks:
+      post: ['test/release/pack.sh {{ .Os }} {{ .Arch }} "{{ .Path }}" dist/nodes']
 
 archives:
   - name_template: "{{ .ProjectName }}_{{ .Env.VERSION }}_{{ .Os }}_{{ .Arch }}"
@@ -22,6 +24,10 @@ archives:
     builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .Env.COMMIT_DATE }}"}
     files: # krew wants the licence in it
       - {src: LICENSE, info: {owner: root, group: root, mode: 0644, mtime: "{{ .Env.COMMIT_DATE }}"}}
+      # The builds for the nodes, except the one that is the program. krew installs all files, because its manifest lists none.
+      - src: 'dist/nodes/linux-{{ if ne .Os "linux" }}*{{ else if eq .Arch "amd64" }}arm64{{ else }}amd64{{ end }}-kubectl-etcd.gz'
+        strip_parent: true
+        info: {owner: root, group: root, mode: 0644, mtime: "{{ .Env.COMMIT_DATE }}"}
 
 sboms:
   - artifacts: binary
@@ -60,8 +66,6 @@ krews:
       It can't work with EKS, GKE, AKS and other clouds that hide their etcd.
       Backups and maintenance need a client certificate for etcd, or the right to
       run a pod on a control plane node.
-      recover copies this program to the nodes. If it can't run there, as from macOS
-      or Windows, pass the Linux build with --program.
       To enable completion: kubectl etcd completion install
 
 changelog: {disable: true}

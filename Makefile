@@ -79,7 +79,7 @@ build: ## build bin/kubectl-etcd
 IMAGE ?= kubectl-etcd.dev/kubectl-etcd:$(VERSION)
 IMAGE_TAR ?= bin/image.tar
 
-linux: ## build bin/linux-amd64/kubectl-etcd and bin/linux-arm64/kubectl-etcd, for nodes
+linux: ## build bin/linux-amd64/kubectl-etcd and bin/linux-arm64/kubectl-etcd, which bin/kubectl-etcd copies to nodes
 	for arch in amd64 arm64; do GOOS=linux GOARCH=$$arch go build -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/kubectl-etcd ./cmd/kubectl-etcd || exit; done
 
 # The binaries in the image need no digest of it, because the relay is started by name.

@@ -55,8 +55,6 @@ spec:
     It can't work with EKS, GKE, AKS and other clouds that hide their etcd.
     Backups and maintenance need a client certificate for etcd, or the right to
     run a pod on a control plane node.
-    recover copies this program to the nodes. If it can't run there, as from macOS
-    or Windows, pass the Linux build with --program.
     To enable completion: kubectl etcd completion install
   description: |
     Checks, backs up, restores and maintains the etcd behind a Kubernetes control

@@ -132,8 +132,18 @@ func TestArchives(t *testing.T) {
 		t.Run(platform, func(t *testing.T) {
 			files := unpack(t, archiveOf(platform))
 			binary := files[binaryIn(platform)]
-			if len(files) != 2 || !bytes.Equal(files["LICENSE"].content, licence) || binary.mode.Perm() != 0o755 {
-				t.Errorf("the archive has %d files, want LICENSE and %s (mode %s)", len(files), binaryIn(platform), binary.mode)
+			nodes := slices.DeleteFunc([]string{"linux/amd64", "linux/arm64"}, func(p string) bool { return p == platform })
+			for _, p := range nodes {
+				z, err := gzip.NewReader(bytes.NewReader(files[strings.ReplaceAll(p, "/", "-")+"-kubectl-etcd.gz"].content))
+				if err != nil {
+					t.Fatalf("the build for %s: %v", p, err)
+				}
+				if content, err := io.ReadAll(z); err != nil || !bytes.Equal(content, unpack(t, archiveOf(p))[binaryIn(p)].content) {
+					t.Errorf("the build for %s is not that of its own archive: %v", p, err)
+				}
+			}
+			if len(files) != 2+len(nodes) || !bytes.Equal(files["LICENSE"].content, licence) || binary.mode.Perm() != 0o755 {
+				t.Errorf("the archive has %d files, want LICENSE, the builds for %v and %s (mode %s)", len(files), nodes, binaryIn(platform), binary.mode)
 			}
 			if got := builtFor(t, binary.content); got != platform {
 				t.Errorf("the binary is for %s", got)
@@ -141,8 +151,8 @@ func TestArchives(t *testing.T) {
 			if len(binary.content) > 85e6 {
 				t.Errorf("the binary has %d bytes, more than 85 MB", len(binary.content))
 			}
-			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 27e6 {
-				t.Errorf("the archive: %v, or more than 27 MB: %d", err, info.Size())
+			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 27e6*int64(1+len(nodes)) {
+				t.Errorf("the archive: %v, or more than 27 MB for each build: %d", err, info.Size())
 			}
 		})
 	}

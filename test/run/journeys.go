@@ -76,6 +76,7 @@ func journeySteps() []step {
 
 		{"recover-rare", "recover in unusual layouts, and by hand", release, nil, one(journeys(recoverRare))},
 		{"tune-rare", "tune --apply of measured timeouts", release, nil, one(ownCluster(journeys(tuneRare)))},
+		{"laptop", "a release from krew on a laptop with another processor, without its registry", release, nil, one(journeys("AnotherLaptop"))},
 	}
 	return append(steps,
 		step{"others", "the journeys that no other step names", all, nil, one(others(steps))},

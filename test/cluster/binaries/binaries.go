@@ -61,6 +61,8 @@ const (
 	Debian Set = "debian"
 	// SSHD has OpenSSH's server, unpacked like Debian.
 	SSHD Set = "sshd"
+	// QEMU has usr/bin/qemu-ARCH-static, which run a program for another processor. It is unpacked like Debian.
+	QEMU Set = "qemu-user"
 	// Helm has helm.
 	Helm Set = "helm-4.3.2"
 	// Prometheus has usr/bin/prometheus and usr/bin/promtool, unpacked like Debian.

@@ -38,6 +38,17 @@ func unpackEtcd34(ctx context.Context, log io.Writer, dir string) error {
 	return os.Rename(filepath.Join(dir, "usr", "bin", "etcd"), filepath.Join(dir, "etcd"))
 }
 
+// unpackQEMU also takes qemu-user if the package has only links to its programs, as since Debian 13.
+func unpackQEMU(ctx context.Context, log io.Writer, dir string) error {
+	if err := unpack(ctx, log, dir, "qemu-user-static"); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, "usr", "bin", "qemu-aarch64-static")); err == nil {
+		return nil
+	}
+	return unpack(ctx, log, dir, "qemu-user")
+}
+
 // unpackPrometheus takes promtool from a package of its own, if that of the server lacks it.
 func unpackPrometheus(ctx context.Context, log io.Writer, dir string) error {
 	if err := unpack(ctx, log, dir, "prometheus"); err != nil {

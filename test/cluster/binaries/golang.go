@@ -42,6 +42,8 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return installAzurite, nil
 	case MinIO, SeaweedFS, Server129, Client129, Server133, Client133:
 		return installConda(set), nil
+	case QEMU:
+		return unpackQEMU, nil
 	case Debian:
 		return unpackDebian, nil
 	case SSHD:
