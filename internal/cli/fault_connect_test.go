@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -129,6 +130,21 @@ func TestCertificateFiles(t *testing.T) {
 		o.files, o.certSecret = test.files, test.secret
 		if diff := cmp.Diff(test.want, o.certificateFiles()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
+		}
+	}
+}
+
+func TestHintsForTheNodesBuild(t *testing.T) {
+	s, _, _ := testSession(nil)
+	for want, err := range map[string]error{
+		"GOOS=linux GOARCH=arm64 go install example.com/tool@v1.0.0": &nodeprogram.MissingError{Architecture: "arm64", Package: "example.com/tool@v1.0.0"},
+		"archive into /opt/bin":      &nodeprogram.MissingError{Released: true, Dir: "/opt/bin"},
+		"unset KUBECTL_ETCD_PROGRAM": &nodeprogram.MissingError{Given: "old"},
+		"make build linux":           &nodeprogram.MissingError{},
+		"mount -o remount,exec /var": &nodeprogram.StartError{Mount: "/var"},
+	} {
+		if got := strings.Join(s.Explain(err, "kubectl etcd recover").Hints, "\n"); !strings.Contains(got, want) {
+			t.Errorf("the hints are %q, want %q", got, want)
 		}
 	}
 }
