@@ -139,7 +139,7 @@ func TestHintsForTheNodesBuild(t *testing.T) {
 	for want, err := range map[string]error{
 		"GOOS=linux GOARCH=arm64 go install example.com/tool@v1.0.0": &nodeprogram.MissingError{Architecture: "arm64", Package: "example.com/tool@v1.0.0"},
 		"archive into /opt/bin":      &nodeprogram.MissingError{Released: true, Dir: "/opt/bin"},
-		"unset KUBECTL_ETCD_PROGRAM": &nodeprogram.MissingError{Given: "old"},
+		"unset KUBECTL_ETCD_PROGRAM": &nodeprogram.MissingError{OtherVersion: true},
 		"make build linux":           &nodeprogram.MissingError{},
 		"mount -o remount,exec /var": &nodeprogram.StartError{Mount: "/var"},
 	} {

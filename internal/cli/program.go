@@ -49,27 +49,22 @@ func (s *Session) Builds() nodeprogram.Finder {
 	return f
 }
 
-var buildForNodes = command.Textf("build this version for the nodes, with GOOS=linux, CGO_ENABLED=0 and their GOARCH (amd64 or arm64) in the environment, and pass that file: %s",
-	rerun.Set("--program", rerun.File))
-
 // missingBuildHints say how to get a build, which depends on how this program was installed.
 func missingBuildHints(err *nodeprogram.MissingError) (hints []command.Text) {
-	if err.Given != "" {
-		hints = Texts("to use the builds of this version, leave out --program and unset " + programEnv)
-	}
 	if err.CanBuild {
 		hints = append(hints, command.Textf("to build it now, and allow all that the command does: %s", rerun.Add("--yes")))
 	}
 	switch {
 	case err.Package != "":
 		return append(hints, command.Textf("to build it yourself: CGO_ENABLED=0 GOOS=linux GOARCH=%s go install %s", command.Quote(err.Architecture), command.Quote(err.Package)))
-	case err.Given != "":
+	case err.OtherVersion:
+		hints = append(hints, command.Textf("to use the builds of this version, leave out --program and unset %s", programEnv))
 	case err.Released:
 		hints = append(hints, command.Textf("unpack all files of this release's archive into %s", err.Dir))
 	default:
 		hints = append(hints, command.Textf("in a checkout, this builds all that bin/kubectl-etcd needs: make build linux"))
 	}
-	return append(hints, buildForNodes)
+	return append(hints, command.Textf("or pass a build of this version with GOOS=linux GOARCH=%s CGO_ENABLED=0: %s", command.Quote(err.Architecture), rerun.Set("--program", rerun.File)))
 }
 
 // notStartedHints are for a copy that doesn't start on its node.

@@ -31,7 +31,7 @@ func (s search) cached(architecture string) string {
 
 // offerToBuild builds what is missing, if that is possible and the user agrees.
 func (s search) offerToBuild(ctx context.Context, missing *MissingError) (*build, error) {
-	if s.given != nil && !s.sameVersion(s.given) {
+	if missing.OtherVersion {
 		return nil, missing
 	}
 	missing.Package = s.installed()

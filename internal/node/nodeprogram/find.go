@@ -35,8 +35,8 @@ type Finder struct {
 // MissingError means that there is no build for a node. It is ErrBuild or ErrDynamic.
 type MissingError struct {
 	Architecture string
-	// Given is the file that the user has named, if any.
-	Given string
+	// OtherVersion means that the user has named a file of another version, so no other build was looked for.
+	OtherVersion bool
 	// Package is PATH@VERSION if go install has built the running program. CanBuild means that the user could have
 	// allowed a build.
 	Package  string
@@ -182,7 +182,7 @@ func (s search) existing(n need) (*build, *MissingError) {
 		if !missing.dynamic {
 			missing.reasons = append(missing.reasons, s.given.file+" is for "+s.given.architecture)
 		}
-		if missing.Given = s.given.file; !s.sameVersion(s.given) { // all nodes must get one version
+		if missing.OtherVersion = !s.sameVersion(s.given); missing.OtherVersion { // all nodes must get one version
 			return nil, missing
 		}
 	}
