@@ -54,5 +54,5 @@ func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image st
 	return func() error { return <-closed }, nil
 }
 
-// shellImage is pulled for a node that has no suitable image.
-const shellImage = "busybox:1.37"
+// shellImage is pulled for a node that has no suitable image. CRI-O 1.34 and later refuses a name without a registry.
+const shellImage = "docker.io/library/busybox:1.37"
