@@ -36,9 +36,7 @@ type link struct {
 func newLink(endpoint Endpoint, u *url.URL, config *tls.Config) *link {
 	l := &link{dial: endpoint.Dial, serverName: endpoint.ServerName, direct: endpoint.Dial == nil}
 	if l.dial == nil {
-		l.dial = func(ctx context.Context) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", hostPort(u))
-		}
+		l.dial = func(ctx context.Context) (net.Conn, error) { return dialURL(ctx, u) }
 	}
 	l.serverName = cmp.Or(l.serverName, u.Hostname())
 	if u.Scheme != "https" {
@@ -50,6 +48,22 @@ func newLink(endpoint Endpoint, u *url.URL, config *tls.Config) *link {
 	}
 	l.tls.ServerName = "" // the endpoint's name is used instead, and gRPC would compare the two
 	return l
+}
+
+// dialURL tries both loopback addresses for localhost. On IPv6 nodes etcd listens only on ::1, to which many hosts
+// files, such as Ubuntu's, give another name.
+func dialURL(ctx context.Context, u *url.URL) (net.Conn, error) {
+	var dialer net.Dialer
+	conn, err := dialer.DialContext(ctx, "tcp", hostPort(u))
+	if err == nil || u.Hostname() != "localhost" {
+		return conn, err
+	}
+	for _, ip := range []string{"::1", "127.0.0.1"} {
+		if conn, failed := dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, cmp.Or(u.Port(), "2379"))); failed == nil {
+			return conn, nil
+		}
+	}
+	return nil, err
 }
 
 func hostPort(u *url.URL) string {
