@@ -69,7 +69,11 @@ func rke2Settings(p process) Settings {
 // contains etcdctl but no shell.
 func rke2Exec(p process, s Settings) ([]string, string) {
 	tls := path.Join(strings.TrimSuffix(s["config-file"].Value, rke2ConfigPath), "server/tls/etcd")
-	return etcdctl(p, "https://127.0.0.1:2379", clientFiles{
+	endpoint := "https://127.0.0.1:2379"
+	if strings.Contains(p.pod.Status.PodIP, ":") { // it listens on one loopback address, of the cluster's first IP family
+		endpoint = "https://[::1]:2379"
+	}
+	return etcdctl(p, endpoint, clientFiles{
 		ca:   path.Join(tls, "server-ca.crt"),
 		cert: path.Join(tls, "server-client.crt"),
 		key:  path.Join(tls, "server-client.key"),
