@@ -125,8 +125,11 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "kubectl-etcd-recover-test"},
 		Spec: corev1.PodSpec{
-			Containers:  []corev1.Container{{Name: "test", Image: "registry.k8s.io/pause", ImagePullPolicy: corev1.PullNever}},
-			Tolerations: []corev1.Toleration{{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}},
+			Containers: []corev1.Container{{Name: "test", Image: "registry.k8s.io/pause", ImagePullPolicy: corev1.PullNever}},
+			Tolerations: []corev1.Toleration{
+				{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists},
+				{Key: "node-role.kubernetes.io/master", Operator: corev1.TolerationOpExists},
+			},
 		},
 	}
 	pod.Spec.Affinity = avoid(lost)
