@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/gitops"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -126,12 +127,8 @@ func servers(object *unstructured.Unstructured) (services []registry.Object) {
 
 // gitOps returns the tool that keeps an object as a repository says, or "" if it has no marks of one.
 func (o *Object) gitOps() string {
-	switch labels := o.meta.Labels; {
-	case len(o.owners()) > 0: // it has inherited the marks
-	case o.meta.Annotations["argocd.argoproj.io/tracking-id"] != "", labels["argocd.argoproj.io/instance"] != "":
-		return "Argo CD"
-	case labels["kustomize.toolkit.fluxcd.io/name"] != "", labels["helm.toolkit.fluxcd.io/name"] != "":
-		return "Flux"
+	if len(o.owners()) > 0 { // it has inherited the marks
+		return ""
 	}
-	return ""
+	return gitops.Marked(o.meta.Labels, o.meta.Annotations)
 }
