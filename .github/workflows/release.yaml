@@ -1,5 +1,5 @@
 # A tag makes a release: what make release builds, signed, with the image pushed under the
-# very digest that the binaries name. Nothing here builds anything by itself.
+# very digest that the binaries name, and the chart beside it. Nothing here builds anything by itself.
 #
 # Repository variables: IMAGE_REGISTRY (host) and IMAGE_NAME (path/name). The registry takes
 # the workflow's own token, or REGISTRY_USER and REGISTRY_PASSWORD as secrets.
@@ -20,11 +20,12 @@ jobs:
     timeout-minutes: 90
     permissions:
       contents: write # the release and its files
-      packages: write # the image
+      packages: write # the image and the chart
       id-token: write # signatures without a key that is kept
     env:
       VERSION: ${{ github.ref_name }}
       IMAGE: ${{ vars.IMAGE_REGISTRY }}/${{ vars.IMAGE_NAME }}
+      HELM: bin/tools/helm # make release builds it
     steps:
       - name: the tag is a version # a name may hold quotes and more, and goes into command lines
         run: '[[ "$VERSION" =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]'
@@ -37,7 +38,7 @@ jobs:
       - uses: sigstore/cosign-installer@398d4b0eeef1380460a10c8013a76f728fb906ac # v3.9.1
       - name: build, and try it with krew
         run: make test-release release VERSION="$VERSION" STEPS=release RELEASE_IMAGE="$IMAGE"
-      - name: push the image
+      - name: push the image and the chart
         env:
           REGISTRY: ${{ vars.IMAGE_REGISTRY }}
           REGISTRY_USER: ${{ secrets.REGISTRY_USER || github.actor }}
@@ -45,6 +46,20 @@ jobs:
         run: |
           docker login "$REGISTRY" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
           make push-image VERSION="$VERSION" RELEASE_IMAGE="$IMAGE"
+          "$HELM" registry login "$REGISTRY" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
+          "$HELM" push "dist/kubectl-etcd-agent-${VERSION#v}.tgz" "oci://${IMAGE%/*}"
+      - name: pull both without a login # GitHub makes a new package private
+        run: |
+          empty=$(mktemp -d)
+          export DOCKER_CONFIG=$empty HELM_REGISTRY_CONFIG=$empty/helm.json
+          chart=oci://${IMAGE%/*}/kubectl-etcd-agent
+          private=()
+          docker pull "$(cat dist/image.txt)" || private+=("$IMAGE")
+          "$HELM" pull "$chart" --version "${VERSION#v}" --destination "$empty" || private+=("$chart")
+          if [[ ${#private[@]} != 0 ]]; then
+            echo "::error::can't pull ${private[*]} without a login: make it public in the registry's settings, then run this job again"
+            exit 1
+          fi
       - name: sign
         run: |
           cosign sign --yes "$(cat dist/image.txt)"

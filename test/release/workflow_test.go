@@ -120,6 +120,24 @@ func TestWorkflowTakesOnlyVersions(t *testing.T) {
 	}
 }
 
+// A release whose image or chart is private would be of no use to a node, to Argo CD or to Flux.
+func TestWorkflowPublishesOnlyWhatCanBePulled(t *testing.T) {
+	scripts := workflowSteps(t)
+	at := slices.IndexFunc(scripts[:len(scripts)-1], func(script string) bool { return strings.Contains(script, "docker pull") })
+	if at < 0 {
+		t.Fatal("no step pulls the image before the release is published")
+	}
+	const chart = "oci://ghcr.io/owner/kubectl-etcd-agent"
+	out, err := runStep(t, "IMAGE=ghcr.io/owner/name HELM=echo\n"+scripts[at], "v1.2.3")
+	if err != nil || !strings.Contains(out, "pull "+chart+" --version 1.2.3 ") {
+		t.Errorf("%v: %s", err, out)
+	}
+	out, err = runStep(t, "IMAGE=ghcr.io/owner/name HELM=false; docker() { false; }\n"+scripts[at], "v1.2.3")
+	if err == nil || !strings.Contains(out, "can't pull ghcr.io/owner/name "+chart+" without a login") {
+		t.Errorf("if both are private: %v: %s", err, out)
+	}
+}
+
 // A release candidate must not become the latest release, which is the one that users are shown.
 func TestWorkflowPublishesCandidatesAsSuch(t *testing.T) {
 	scripts := workflowSteps(t)
