@@ -11,8 +11,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
 
-// ownMember is where a control plane node reaches its member of the main etcd, as the agent's CronJob does.
-const ownMember = "127.0.0.1:2379"
+// isOwnMember reports whether a control plane node reaches its member of the main etcd at an address, as the agent's
+// CronJob does.
+func isOwnMember(address string) bool {
+	return address == "127.0.0.1:2379" || address == "[::1]:2379" || address == "localhost:2379"
+}
 
 // Backups returns the state of the continuous backups of the control plane's own etcd. Without Kubernetes, only the
 // agent on this machine can be asked. nodeRoot is where the node's disk is mounted.
@@ -22,7 +25,7 @@ func Backups(ctx context.Context, c *connect.Cluster, nodeRoot string, timeout t
 		if backups := AskAgents(ctx, c.Kubernetes, c.Cluster, timeout); c.Name == "main" || backups[0].Name != "" {
 			return backups
 		}
-	case c.Node != nil && c.Name == "main" && nodeRoot == "/", c.Transport == connect.Direct && c.Name == ownMember:
+	case c.Node != nil && c.Name == "main" && nodeRoot == "/", c.Transport == connect.Direct && isOwnMember(c.Name):
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if here, ok := agent.AskHere(ctx, agent.DefaultPort); ok {

@@ -20,6 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
@@ -34,7 +35,7 @@ type Options struct {
 	Args []string
 	// CA, Cert and Key are files on the node.
 	CA, Cert, Key string
-	// Folder is the archive's path on the node. It is empty if the archive is elsewhere.
+	// Folder is the archive's path on the node, which must exist. It is empty if the archive is elsewhere.
 	Folder string
 	// EnvFrom names a Secret in Namespace whose keys become environment variables, for example
 	// AWS_ACCESS_KEY_ID. It is optional.
@@ -42,8 +43,9 @@ type Options struct {
 	// SignKey names a Secret in Namespace that has the writer's private key under "sign-key".
 	// If it is empty, backups are not signed.
 	SignKey string
-	// Node ties the pod to one node. If it is empty, any control plane node will do.
-	Node string
+	// Node ties the pod to one node. If it is empty, any of Nodes will do: by default, any control plane node.
+	Node  string
+	Nodes placement.Nodes
 
 	// The rest is only for DaemonSet.
 
@@ -131,7 +133,7 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 	pod := corev1.PodSpec{
 		AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
 		HostNetwork: true, DNSPolicy: corev1.DNSClusterFirstWithHostNet, // the members use their nodes' addresses
-		Affinity:                      &corev1.Affinity{NodeAffinity: onControlPlane()},
+		Affinity:                      o.Nodes.Affinity(o.Node),
 		Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		PriorityClassName:             "system-cluster-critical",
 		TerminationGracePeriodSeconds: &grace,
@@ -139,23 +141,11 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 		Containers:                    []corev1.Container{c},
 		Volumes:                       volumes(o),
 	}
-	if o.Node != "" {
-		term := &pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0]
-		term.MatchFields = []corev1.NodeSelectorRequirement{{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{o.Node}}}
-	}
 	nodeprogram.AllowNodeFiles(&pod)
 	if o.Program != "" {
 		nodeprogram.RunIn(&pod, o.Program)
 	}
 	return pod
-}
-
-// onControlPlane ignores the label's value, which is empty on kubeadm's nodes and "true" on RKE2's.
-func onControlPlane() *corev1.NodeAffinity {
-	label := corev1.NodeSelectorRequirement{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.NodeSelectorOpExists}
-	return &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
-		NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{label}}},
-	}}
 }
 
 // container returns a container that runs command with the node's certificates.
@@ -185,7 +175,9 @@ func container(o Options, name string, command ...string) corev1.Container {
 func backup(o Options, command ...string) corev1.Container {
 	c := container(o, "backup", append(command, "--scratch-dir", Scratch)...)
 	if o.Folder != "" {
-		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder})
+		// A share that is mounted later reaches the container, and the folder may belong to any user.
+		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder, MountPropagation: new(corev1.MountPropagationHostToContainer)})
+		c.SecurityContext.Capabilities.Add = []corev1.Capability{"DAC_OVERRIDE"}
 	}
 	if o.SignKey != "" {
 		c.Args = append(c.Args, "--sign-key", path.Join(KeyDir, "sign-key"))
@@ -209,7 +201,7 @@ func volumes(o Options) []corev1.Volume {
 		{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
 	}
 	if o.Folder != "" {
-		kind := corev1.HostPathDirectoryOrCreate
+		kind := corev1.HostPathDirectory // if it is missing, its share is not mounted yet
 		list = append(list, corev1.Volume{Name: "archive", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: o.Folder, Type: &kind}}})
 	}
 	if o.SignKey != "" {

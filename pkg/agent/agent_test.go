@@ -10,8 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// The pod gets three files of the node and the archive's folder, but no token and no
-// capabilities.
+// The pod gets three files of the node and the archive's folder, whoever owns that, but no token.
 func TestObjects(t *testing.T) {
 	objects := Objects(Options{
 		Namespace: "kube-system", Name: "agent", Image: "image@sha256:0", Args: []string{"--archive", "/mnt/x"},
@@ -30,16 +29,16 @@ func TestObjects(t *testing.T) {
 		t.Error("it has a token")
 	}
 	nodes := pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
-	if len(nodes) != 1 || len(nodes[0].MatchExpressions) != 1 || nodes[0].MatchExpressions[0].Operator != corev1.NodeSelectorOpExists {
+	if len(nodes) != 3 || len(nodes[0].MatchExpressions) != 1 || nodes[0].MatchExpressions[0].Operator != corev1.NodeSelectorOpExists {
 		t.Errorf("it runs on %+v, want control plane nodes, whatever their label's value", nodes)
 	}
 	for _, v := range pod.Volumes {
-		if h := v.HostPath; h != nil && *h.Type != corev1.HostPathFile && h.Path != "/mnt/x" {
+		if h := v.HostPath; h != nil && *h.Type != corev1.HostPathFile && (h.Path != "/mnt/x" || *h.Type != corev1.HostPathDirectory) {
 			t.Errorf("it gets the folder %s", h.Path)
 		}
 	}
 	c := pod.Containers[0]
-	if s := c.SecurityContext; *s.AllowPrivilegeEscalation || !*s.ReadOnlyRootFilesystem || s.Capabilities.Drop[0] != "ALL" || len(s.Capabilities.Add) > 0 {
+	if s := c.SecurityContext; *s.AllowPrivilegeEscalation || !*s.ReadOnlyRootFilesystem || s.Capabilities.Drop[0] != "ALL" || !slices.Equal(s.Capabilities.Add, []corev1.Capability{"DAC_OVERRIDE"}) {
 		t.Errorf("it may do %+v", s)
 	}
 	mounted := map[string]bool{}
@@ -67,6 +66,9 @@ func TestObjectsWithoutAFolder(t *testing.T) {
 		if !m.ReadOnly && m.MountPath != Scratch {
 			t.Errorf("%s can be written to", m.MountPath)
 		}
+	}
+	if added := pod.Containers[0].SecurityContext.Capabilities.Add; len(added) > 0 {
+		t.Errorf("it has the capabilities %v", added)
 	}
 }
 

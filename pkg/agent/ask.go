@@ -57,6 +57,11 @@ func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {
 	if a.Down = whyDown(pod); a.Down != "" {
 		if a.LacksProgram = o.Program != "" && waitsFor(&pod, "ContainerCreating"); a.LacksProgram {
 			a.Down = "it is starting, or its node lacks the program"
+			if o.Folder != "" {
+				a.Down += " or the folder " + o.Folder
+			}
+		} else if o.Folder != "" && waitsFor(&pod, "ContainerCreating") {
+			a.Down = "it is starting, or its node lacks the folder " + o.Folder
 		}
 		return a
 	}

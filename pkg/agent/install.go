@@ -144,7 +144,7 @@ func (in *Installer) finish(ctx context.Context, p *Plan) error {
 		return err
 	}
 	if p.Defrag != "" {
-		o = Options{Namespace: o.Namespace, Name: defragName(o.Name), Image: o.Image, Program: o.Program, CA: o.CA, Cert: o.Cert, Key: o.Key, Node: o.Node, Args: p.request.DefragArgs}
+		o = Options{Namespace: o.Namespace, Name: defragName(o.Name), Image: o.Image, Program: o.Program, CA: o.CA, Cert: o.Cert, Key: o.Key, Node: o.Node, Nodes: o.Nodes, Args: p.request.DefragArgs}
 		job := Defragmentation(o, p.Defrag)[0].(*batchv1.CronJob)
 		job.Labels = map[string]string{instanceLabel: o.Name, nameLabel: job.Labels[nameLabel], managedLabel: managedBy}
 		if _, err := apply(ctx, in.Client.BatchV1().CronJobs(p.Namespace), job, nil); err != nil {

@@ -31,11 +31,12 @@ const space = "kube-system"
 // site is a cluster of two nodes whose pods appear as soon as a DaemonSet does. No node can pull the image "far".
 type site struct {
 	agent.Installer
-	t      *testing.T
-	client *fake.Clientset
-	proof  agent.Proof
-	copies atomic.Int32
-	outage atomic.Bool // the writer can't reach the store
+	t        *testing.T
+	client   *fake.Clientset
+	proof    agent.Proof
+	copies   atomic.Int32
+	outage   atomic.Bool // the writer can't reach the store
+	noFolder atomic.Bool // the nodes lack the archive's folder
 }
 
 func newSite(t *testing.T, objects ...runtime.Object) *site {
@@ -59,6 +60,9 @@ func newSite(t *testing.T, objects ...runtime.Object) *site {
 			if pod.Spec.Containers[0].Image == "far" {
 				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull"}}
 			}
+			if s.noFolder.Load() {
+				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ContainerCreating"}}
+			}
 			list.Items = append(list.Items, *pod)
 		}
 		return true, list, nil
@@ -66,7 +70,14 @@ func newSite(t *testing.T, objects ...runtime.Object) *site {
 	return s
 }
 
-func (s *site) shell(_ context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
+func (s *site) shell(_ context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+	switch {
+	case strings.Contains(script, "mkdir -p /mnt/etcd"):
+		s.noFolder.Store(false)
+	case strings.HasPrefix(script, "[ -d /mnt/etcd ]") && s.noFolder.Load():
+		_, err := io.WriteString(stdout, "missing\n")
+		return err
+	}
 	if stdin != nil {
 		s.copies.Add(1)
 	}
@@ -227,6 +238,29 @@ func TestAgentStaysWithItsFolder(t *testing.T) {
 	s.Nodes[1].Ready = false
 	if _, err := s.install(request); !errors.Is(err, agent.ErrFolderNode) {
 		t.Error(err)
+	}
+}
+
+// A folder that the agent has used, and that is gone, is on a share that is not mounted.
+func TestOnlyANewFolderIsCreated(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name, node string
+		used       bool
+	}{{"new", "", false}, {"new, on one node", "a", false}, {"used", "", true}, {"used, on one node", "a", true}} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			options := agent.Options{Namespace: space, Name: "agent", Image: "near", Folder: "/mnt/etcd", Node: test.node}
+			s := newSite(t)
+			if test.used {
+				s = newSite(t, agent.DaemonSet(options))
+			}
+			s.noFolder.Store(true)
+			_, err := s.install(agent.Request{Options: options})
+			if test.used != s.noFolder.Load() || test.used != (err != nil) || err != nil && !strings.Contains(err.Error(), "mount the storage") {
+				t.Errorf("the folder is missing: %t, %v", s.noFolder.Load(), err)
+			}
+		})
 	}
 }
 

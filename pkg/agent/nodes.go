@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -40,6 +41,24 @@ func (in *Installer) onNodes(ctx context.Context, only, what string, do func(con
 	})...)
 }
 
+var errNoFolder = errors.New("the archive's folder is missing")
+
+// needFolder creates the archive's folder on a node. If the installed agent has used it there, it returns errNoFolder
+// instead: its share is not mounted, and a new folder would be on the node's own disk.
+func (in *Installer) needFolder(ctx context.Context, p *Plan, node string) error {
+	folder, was := p.request.Options.Folder, p.installed.Options()
+	script := "umask 077; mkdir -p " + command.Quote(folder)
+	if was.Folder == folder && cmp.Or(was.Node, node) == node {
+		script = "[ -d " + command.Quote(folder) + " ] || echo missing"
+	}
+	var out strings.Builder
+	err := in.onNodes(ctx, node, "prepare "+folder+" on", func(ctx context.Context, n Node) error { return n.Shell(ctx, script, nil, &out) })
+	if strings.Contains(out.String(), "missing") {
+		return fmt.Errorf("%w on %s: mount the storage that has %s, or create that folder for a new archive", errNoFolder, node, folder)
+	}
+	return err
+}
+
 // placeFolder ties the agent to one node, unless all nodes that are ready see a file that this node puts into the archive's folder.
 func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) error {
 	folder := p.request.Options.Folder
@@ -47,7 +66,10 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 	onFirst := func(ctx context.Context, script string) error {
 		return in.onNodes(ctx, p.FolderNode, "write to "+folder+" on", func(ctx context.Context, n Node) error { return n.Shell(ctx, script, nil, io.Discard) })
 	}
-	if err := onFirst(ctx, "umask 077; mkdir -p "+command.Quote(folder)+" && : >"+command.Quote(file)); err != nil {
+	if err := in.needFolder(ctx, p, p.FolderNode); err != nil {
+		return err
+	}
+	if err := onFirst(ctx, "umask 077; : >"+command.Quote(file)); err != nil {
 		return err
 	}
 	var (

@@ -26,6 +26,8 @@ var (
 const (
 	pollEvery = 500 * time.Millisecond
 	askLimit  = 5 * time.Second
+	// mountLimit is how long a kubelet usually needs to start a pod whose files are all there.
+	mountLimit = 5 * time.Second
 	// failLimit is how long a new agent may report an error, and startLimit how long it may take to start.
 	failLimit, startLimit = 40 * time.Second, 5 * time.Minute
 )
@@ -60,7 +62,7 @@ func stateOf(node string, pod *corev1.Pod, current bool, a Agent) nodeState {
 		s.stage, s.why = outdated, "the old one is not replaced yet"
 	case a.Report != nil && a.Report.Ready:
 		s.stage = ready
-	case waitsFor(pod, "ErrImagePull", "ImagePullBackOff", "InvalidImageName"):
+	case waitsFor(pod, "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ImageInspectError", "RegistryUnavailable", "SignatureValidationFailed"):
 		s.stage = notPulled
 	case a.Report != nil, a.Silent != "", waitsFor(pod, "CrashLoopBackOff", "CreateContainerConfigError", "CreateContainerError", "RunContainerError"), hasEnded(pod):
 		s.stage = failing
@@ -153,6 +155,7 @@ func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set *appsv1.Daemo
 	waiting.Store(new("waiting for the API server"))
 	defer in.sayWaiting(func() string { return *waiting.Load() })()
 	r := rollout{moved: time.Now(), failing: map[string]time.Time{}}
+	checkFolder := p.request.Options.Folder != "" && p.request.Options.Node != "" && p.FolderNode == ""
 	for first := true; ; first = false {
 		states, err := in.states(ctx, p, set)
 		if err != nil && (ctx.Err() != nil || time.Since(r.moved) > startLimit) {
@@ -167,6 +170,15 @@ func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set *appsv1.Daemo
 				return err
 			}
 			waiting.Store(new(fmt.Sprintf("waiting for the agent on %s: %s", next.node, next.why)))
+			// With --node, a folder that exists needs no privileged pod. The image may be what the pod waits for.
+			if checkFolder && next.pod != nil && waitsFor(next.pod, "ContainerCreating") && time.Since(r.moved) > mountLimit {
+				checkFolder = false
+				if err := in.needFolder(ctx, p, next.node); errors.Is(err, errNoFolder) {
+					return err
+				} else if err != nil {
+					in.Notice(err.Error())
+				}
+			}
 			// The DaemonSet's controller replaces no pod while another node's is not ready.
 			if next.stage == outdated && len(p.LeftOut) > 0 {
 				in.deletePod(ctx, next.pod)

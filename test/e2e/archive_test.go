@@ -259,6 +259,9 @@ func TestAgent(t *testing.T) {
 	got.wantExit(t, 0)
 	manifest := filepath.Join(t.TempDir(), "agent.yaml")
 	writeFile(t, manifest, got.stdout)
+	for _, n := range shared.Nodes() {
+		shell(t, n, "mkdir -p "+folder+" && chown 1000:1000 "+folder) // not root's
+	}
 	kubectl(t, "apply", "-f", manifest)
 	t.Cleanup(func() {
 		for _, n := range shared.Nodes() {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -48,6 +49,7 @@ type agentOptions struct {
 	serviceAccount, node                  string
 	port                                  int
 	proveEvery                            time.Duration
+	force                                 bool
 
 	place store.Location
 }
@@ -166,7 +168,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	metrics, _ := metricsPort(o.Metrics) // checked before
 	return agent.Options{
 		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
-		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node,
+		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
 		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca),
 		Args: o.args(cluster, id.Name, id.Etcd, uid),
 	}, id, nil
@@ -209,7 +211,7 @@ func usualPort(c discover.Cluster) int {
 
 // args returns the arguments of the backup, which runs without Kubernetes.
 func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
-	args := []string{"--endpoints", ownMember(c), "--archive", o.place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	args := []string{"--endpoints", endpointsOf(c), "--archive", o.place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
 	if uid != "" {
 		args = append(args, "--cluster-uid", uid)
 	}
@@ -241,16 +243,34 @@ func shortDuration(d time.Duration) string {
 	return text
 }
 
-// ownMember returns the URL at which a pod on a node's network reaches that node's member.
-func ownMember(c discover.Cluster) string {
-	if len(c.Pods) == 0 {
-		return ""
+// endpointsOf returns the URLs at which a pod on a member's node reaches etcd.
+func endpointsOf(c discover.Cluster) string {
+	urls, _ := placement.Endpoints(c.Pods)
+	return urls
+}
+
+// readNodes returns the nodes for the pods, and says where a later change of the members needs new pods.
+func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) placement.Nodes {
+	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	nodes := placement.Read(ctx, k.Client.CoreV1(), c)
+	if len(nodes.Except) > 0 && o.node == "" {
+		o.NoticeWrapped("note: control plane nodes without a member of etcd are left out: %s. Run this again if one gets a member", strings.Join(nodes.Except, ", "))
 	}
-	scheme := "http://"
-	if c.Pods[0].TLS {
-		scheme = "https://"
+	for _, pod := range c.Pods {
+		if lacksRole(c, pod) && o.node == "" {
+			o.NoticeWrapped("note: %s is left out, because it has none of the roles control-plane, master and etcd", pod.Node)
+		}
 	}
-	return scheme + net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Pods[0].ClientPort))
+	if _, own := placement.Endpoints(c.Pods); !own {
+		o.NoticeWrapped("note: the members have no loopback address in common, so the pods get each member's address. Run this again if one changes")
+	}
+	return nodes
+}
+
+// lacksRole reports whether a member's node is not labelled as a control plane node, although another member's is.
+func lacksRole(c discover.Cluster, pod discover.Pod) bool {
+	return pod.NodeFiles == nil && pod.NodeReady && nodeFilesOf(c) != nil
 }
 
 // publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not

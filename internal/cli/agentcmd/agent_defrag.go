@@ -51,7 +51,7 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 	if err := o.completeDefrag(flags, args); err != nil {
 		return err
 	}
-	cluster, _, err := agentsCluster(ctx, &o.Target)
+	cluster, k, err := agentsCluster(ctx, &o.Target)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
 	return o.printYAML(agent.Defragmentation(agent.Options{
-		Namespace: o.space, Name: o.name, Image: o.image, CA: files.CA, Cert: files.Cert, Key: files.Key, Node: o.node,
+		Namespace: o.space, Name: o.name, Image: o.image, CA: files.CA, Cert: files.Cert, Key: files.Key, Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
 		Args: o.defragArgs(flags, cluster),
 	}, o.schedule))
 }
@@ -79,7 +79,7 @@ func refuseOwnedDefrag(cluster discover.Cluster) error {
 
 // defragArgs returns the arguments of the CronJob's defrag.
 func (d *agentDefrag) defragArgs(flags *pflag.FlagSet, cluster discover.Cluster) []string {
-	return slices.Concat([]string{"--auto", "--endpoints", ownMember(cluster), "--all-members"}, d.args(flags), maxPauseArgs(cluster))
+	return slices.Concat([]string{"--auto", "--endpoints", endpointsOf(cluster), "--all-members"}, d.args(flags), maxPauseArgs(cluster))
 }
 
 func (o *agentOptions) completeDefrag(flags *pflag.FlagSet, args []string) error {

@@ -65,6 +65,7 @@ func (o *installOptions) command() *cobra.Command {
 	o.flags.StringArrayVar(&o.Identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+cli.IdentityEnv+")")
 	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
+	o.flags.BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent, or Cluster API would replace the nodes that get a copy")
 	o.addAgentFlags(o.flags)
 	o.addDefrag(o.flags, "add a CronJob that defragments the members that need it")
 	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
@@ -111,6 +112,10 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	plan.Warnings = append(plan.Warnings, site.warnings...)
+	if err := o.respectClusterAPI(site, plan); err != nil {
+		return err
+	}
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
 		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replacedSettings(site.installed, request.Options)) },
@@ -137,12 +142,13 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if err != nil {
 		return r, err
 	}
+	site.nodes = options.Nodes
 	if o.CAFile == "" {
 		options.StoreCA = site.installed.Options().StoreCA
 	}
 	r = agent.Request{
 		Options: options, Load: o.programFor(site.cluster.Pods, options.Node), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
-		CopyIfNotPulled: !o.flags.Changed("image"), HasKey: o.NoEncryption || len(o.key.identities) > 0,
+		CopyIfNotPulled: o.mayCopy(site), HasKey: o.NoEncryption || len(o.key.identities) > 0,
 	}
 	if o.Program != "" && !o.flags.Changed("image") {
 		r.Options.Image = ""
@@ -169,6 +175,11 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		r.Store.Warnings = append(r.Store.Warnings, "the archive has earlier backups, which the new key doesn't open: keep their key too")
 	}
 	return r, nil
+}
+
+// mayCopy reports whether the program is copied to the nodes if they can't pull the image.
+func (o *installOptions) mayCopy(site *agentSite) bool {
+	return !o.flags.Changed("image") && (!site.nodes.Replaced || o.force)
 }
 
 // explainStore adds the hints that only install has to a failure of the store.

@@ -40,11 +40,13 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	views.Fact(s, "agents", "DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", "))
 	if p.FolderNode != "" {
 		views.Fact(s, "folder", "privileged pods check whether the nodes share it; if not, only %s gets an agent", p.FolderNode)
+	} else if o.place.Folder() != "" && site.installed.Options().Folder != o.place.Folder() {
+		views.Fact(s, "folder", "if %s lacks it, a temporary privileged pod creates it", o.node)
 	}
 	switch {
 	case p.Program != "":
 		views.Fact(s, "program", "temporary privileged pods copy it to %s on each node", nodeprogram.Home)
-	case o.flags.Changed("image"):
+	case !o.mayCopy(site):
 		views.Fact(s, "image", "%s", p.Image)
 	default:
 		views.Fact(s, "image", "%s; if the nodes can't pull it, privileged pods copy this program to them", p.Image)

@@ -29,8 +29,8 @@ const manifestExample = `  # Back up continuously into an object store; then app
 const manifestLong = `Prints the YAML of the agents' DaemonSet, for GitOps. It is what agent install applies, but it needs
 an image, and nothing is tried or read back.
 
-A folder as archive ties the agent to one node, unless you say with --shared-folder that all control
-plane nodes have mounted the same storage there.
+A folder as archive must exist on the nodes. It ties the agent to one node, unless you say with
+--shared-folder that all control plane nodes have mounted the same storage there.
 
 With --defrag the output is a CronJob, by default named kubectl-etcd-defrag, that runs defrag --auto
 on a schedule. Most runs find nothing to do.`
@@ -104,6 +104,9 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 			options.Node = pods[0].Spec.NodeName // it has the archive
 		}
 		o.Noticef("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)
+	}
+	if options.Folder != "" {
+		o.NoticeWrapped("note: an agent starts only if the folder %s exists on its node: create it there", options.Folder)
 	}
 	var env map[string]string
 	if o.envFrom != "" {

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
@@ -33,6 +34,8 @@ type agentSite struct {
 	lastNode  string // of a single agent that is installed
 	freePort  int    // one that no other agent has
 	shells    cli.PodShells
+	nodes     placement.Nodes
+	warnings  []string // for the plan
 }
 
 // withApps adds the API group of DaemonSets to a client.
@@ -67,7 +70,12 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	if err := o.nameAgent(flags, cluster.Name, e.Own(pods)); err != nil {
 		return nil, err
 	}
-	if site.installed, err = site.Find(ctx, o.space, o.name); err != nil {
+	site.installed, err = site.Find(ctx, o.space, o.name)
+	if err != nil && !errors.Is(err, agent.ErrHelm) {
+		return nil, err
+	}
+	warnings, refusal := o.respectGitOps(site.installed) // before Helm, because Flux would undo a helm upgrade too
+	if site.warnings, err = warnings, cmp.Or(refusal, err); err != nil {
 		return nil, err
 	}
 	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
@@ -123,7 +131,7 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 		o.NoticeWrapped("%s", text)
 	}}
 	for _, pod := range cluster.Pods {
-		if slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {
+		if lacksRole(cluster, pod) || slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {
 			continue
 		}
 		site.Nodes = append(site.Nodes, agent.Node{

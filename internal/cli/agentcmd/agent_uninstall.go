@@ -40,6 +40,7 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 	}
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
+	c.Flags().BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent")
 	o.addAgentName(c.Flags())
 	o.AddFlags(c.Flags())
 	return c
@@ -55,7 +56,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	if len(plan.Objects) == 0 {
 		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
 	}
-	plan.Warnings = site.WaitingChanges(ctx, site.installed)
+	plan.Warnings = append(site.WaitingChanges(ctx, site.installed), site.warnings...)
 	screen := o.PlanScreen()
 	viewRemoval(screen, site.cluster.Name, plan)
 	if o.DryRun {

@@ -1,0 +1,58 @@
+package agentcmd
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/gitops"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// gitOpsOf returns the tool that has applied an agent from a repository, or "".
+func gitOpsOf(i agent.Installed) (tool string) {
+	if i.DaemonSet != nil {
+		tool = gitops.Manager(i.DaemonSet.ObjectMeta)
+	}
+	if i.Deployment != nil {
+		tool = cmp.Or(tool, gitops.Manager(i.Deployment.ObjectMeta))
+	}
+	return tool
+}
+
+// respectGitOps refuses to change an agent that a tool would change back. With --force, it returns a warning instead.
+func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []string, err error) {
+	tool := gitOpsOf(i)
+	switch {
+	case tool == "":
+		return nil, nil
+	case o.force:
+		return []string{tool + " has applied the agent, and undoes this change if it still manages it"}, nil
+	}
+	return nil, cli.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
+		command.Textf("change or remove the agent in the repository that %s reads", tool),
+		command.Textf("if %s no longer manages it: %s", tool, rerun.Add("--force")))
+}
+
+const replacesNodes = "Cluster API replaces the control plane nodes at each upgrade"
+
+// respectClusterAPI refuses a first copy of the program to nodes that get replaced, and warns of what else would end
+// the backup with them.
+func (o *installOptions) respectClusterAPI(site *agentSite, p *agent.Plan) error {
+	switch {
+	case !site.nodes.Replaced:
+		return nil
+	case p.Program != "" && !o.force && site.installed.Options().Program == "":
+		return cli.WithHints(fmt.Errorf("%s, and the backup would stop then: new nodes have no copy of this program", replacesNodes),
+			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
+			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Add("--force")))
+	case p.Program != "":
+		p.Warnings = append(p.Warnings, replacesNodes+", and new nodes have no copy of this program: run this again after each upgrade, or use --image")
+	}
+	if o.node != "" || p.FolderNode != "" {
+		p.Warnings = append(p.Warnings, replacesNodes+": an agent that is tied to one node ends then, and a folder on that node's own disk is lost")
+	}
+	return nil
+}
