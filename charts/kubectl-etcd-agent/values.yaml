@@ -1,22 +1,27 @@
 # Required: where to store the backups: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or
 # https://HOST/BUCKET/PREFIX for another S3 server.
-# An absolute path is a folder on the nodes, and needs node or sharedFolder.
+# An absolute path is a folder that exists on the nodes, and needs node or sharedFolder. On network storage, use a
+# folder below the mount point: then no agent starts before the storage is mounted.
 archive: ""
 # Required: the public keys (age or SSH) to encrypt for. Create one with: kubectl etcd keygen -f archive-key.txt
 recipients: []
 # Store everything as plain text, including every Secret, instead of using recipients.
 noEncryption: false
 
-# The UID of the namespace kube-system, which tells clusters apart. helm install reads it from the cluster.
-# Set it for helm template and Argo CD: kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'
+# The UID of the namespace kube-system, which tells clusters apart. The agents read it from etcd, and refuse another.
+# Set it only for an etcd other than main, with helm template or Argo CD:
+# kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'
 clusterUID: ""
 # The cluster's name in your kubeconfig. It is used only for the default of archiveName.
 clusterName: kubernetes
-# The archive's name in the store. Default: clusterName, "-", and the first 8 characters of clusterUID.
+# The archive's name in the store; each cluster needs its own. Default: clusterName, "-", and the first 8 characters of
+# the cluster's UID. helm template and Argo CD can't read that, and take clusterName alone.
 archiveName: ""
 
 # The image that contains kubectl-etcd. Default: that of this chart's release, by digest.
 image: ""
+# Secrets with the login for the image's registry, such as [{name: registry}].
+imagePullSecrets: []
 
 # Time between full backups, at least 5m.
 every: 30m
@@ -67,6 +72,26 @@ clusterDNS: false
 node: ""
 # The folder in archive is the same network storage on every control plane node.
 sharedFolder: false
+# The pods run on the nodes with the role control-plane, master or etcd. Narrow that down if some of them have no member
+# of etcd. For RKE2: {node-role.kubernetes.io/etcd: "true"}
+nodeSelector: {}
+# A required nodeAffinity replaces the choice by role.
+affinity: {}
+# By default the pods tolerate every taint, so that they stay on a node that has trouble.
+tolerations: []
+# Default: system-node-critical for the agents, and system-cluster-critical for defrag.
+priorityClassName: ""
+resources:
+  requests: {cpu: 50m, memory: 128Mi}
+  limits: {memory: 1Gi}
+
+# Additions to the agents' pods, for example HTTPS_PROXY, or the token for a workload identity. defrag doesn't get them.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+podLabels: {}
+podAnnotations: {}
+
 # The port on each node's loopback address where the agent answers probes and kubectl etcd agent status.
 agentPort: 9978
 
@@ -74,7 +99,9 @@ agentPort: 9978
 etcd:
   # The etcd's name in the archive. For a second etcd, such as events, install a second release with other ports.
   name: main
-  endpoint: https://127.0.0.1:2379
+  # localhost means 127.0.0.1 or ::1, whichever etcd listens on. The member's certificate must have this host.
+  # If the members listen on neither, list their URLs with commas between them.
+  endpoint: https://localhost:2379
   # Files on the node.
   ca: /etc/kubernetes/pki/etcd/ca.crt
   cert: /etc/kubernetes/pki/etcd/healthcheck-client.crt

@@ -17,6 +17,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -27,6 +28,9 @@ import (
 )
 
 const sshKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"
+
+// ipv4 is where the members of kubeadm's test cluster listen. The chart can't look, and takes localhost.
+const ipv4 = "https://127.0.0.1:2379"
 
 // manifest returns the output of kubectl etcd agent manifest.
 func manifest(t *testing.T, kubeconfig string, flags ...string) []byte {
@@ -74,11 +78,13 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 		// archive and keys replace the default flags.
 		archive       string
 		keys, flags   []string
+		endpoint      string   // what agent manifest finds there
 		cluster, call string   // the test cluster, and its name in the kubeconfig
 		edits         []string // to the test cluster
 		more          []string // the kinds of the chart's other objects
 	}{
 		{name: "defaults"},
+		{name: "helm upgrade --reuse-values, from a chart without them", values: "{tolerations: null, resources: null, affinity: null, podLabels: null, extraEnv: null}"},
 		{name: "namespace", helmArgs: []string{"--namespace=backup"}, flags: []string{"--agent-namespace=backup"}},
 		{name: "cluster name", values: "clusterName: '-arn:aws/prod é'", call: "-arn:aws/prod é"},
 		{name: "archive name", values: "archiveName: '007'", flags: []string{"--archive-name=007"}},
@@ -112,8 +118,10 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 		{name: "a store that is no Service", archive: "s3://bucket/etcd?endpoint=https://s3.example.svcs.com"},
 		{
 			name: "the etcd for events", cluster: "kubeadm-events", flags: []string{"events"},
-			values: "{agentPort: 9977, etcd: {name: events, endpoint: 'https://127.0.0.1:2479'}}",
+			values: "{agentPort: 9977, etcd: {name: events}}", endpoint: "https://127.0.0.1:2479",
 		},
+		{name: "IPv6", edits: []string{"//127.0.0.1", "//[::1]"}, endpoint: "https://[::1]:2379"},
+		{name: "nodes with the role master", edits: []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"}},
 		{name: "folder on one node", values: "node: node1", archive: `/mnt/a: b #$(HOME) "c"`, flags: []string{"--node=node1"}},
 		{name: "shared folder", values: "sharedFolder: true", archive: "/mnt/etcd", flags: []string{"--shared-folder"}},
 		{name: "agent port", values: "agentPort: 9000", flags: []string{"--agent-port=9000"}},
@@ -138,7 +146,8 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			}
 			config := kubeconfig(t, cmp.Or(c.cluster, "kubeadm"), cmp.Or(c.call, "kubernetes"), c.edits...)
 			plugin := manifest(t, config, slices.Concat([]string{"--archive", archive}, c.keys, c.flags)...)
-			chart := render(t, c.values, append(c.helmArgs, "--set-literal=archive="+archive)...)
+			values := []string{"--set-literal=archive=" + archive, "--set-literal=etcd.endpoint=" + cmp.Or(c.endpoint, ipv4)}
+			chart := render(t, c.values, append(c.helmArgs, values...)...)
 			compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
 			if got, want := kinds(t, chart), slices.Sorted(slices.Values(append(kinds(t, plugin), c.more...))); !slices.Equal(got, want) {
 				t.Errorf("the chart has %v, want %v", got, want)
@@ -161,7 +170,8 @@ func TestToolSameCronJobAsAgentManifest(t *testing.T) {
 			t.Parallel()
 			plugin := manifest(t, kubeconfig(t, "kubeadm", "kubernetes"), append(flags, "--defrag", "--node=node1")...)
 			// Except for the node, the backup's settings must not reach the CronJob.
-			chart := render(t, "{defrag: {enabled: true, "+values+"}, node: node1, existingSecret: keys, signKeySecret: sign, serviceAccount: {name: backup}}")
+			chart := render(t, "{defrag: {enabled: true, "+values+"}, node: node1, existingSecret: keys, signKeySecret: sign, serviceAccount: {name: backup}}",
+				"--set=etcd.endpoint="+ipv4)
 			compare[batchv1.CronJob](t, "CronJob", plugin, chart)
 		})
 	}
@@ -173,6 +183,50 @@ func TestToolClusterUIDIsReadFromTheCluster(t *testing.T) {
 	pod := find[appsv1.DaemonSet](t, chart, "DaemonSet").Spec.Template.Spec
 	if uid, name := agent.Flag(pod, "--cluster-uid"), agent.Flag(pod, "--archive-name"); uid != clusterUID || name+"/main" != Archive {
 		t.Errorf("the UID is %q, and the archive's name %q", uid, name)
+	}
+}
+
+// Argo CD renders the chart without a cluster.
+func TestToolClusterUIDIsOptional(t *testing.T) {
+	t.Parallel()
+	pod := find[appsv1.DaemonSet](t, render(t, "{clusterUID: '', clusterName: prod}"), "DaemonSet").Spec.Template.Spec
+	if args := pod.Containers[0].Args; slices.Contains(args, "--cluster-uid") || agent.Flag(pod, "--archive-name") != "prod" {
+		t.Errorf("it runs %q", args)
+	}
+}
+
+func TestToolDefaultEndpointIsThatForUnknownMembers(t *testing.T) {
+	t.Parallel()
+	const tls = "/var/lib/rancher/rke2/server/tls/etcd/"
+	plugin := manifest(t, kubeconfig(t, "rke2", "kubernetes"), "--archive", location, "--recipient", recipient)
+	chart := render(t, `{etcd: {ca: `+tls+`server-ca.crt, cert: `+tls+`client.crt, key: `+tls+`client.key}, affinity: {nodeAffinity: {
+  requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/etcd, operator: Exists}]}]}}}}`)
+	compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
+}
+
+func TestToolUsualValues(t *testing.T) {
+	t.Parallel()
+	const on = "--set=defrag.enabled=true"
+	before := render(t, "", on)
+	after := render(t, `{imagePullSecrets: [{name: registry}], nodeSelector: {disk: fast}, tolerations: [{key: a, operator: Exists}], priorityClassName: high,
+  resources: {limits: {memory: 2Gi}}, affinity: {podAntiAffinity: {}}, extraEnv: [{name: HTTPS_PROXY, value: 'http://proxy'}],
+  extraVolumes: [{name: token, emptyDir: {}}], extraVolumeMounts: [{name: token, mountPath: /token}],
+  podLabels: {team: a, app.kubernetes.io/name: other}, podAnnotations: {b: c}}`, on)
+	set, job := find[appsv1.DaemonSet](t, before, "DaemonSet"), find[batchv1.CronJob](t, before, "CronJob")
+	agents := &set.Spec.Template
+	for _, pod := range []*corev1.PodSpec{&agents.Spec, &job.Spec.JobTemplate.Spec.Template.Spec} {
+		pod.ImagePullSecrets, pod.NodeSelector = []corev1.LocalObjectReference{{Name: "registry"}}, map[string]string{"disk": "fast"}
+		pod.Tolerations, pod.PriorityClassName = []corev1.Toleration{{Key: "a", Operator: corev1.TolerationOpExists}}, "high"
+		pod.Affinity.PodAntiAffinity = &corev1.PodAntiAffinity{}
+		pod.Containers[0].Resources.Limits[corev1.ResourceMemory] = resource.MustParse("2Gi")
+	}
+	c := &agents.Spec.Containers[0]
+	c.Env = append(c.Env, corev1.EnvVar{Name: "HTTPS_PROXY", Value: "http://proxy"})
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "token", MountPath: "/token"})
+	agents.Spec.Volumes = append(agents.Spec.Volumes, corev1.Volume{Name: "token", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+	agents.Labels["team"], agents.Annotations = "a", map[string]string{"b": "c"}
+	if diff := gocmp.Diff(set, find[appsv1.DaemonSet](t, after, "DaemonSet")) + gocmp.Diff(job, find[batchv1.CronJob](t, after, "CronJob")); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
@@ -231,16 +285,17 @@ func TestToolWrongValues(t *testing.T) {
 	t.Parallel()
 	const secret = "S3CR3T" // no message may contain it
 	for values, want := range map[string]string{
-		"image: ''":                           "image is missing",
-		"clusterUID: ''":                      "clusterUID is missing",
-		"clusterUID: kube-system":             "clusterUID",
-		"archive: ''":                         "archive is missing",
-		"archive: s3:/bucket":                 "archive must begin with",
-		"archive: backups":                    "archive must begin with",
-		"archive: 's3://id:S3CR3T@host/b'":    "archive contains a password",
-		"archive: /mnt/etcd":                  "set sharedFolder=true",
-		"{archive: /, sharedFolder: true}":    "root folder",
-		"proveEvery: 1m":                      "or 0 for none",
+		"image: ''":                        "image is missing",
+		"clusterUID: kube-system":          "clusterUID",
+		"archive: ''":                      "archive is missing",
+		"archive: s3:/bucket":              "archive must begin with",
+		"archive: backups":                 "archive must begin with",
+		"archive: 's3://id:S3CR3T@host/b'": "archive contains a password",
+		"archive: /mnt/etcd":               "set sharedFolder=true",
+		"{archive: /, sharedFolder: true}": "root folder",
+		"proveEvery: 1m":                   "or 0 for none",
+		"imagePullSecrets: [registry]":     "imagePullSecrets",
+		"{node: a, affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: []}}}}": "leave out one",
 		"sharedFolder: true":                  "leave out sharedFolder",
 		"archiveName: a/b":                    "archiveName",
 		"recipients: []":                      "recipients is missing",

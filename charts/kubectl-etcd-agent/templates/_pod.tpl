@@ -1,37 +1,48 @@
-{{/* What the pods of the DaemonSet and the CronJob have in common. The tests compare both with agent manifest. */}}
+{{/* What the pods of the DaemonSet and the CronJob have in common. The tests compare both with agent manifest.
+After helm upgrade --reuse-values, the values that an older chart lacks are missing. So their defaults are here too. */}}
 
 {{- define "agent.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 hostNetwork: true
-tolerations:
-  - operator: Exists
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+tolerations: {{- .Values.tolerations | default (list (dict "operator" "Exists")) | toYaml | nindent 2 }}
 securityContext:
   runAsUser: 0
   seccompProfile: {type: RuntimeDefault}
   seLinuxOptions: {type: spc_t}
-affinity:
-  nodeAffinity:
-    requiredDuringSchedulingIgnoredDuringExecution:
-      nodeSelectorTerms:
-        - matchExpressions:
-            - {key: node-role.kubernetes.io/control-plane, operator: Exists}
-          {{- with .Values.node }}
-          matchFields:
-            - {key: metadata.name, operator: In, values: [{{ quote . }}]}
-          {{- end }}
+affinity: {{- mustMergeOverwrite (include "agent.affinity" . | fromYaml) (.Values.affinity | default dict) | toYaml | nindent 2 }}
 {{- end }}
 
+{{/* etcd's nodes have one of these roles. */}}
+{{- define "agent.affinity" -}}
+nodeAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    nodeSelectorTerms:
+      {{- range list "control-plane" "master" "etcd" }}
+      - matchExpressions:
+          - {key: node-role.kubernetes.io/{{ . }}, operator: Exists}
+        {{- with $.Values.node }}
+        matchFields:
+          - {key: metadata.name, operator: In, values: [{{ quote . }}]}
+        {{- end }}
+      {{- end }}
+{{- end }}
+
+{{/* agent.container takes the chart as root, and whether it writes to a folder, which may belong to any user. */}}
 {{- define "agent.container" -}}
-image: {{ include "agent.image" . | quote }}
+image: {{ include "agent.image" .root | quote }}
 imagePullPolicy: IfNotPresent
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
-resources:
-  requests: {cpu: 50m, memory: 128Mi}
-  limits: {memory: 1Gi}
+  capabilities: {drop: [ALL]{{ if .folder }}, add: [DAC_OVERRIDE]{{ end }}}
+resources: {{- .root.Values.resources | default (fromYaml "{requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}") | toYaml | nindent 2 }}
 {{- end }}
 
 {{/* agent.args prints a list of arguments. A doubled $ keeps the kubelet from replacing $(NAME) with a variable. */}}

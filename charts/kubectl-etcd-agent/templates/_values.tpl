@@ -16,11 +16,12 @@
 {{ .Values.image | default (index .Chart.Annotations "kubectl-etcd.dev/image") | required "image is missing, because this chart is not from a release: build one with make image, push it, and add --set image=REGISTRY/kubectl-etcd:TAG" }}
 {{- end }}
 
+{{/* agent.clusterUID is empty with helm template and Argo CD, unless the user has set it. */}}
 {{- define "agent.clusterUID" -}}
 {{- if .Values.clusterUID }}
   {{- .Values.clusterUID }}
 {{- else }}
-  {{- lookup "v1" "Namespace" "" "kube-system" | dig "metadata" "uid" "" | required "clusterUID is missing, and can't be read without a cluster: set it to the output of kubectl get namespace kube-system -o jsonpath='{.metadata.uid}'" }}
+  {{- lookup "v1" "Namespace" "" "kube-system" | dig "metadata" "uid" "" }}
 {{- end }}
 {{- end }}
 
@@ -29,7 +30,7 @@
   {{- .Values.archiveName }}
 {{- else }}
   {{- $cluster := regexReplaceAll "[^A-Za-z0-9._]" .Values.clusterName "-" | trimAll "-._" | default "cluster" | trunc 100 }}
-  {{- print $cluster "-" (include "agent.clusterUID" . | trunc 8) }}
+  {{- list $cluster (include "agent.clusterUID" . | trunc 8) | compact | join "-" }}
 {{- end }}
 {{- end }}
 
@@ -67,6 +68,8 @@ app.kubernetes.io/component: backup
   {{- fail "archive is the nodes' root folder: use a folder below it, such as /mnt/backups" }}
 {{- else if and $folder (not $v.node) (not $v.sharedFolder) }}
   {{- fail "archive is a folder, and each node would have its own: set sharedFolder=true if all control plane nodes mount the same storage there, or else node=NAME" }}
+{{- else if and $v.node (dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" "" ($v.affinity | default dict)) }}
+  {{- fail "node and a required nodeAffinity both choose the nodes: leave out one" }}
 {{- else if and $v.sharedFolder (not $folder) }}
   {{- fail "sharedFolder is only for an archive that is a folder: leave out sharedFolder" }}
 {{- end }}

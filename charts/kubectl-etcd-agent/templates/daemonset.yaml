@@ -3,10 +3,15 @@
 {{- $folder := hasPrefix "/" $v.archive }}
 {{- $metrics := or $v.metrics.enabled $v.podMonitor.enabled }}
 {{- $account := include "agent.serviceAccount" . }}
+{{- $labels := include "agent.labels" . | fromYaml }}
+{{- if and $account (hasPrefix "azblob:" $v.archive) }}{{ $_ := set $labels "azure.workload.identity/use" "true" }}{{ end }}
+{{- $annotations := dict }}
+{{- with $v.storeCA }}{{ $_ := set $annotations "kubectl-etcd.dev/store-ca" . }}{{ end }}
 
 {{- $args := concat (list "agent" "run" "--agent-port" $v.agentPort "--scratch-dir" "/scratch") (include "agent.certFlags" . | splitList " ") }}
 {{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive" $v.archive "--archive-name" (include "agent.archiveName" .)) }}
-{{- $args = concat $args (list "--archive-etcd" $v.etcd.name "--cluster-uid" (include "agent.clusterUID" .)) }}
+{{- $args = concat $args (list "--archive-etcd" $v.etcd.name) }}
+{{- with include "agent.clusterUID" . }}{{ $args = concat $args (list "--cluster-uid" .) }}{{ end }}
 {{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--prove-every" (eq (include "agent.seconds" $v.proveEvery) "0" | ternary "0s" $v.proveEvery) "--spool-max" $v.spoolMax "--rate" $v.rate) }}
 {{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
 {{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
@@ -32,29 +37,26 @@ spec:
   updateStrategy: {type: RollingUpdate}
   template:
     metadata:
-      labels: {{- include "agent.labels" . | nindent 8 }}
-        {{- if and $account (hasPrefix "azblob:" $v.archive) }}
-        azure.workload.identity/use: "true"
-        {{- end }}
-      {{- with $v.storeCA }}
-      annotations:
-        kubectl-etcd.dev/store-ca: {{ quote . }}
+      labels: {{- merge $labels ($v.podLabels | default dict) | toYaml | nindent 8 }}
+      {{- with merge $annotations ($v.podAnnotations | default dict) }}
+      annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       {{- include "agent.pod" . | nindent 6 }}
       dnsPolicy: {{ include "agent.clusterDNS" . | empty | ternary "Default" "ClusterFirstWithHostNet" }}
-      priorityClassName: system-node-critical
+      priorityClassName: {{ $v.priorityClassName | default "system-node-critical" | quote }}
       terminationGracePeriodSeconds: 60
       {{- with $account }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       containers:
         - name: backup
-          {{- include "agent.container" . | nindent 10 }}
+          {{- include "agent.container" (dict "root" . "folder" $folder) | nindent 10 }}
           {{- include "agent.args" $args | nindent 10 }}
           env:
             - {name: KUBECTL_ETCD_AGENT_NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: KUBECTL_ETCD_AGENT_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- with $v.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- with $v.existingSecret }}
           envFrom:
             - secretRef: {name: {{ quote . }}}
@@ -77,7 +79,7 @@ spec:
           volumeMounts:
             {{- include "agent.mounts" . | nindent 12 }}
             {{- if $folder }}
-            - {name: archive, mountPath: {{ quote $v.archive }}}
+            - {name: archive, mountPath: {{ quote $v.archive }}, mountPropagation: HostToContainer}
             {{- end }}
             {{- if $v.signKeySecret }}
             - {name: sign-key, mountPath: /writer-key, readOnly: true}
@@ -85,10 +87,11 @@ spec:
             {{- if $v.storeCA }}
             - {name: store-ca, mountPath: /store-ca, readOnly: true}
             {{- end }}
+            {{- with $v.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- include "agent.volumes" . | nindent 8 }}
         {{- if $folder }}
-        - {name: archive, hostPath: {path: {{ quote $v.archive }}, type: DirectoryOrCreate}}
+        - {name: archive, hostPath: {path: {{ quote $v.archive }}, type: Directory}}
         {{- end }}
         {{- with $v.signKeySecret }}
         - {name: sign-key, secret: {secretName: {{ quote . }}, defaultMode: 256}} # 0400
@@ -99,3 +102,4 @@ spec:
             items:
               - {path: ca.crt, fieldRef: {fieldPath: "metadata.annotations['kubectl-etcd.dev/store-ca']"}}
         {{- end }}
+        {{- with $v.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}

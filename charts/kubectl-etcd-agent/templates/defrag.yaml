@@ -31,12 +31,12 @@ spec:
         spec:
           {{- include "agent.pod" . | nindent 10 }}
           dnsPolicy: ClusterFirstWithHostNet
-          priorityClassName: system-cluster-critical
+          priorityClassName: {{ .Values.priorityClassName | default "system-cluster-critical" | quote }}
           restartPolicy: Never
           terminationGracePeriodSeconds: 600
           containers:
             - name: defrag
-              {{- include "agent.container" . | nindent 14 }}
+              {{- include "agent.container" (dict "root" .) | nindent 14 }}
               {{- include "agent.args" $args | nindent 14 }}
               volumeMounts: {{- include "agent.mounts" . | nindent 16 }}
           volumes: {{- include "agent.volumes" . | nindent 12 }}
