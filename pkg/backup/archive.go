@@ -65,8 +65,8 @@ type Notice struct {
 	// revision.
 	Waiting  int
 	Captured segment.Revision
-	// OtherWriter is set with Start and Base, if a restored copy and its original both write to the archive. It says
-	// which of them this is.
+	// OtherWriter is set with Start, Base, Segment and Idle, if a restored copy and its original both write to the
+	// archive. It says which of them this is.
 	OtherWriter string
 	// KeepAll is set with Base if AfterBase must not prune: the cluster is a restored copy, or may turn out to be one.
 	KeepAll bool

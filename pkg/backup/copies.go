@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -19,6 +20,8 @@ import (
 const (
 	// stillWrites is how old a timeline's end may be while it is written to: see idleEvery.
 	stillWrites = 3 * time.Minute
+	// lookEvery is how often a writer looks for others.
+	lookEvery = 5 * time.Minute
 	// probation is how long a restored cluster deletes nothing, because its original may only have paused.
 	probation = time.Hour
 )
@@ -122,6 +125,8 @@ type company struct {
 	unsettled bool   // it may change without a new timeline
 }
 
+func (s *session) knownCompany() *company { return cmp.Or(s.company.Load(), &company{}) }
+
 // companyIn returns the company that the timelines show.
 func (s *session) companyIn(all []*store.Contents) (c company) {
 	copies := store.Copies(all)
@@ -153,12 +158,13 @@ func (s *session) lookAround(ctx context.Context) error {
 	if err != nil && !store.OnlyDamaged(err) {
 		return err
 	}
-	same := slices.EqualFunc(timelines, s.company.timelines, func(t store.Timeline, id store.TimelineID) bool { return t.ID == id })
+	known := s.knownCompany()
+	same := slices.EqualFunc(timelines, known.timelines, func(t store.Timeline, id store.TimelineID) bool { return t.ID == id })
 	if len(timelines) < 2 {
-		s.company = company{}
+		s.company.Store(&company{})
 		return nil
 	}
-	if same && !s.company.unsettled {
+	if same && !known.unsettled {
 		return nil
 	}
 	all := make([]*store.Contents, len(timelines))
@@ -174,8 +180,8 @@ func (s *session) lookAround(ctx context.Context) error {
 // setCompany also warns of another writer that is new.
 func (s *session) setCompany(all []*store.Contents) {
 	c := s.companyIn(all)
-	if c.other != "" && c.other != s.company.other {
+	if c.other != "" && c.other != s.knownCompany().other {
 		s.notify(Notice{Warning: c.other + "; stop the copy's backup, or give it an archive of its own"})
 	}
-	s.company = c
+	s.company.Store(&c)
 }

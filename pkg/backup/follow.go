@@ -65,11 +65,11 @@ func Follow(ctx context.Context, options ArchiveOptions) error {
 }
 
 // locateAgain calls locate. Unless it is the first time, it retries while the store or etcd doesn't
-// answer.
+// answer, and while etcd has no Kubernetes cluster.
 func (s *session) locateAgain(ctx context.Context, first bool) error {
 	for {
 		err := s.locate(ctx)
-		if err == nil || first || ctx.Err() != nil || errors.Is(err, ErrBaseNeeded) || errors.Is(err, store.ErrOtherCluster) {
+		if err == nil || first || ctx.Err() != nil || errors.Is(err, ErrBaseNeeded) || errors.Is(err, store.ErrOtherCluster) && !s.identity.none {
 			return err
 		}
 		s.notify(Notice{Err: err})
@@ -93,7 +93,7 @@ type session struct {
 	options  ArchiveOptions
 	writer   segment.WriterID
 	identity identity
-	began    time.Time
+	began    time.Time // of the last locate
 	reason   error       // why the last capture could not continue
 	disagree atomic.Bool // members hold different data, so no more bases are taken
 
@@ -102,8 +102,8 @@ type session struct {
 	timeline store.TimelineID
 	document store.Timeline // of timeline
 	state    state
-	parent   *tip // of a new timeline, if another writer may still continue it
-	company  company
+	parent   *tip                    // of a new timeline, if another writer may still continue it
+	company  atomic.Pointer[company]
 	up       *uploader
 }
 
@@ -111,7 +111,7 @@ func newSession(options ArchiveOptions) *session {
 	options = options.withDefaults()
 	tmpfile.Sweep(options.ScratchDir, options.Now())
 	options.OnNotice = oneAtATime(options.OnNotice)
-	return &session{options: options, writer: segment.WriterID(options.Random()), began: options.Now()}
+	return &session{options: options, writer: segment.WriterID(options.Random())}
 }
 
 // oneAtATime returns a function that several goroutines may call.
@@ -170,7 +170,7 @@ func (s *session) follow(ctx context.Context) error {
 		s.notify(Notice{Warning: fmt.Sprintf("the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
-	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}, OtherWriter: s.company.other})
+	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}})
 	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
@@ -188,7 +188,7 @@ func (s *session) follow(ctx context.Context) error {
 }
 
 func (s *session) notify(n Notice) {
-	n.Time = s.options.Now()
+	n.Time, n.OtherWriter = s.options.Now(), s.knownCompany().other
 	s.options.OnNotice(n)
 }
 
@@ -257,11 +257,8 @@ func (s *session) bases(ctx context.Context) error {
 		due = now
 	}
 	for pause := min(baseRetry, s.options.Every); ; {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(min(due.Sub(s.options.Now()), s.options.Every)):
-		case <-s.options.BaseNow:
+		if err := s.awaitBase(ctx, due); err != nil {
+			return err
 		}
 		began := s.options.Now()
 		if s.disagree.Load() {
@@ -299,11 +296,28 @@ func (s *session) bases(ctx context.Context) error {
 		if unknown != nil && ctx.Err() == nil {
 			s.notify(Notice{Warning: "look for other writers: " + unknown.Error()})
 		}
-		s.notify(Notice{Base: notice, OtherWriter: s.company.other, KeepAll: s.company.keepAll || unknown != nil})
+		s.notify(Notice{Base: notice, KeepAll: s.knownCompany().keepAll || unknown != nil})
 		if s.options.AfterBase != nil {
 			if err := s.options.AfterBase(ctx); err != nil {
 				s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})
 			}
+		}
+	}
+}
+
+// awaitBase waits until a base is due or asked for. Meanwhile it looks for other writers.
+func (s *session) awaitBase(ctx context.Context, due time.Time) error {
+	timer := time.After(min(due.Sub(s.options.Now()), s.options.Every))
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-timer:
+			return nil
+		case <-s.options.BaseNow:
+			return nil
+		case <-time.After(lookEvery):
+			_ = s.lookAround(ctx) // the uploads report a store that fails
 		}
 	}
 }

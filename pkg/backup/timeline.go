@@ -32,12 +32,12 @@ func (s *session) locate(ctx context.Context) error {
 			tip.timeline = t
 		}
 	}
-	asked := s.options.Now()
+	s.began = s.options.Now()
 	head, cluster, err := capture.Head(ctx, s.options.Sources, callTimeout)
 	if err != nil {
 		return fmt.Errorf("read through etcd: %w", err)
 	}
-	fresh := capture.Point{Revision: head, Cluster: cluster, Time: asked}
+	fresh := capture.Point{Revision: head, Cluster: cluster, Time: s.began}
 	s.timeline, s.point = tip.timeline.ID, fresh
 	switch was := tip.point; {
 	case was.Revision == 0:

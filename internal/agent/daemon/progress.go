@@ -74,12 +74,12 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		}
 	case n.Start != nil:
 		*p = progress{
-			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap, other: n.OtherWriter,
+			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap,
 			stored: n.Start.Revision, until: asOf(n.Start.Until, now), lastBase: asOf(n.Start.LastBase, now),
 		}
 	case n.Base != nil:
 		p.base, p.timeline, p.lastBase, p.noBase = n.Base, n.Base.Timeline, now, trouble{}
-		p.stored, p.other = max(p.stored, p.uploaded, n.Base.Info.Last), n.OtherWriter
+		p.stored = max(p.stored, p.uploaded, n.Base.Info.Last)
 		p.confirm(n.Base.Info.Last, asOf(n.Base.Mark.Time, now))
 	case n.Segment != nil:
 		p.uploaded, p.waiting, p.failed = n.Segment.Summary.Last, n.Segment.Waiting, trouble{}
@@ -101,6 +101,9 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		p.lost = trouble{}
 	case n.Capture != nil:
 		p.disagree = p.disagree || n.Capture.Disagree
+	}
+	if n.Start != nil || n.Base != nil || n.Segment != nil || n.Idle != nil {
+		p.other = n.OtherWriter
 	}
 }
 

@@ -78,7 +78,7 @@ func BackupFix(b agent.Backup) command.Text {
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherCluster }):
 		return command.Textf("give this cluster an archive of its own: %s", command.New(command.Kubernetes, "agent", "install", "--archive-name", "NAME"))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherWriter != "" }):
-		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; this is checked again at each full backup")
+		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; it takes up to 10 minutes until that shows")
 	case b.Name == "":
 		return command.Text{}
 	}
