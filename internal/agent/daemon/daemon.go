@@ -76,6 +76,7 @@ type Agent struct {
 	noted    time.Time
 	retryAt  time.Time // after its own backup has failed, the others try first
 	proving  chan struct{}
+	admitted bool // the archive is of this cluster
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced at each change of the fields below
@@ -142,6 +143,10 @@ func (a *Agent) step(ctx context.Context) error {
 	}
 	if err := a.learn(ctx); err != nil {
 		return err
+	}
+	if err := a.admit(ctx); err != nil {
+		a.seeNothing(ctx, err)
+		return nil
 	}
 	s, err := a.look(ctx)
 	if ctx.Err() != nil {

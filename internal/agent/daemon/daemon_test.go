@@ -440,6 +440,9 @@ func TestProbes(t *testing.T) {
 	if ready, live := code(r, agent.ReadyPath), code(r, agent.LivePath); ready != 503 || live != 200 {
 		t.Errorf("the probes get %d and %d", ready, live)
 	}
+	if report := r.Report(); !report.OtherCluster || report.Writes {
+		t.Errorf("it has taken part in the other cluster's election: %+v", report)
+	}
 }
 
 func TestFullSpoolIsUploaded(t *testing.T) {
