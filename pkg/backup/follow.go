@@ -93,7 +93,7 @@ type session struct {
 	options  ArchiveOptions
 	writer   segment.WriterID
 	identity identity
-	began    time.Time // of the last locate
+	began    time.Time   // of the last locate
 	reason   error       // why the last capture could not continue
 	disagree atomic.Bool // members hold different data, so no more bases are taken
 
@@ -102,7 +102,7 @@ type session struct {
 	timeline store.TimelineID
 	document store.Timeline // of timeline
 	state    state
-	parent   *tip                    // of a new timeline, if another writer may still continue it
+	parent   *tip // of a new timeline, if another writer may still continue it
 	company  atomic.Pointer[company]
 	up       *uploader
 }
