@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -49,6 +50,9 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 	}
 	if i.copied() {
 		r.Program = nodeprogram.Home
+		if strings.HasPrefix(i.Options().Program, nodeprogram.MinikubeHome) {
+			r.Program = nodeprogram.MinikubeHome
+		}
 	}
 	for _, n := range in.Nodes {
 		if !n.Ready && i.Template() != nil {

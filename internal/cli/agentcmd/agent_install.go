@@ -108,14 +108,14 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := o.respectClusterAPI(site, request.Options); err != nil {
+		return err
+	}
 	plan, err := site.Plan(ctx, request, site.installed)
 	if err != nil {
 		return err
 	}
-	plan.Warnings = append(plan.Warnings, site.warnings...)
-	if err := o.respectClusterAPI(site, plan); err != nil {
-		return err
-	}
+	plan.Warnings = slices.Concat(plan.Warnings, site.warnings)
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
 		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replacedSettings(site.installed, request.Options)) },
@@ -147,7 +147,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		options.StoreCA = site.installed.Options().StoreCA
 	}
 	r = agent.Request{
-		Options: options, Load: o.programFor(site.cluster.Pods, options.Node), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
+		Options: options, Load: o.programFor(site.cluster, options.Node), EtcdImage: site.cluster.Pods[0].Image, LastNode: site.lastNode,
 		CopyIfNotPulled: o.mayCopy(site), HasKey: o.NoEncryption || len(o.key.identities) > 0,
 	}
 	if o.Program != "" && !o.flags.Changed("image") {

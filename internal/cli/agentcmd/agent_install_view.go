@@ -2,11 +2,11 @@ package agentcmd
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -45,7 +45,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	}
 	switch {
 	case p.Program != "":
-		views.Fact(s, "program", "temporary privileged pods copy it to %s on each node", nodeprogram.Home)
+		views.Fact(s, "program", "temporary privileged pods copy it to %s on each node", path.Dir(path.Dir(p.Program)))
 	case !o.mayCopy(site):
 		views.Fact(s, "image", "%s", p.Image)
 	default:

@@ -40,19 +40,19 @@ const replacesNodes = "Cluster API replaces the control plane nodes at each upgr
 
 // respectClusterAPI refuses a first copy of the program to nodes that get replaced, and warns of what else would end
 // the backup with them.
-func (o *installOptions) respectClusterAPI(site *agentSite, p *agent.Plan) error {
+func (o *installOptions) respectClusterAPI(site *agentSite, pods agent.Options) error {
 	switch {
 	case !site.nodes.Replaced:
 		return nil
-	case p.Program != "" && !o.force && site.installed.Options().Program == "":
+	case pods.Image == "" && !o.force && site.installed.Options().Program == "":
 		return cli.WithHints(fmt.Errorf("%s, and the backup would stop then: new nodes have no copy of this program", replacesNodes),
 			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
 			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Add("--force")))
-	case p.Program != "":
-		p.Warnings = append(p.Warnings, replacesNodes+", and new nodes have no copy of this program: run this again after each upgrade, or use --image")
+	case pods.Image == "":
+		site.warnings = append(site.warnings, replacesNodes+", and new nodes have no copy of this program: run this again after each upgrade, or use --image")
 	}
-	if o.node != "" || p.FolderNode != "" {
-		p.Warnings = append(p.Warnings, replacesNodes+": an agent that is tied to one node ends then, and a folder on that node's own disk is lost")
+	if pods.Node != "" || pods.Folder != "" {
+		site.warnings = append(site.warnings, replacesNodes+": an agent that is tied to one node ends then, and a folder on that node's own disk is lost")
 	}
 	return nil
 }

@@ -36,25 +36,25 @@ func TestGitOpsOwnsItsAgent(t *testing.T) {
 
 func TestNodesThatAreReplaced(t *testing.T) {
 	for name, test := range map[string]struct {
-		plan                  agent.Plan
+		pods                  agent.Options
 		stay, force, upgraded bool
 		refused               bool
 		warnings              int
 	}{
-		"an image":                {},
-		"a copy":                  {plan: agent.Plan{Program: "/copy"}, refused: true},
-		"a copy with --force":     {plan: agent.Plan{Program: "/copy"}, force: true, warnings: 1},
-		"a copy after an upgrade": {plan: agent.Plan{Program: "/copy"}, upgraded: true, warnings: 1},
-		"a folder":                {plan: agent.Plan{FolderNode: "a"}, warnings: 1},
-		"nodes that stay":         {plan: agent.Plan{Program: "/copy", FolderNode: "a"}, stay: true},
+		"an image":                {pods: agent.Options{Image: "x"}},
+		"a copy":                  {refused: true},
+		"a copy with --force":     {force: true, warnings: 1},
+		"a copy after an upgrade": {upgraded: true, warnings: 1},
+		"a folder":                {pods: agent.Options{Image: "x", Folder: "/mnt"}, warnings: 1},
+		"nodes that stay":         {pods: agent.Options{Node: "a"}, stay: true},
 	} {
 		o, site := &installOptions{agentOptions: agentOptions{force: test.force}}, &agentSite{}
 		site.nodes.Replaced = !test.stay
 		if test.upgraded {
 			site.installed.DaemonSet = agent.DaemonSet(agent.Options{Program: "/copy"})
 		}
-		if err := o.respectClusterAPI(site, &test.plan); (err != nil) != test.refused || len(test.plan.Warnings) != test.warnings {
-			t.Errorf("%s: %q, %v", name, test.plan.Warnings, err)
+		if err := o.respectClusterAPI(site, test.pods); (err != nil) != test.refused || len(site.warnings) != test.warnings {
+			t.Errorf("%s: %q, %v", name, site.warnings, err)
 		}
 	}
 }

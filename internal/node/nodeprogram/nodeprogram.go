@@ -7,6 +7,7 @@ package nodeprogram
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,10 @@ import (
 // Home is the folder on each node that has the copies.
 const Home = node.Home
 
+// MinikubeHome takes the place of Home for copies that must outlast a restart. minikube's virtual machines keep only a
+// few folders (deploy/iso/minikube-iso/package/automount/minikube-automount).
+const MinikubeHome = "/var/lib/minikube/kubectl-etcd"
+
 // answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
 const answerLimit = 3 * time.Minute
 
@@ -35,6 +40,9 @@ var (
 
 // Program is one version of kubectl-etcd, with a build for each processor. It is safe for concurrent use.
 type Program struct {
+	// Home is the folder of Path; by default the constant Home. Set it before the first use.
+	Home string
+
 	id     string // the SHA-256 of the only build, or one made of all
 	static bool   // it runs in pods
 	search search
@@ -73,7 +81,7 @@ func (p *Program) Prepare() {
 
 // Path returns where the nodes keep this program for pods. It is the same for all processors, so one DaemonSet serves
 // them. Each program has its own folder, so a pod never gets another one, and the pods of a restored cluster find theirs.
-func (p *Program) Path() string { return path.Join(Home, p.id, node.Program) }
+func (p *Program) Path() string { return path.Join(cmp.Or(p.Home, Home), p.id, node.Program) }
 
 // found is what a node has at a path.
 type found struct {
@@ -178,5 +186,6 @@ func Prune(ctx context.Context, shell node.Shell, used []string, spare int) erro
 	for i, file := range used {
 		builds[i] = path.Base(path.Dir(file))
 	}
-	return shell(ctx, fmt.Sprintf("home=%s; used=%s; spare=%d; %s", Home, command.Quote(strings.Join(builds, " ")), spare, pruneScript), nil, io.Discard)
+	script := fmt.Sprintf("used=%s; spare=%d; for home in %s %s; do (%s) || exit; done", command.Quote(strings.Join(builds, " ")), spare, Home, MinikubeHome, pruneScript)
+	return shell(ctx, script, nil, io.Discard)
 }

@@ -22,7 +22,7 @@ import (
 func local(t *testing.T) (shell node.Shell, home string) {
 	home = filepath.Join(t.TempDir(), "home")
 	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
-		c := exec.CommandContext(ctx, "sh", "-c", strings.ReplaceAll(script, nodeprogram.Home, home))
+		c := exec.CommandContext(ctx, "sh", "-c", strings.NewReplacer(nodeprogram.Home, home, nodeprogram.MinikubeHome, home+"-minikube").Replace(script))
 		c.Stdin, c.Stdout = stdin, stdout
 		return c.Run()
 	}, home
@@ -103,6 +103,17 @@ func TestCopyIsStarted(t *testing.T) {
 	label := "-t container_file_t " + strings.Replace(program.Path(), nodeprogram.Home, home, 1) + "\n"
 	if got, _ := os.ReadFile(labels); string(got) != label+label {
 		t.Errorf("chcon got %q", got)
+	}
+}
+
+func TestPruneOnMinikube(t *testing.T) {
+	shell, home := local(t)
+	if err := os.MkdirAll(filepath.Join(home+"-minikube", strings.Repeat("a", 64)), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	err := nodeprogram.Prune(t.Context(), shell, nil, 0)
+	if _, there := os.Stat(home + "-minikube"); err != nil || there == nil {
+		t.Errorf("the copy is still there: %v", err)
 	}
 }
 
