@@ -236,6 +236,12 @@ func (a *Archive) readPruned(ctx context.Context, c *Contents, objects []stored)
 		return nil
 	}
 	_, err := a.getDocument(ctx, c.Timeline.ID, prunedObject, &c.Pruned)
+	if err == nil {
+		var later []Hole
+		if later, _, err = newestEdition[[]Hole](ctx, record{a, c.Timeline.ID, prunedObject}); err == nil && len(later) > 0 {
+			c.Pruned = mergeHoles(append(c.Pruned, later...))
+		}
+	}
 	if errors.Is(err, ErrDamaged) {
 		c.Damaged, err = append(c.Damaged, err), nil
 	}

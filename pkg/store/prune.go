@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"gocloud.dev/blob"
 	"golang.org/x/sync/errgroup"
@@ -36,13 +37,16 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 	if err := a.removeIndexes(ctx, p); err != nil || !p.Whole { // a failure here keeps no backup from being deleted
 		return err
 	}
-	for _, object := range []string{verifiedObject, prunedObject, timelineObject} {
-		if err := a.remove(ctx, p.Timeline, object); err != nil {
+	for _, object := range []string{verifiedObject, prunedObject} {
+		if err := (record{a, p.Timeline, object}).removeAll(ctx); err != nil {
 			return err
 		}
 	}
+	if err := a.remove(ctx, p.Timeline, timelineObject); err != nil {
+		return err
+	}
 	if a.bucket.dir != "" {
-		for _, folder := range []string{indexFolder, ""} {
+		for _, folder := range []string{indexFolder, editionsFolder + "pruned", editionsFolder + "verified", editionsFolder, ""} {
 			_ = os.Remove(filepath.Join(a.bucket.dir, filepath.FromSlash(a.key(p.Timeline, folder)))) // it stays if other files are in it
 		}
 	}
@@ -54,13 +58,34 @@ func (a *Archive) recordHoles(ctx context.Context, p *Pruning) error {
 	if len(p.Holes) == 0 || p.Whole { // without its oldest bases, a timeline only begins later
 		return nil
 	}
-	var holes []Hole
-	if _, err := a.getDocument(ctx, p.Timeline, prunedObject, &holes); unusable(err) {
-		holes = nil
-	} else if err != nil {
+	r := record{a, p.Timeline, prunedObject}
+	return untilFirst(func() error {
+		var first []Hole
+		_, unread := a.getDocument(ctx, p.Timeline, prunedObject, &first)
+		if unusable(unread) {
+			first = nil
+		} else if unread != nil {
+			return unread
+		}
+		later, editions, err := newestEdition[[]Hole](ctx, r)
+		if unusable(err) {
+			later = nil
+		} else if err != nil {
+			return err
+		}
+		switch holes := mergeHoles(slices.Concat(first, later, p.Holes)); {
+		case a.bucket.dir != "" || errors.Is(unread, ErrDamaged):
+			err = a.replaceDocument(ctx, p.Timeline, prunedObject, holes)
+		case unread != nil:
+			err = a.putDocument(ctx, p.Timeline, prunedObject, holes, nil)
+		default:
+			err = putEdition(ctx, r, editions, holes)
+		}
+		if err == nil {
+			_ = r.remove(ctx, editions) // a bucket may protect them for some days, and the next pruning tries again
+		}
 		return err
-	}
-	return a.replaceDocument(ctx, p.Timeline, prunedObject, mergeHoles(append(holes, p.Holes...)))
+	})
 }
 
 // removeRest deletes the segments, idle notes and leftovers of a Pruning.

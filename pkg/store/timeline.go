@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -92,7 +93,7 @@ func (a *Archive) getDocument(ctx context.Context, timeline TimelineID, object s
 	}
 	defer func() { err = joinClose(err, r, object) }()
 	limit := maxInfo
-	if object == prunedObject {
+	if object == prunedObject || strings.HasPrefix(object, editionsFolder) {
 		limit = maxPruned
 	}
 	if d, err = readDocument(r, v, limit); err != nil {

@@ -21,17 +21,50 @@ type Verified struct {
 	Faults int              `json:"faults,omitempty"`
 }
 
-// NoteVerified stores the record, and replaces the previous one.
+// verifiedEdition is a later edition of verified.json.
+type verifiedEdition struct {
+	Verified
+	// Follows is the checksum in verified.json. If that has another one, an older build has replaced it since.
+	Follows string `json:"follows"`
+}
+
+// NoteVerified stores the record, which takes the place of the previous one.
 func (a *Archive) NoteVerified(ctx context.Context, t TimelineID, v Verified) error {
-	return a.replaceDocument(ctx, t, verifiedObject, v)
+	if a.bucket.dir != "" {
+		return a.replaceDocument(ctx, t, verifiedObject, v)
+	}
+	r := record{a, t, verifiedObject}
+	return untilFirst(func() error {
+		first, err := a.getDocument(ctx, t, verifiedObject, new(Verified))
+		switch {
+		case errors.Is(err, ErrNotFound):
+			return a.putDocument(ctx, t, verifiedObject, v, nil)
+		case errors.Is(err, ErrDamaged):
+			return a.replaceDocument(ctx, t, verifiedObject, v)
+		case err != nil:
+			return err
+		}
+		numbers, err := r.editions(ctx)
+		if err != nil {
+			return err
+		}
+		return putEdition(ctx, r, numbers, verifiedEdition{v, first.SHA256})
+	})
 }
 
 // LastVerified returns the last record; nil if there is none.
 func (a *Archive) LastVerified(ctx context.Context, t TimelineID) (*Verified, error) {
 	var v Verified
-	_, err := a.getDocument(ctx, t, verifiedObject, &v)
+	first, err := a.getDocument(ctx, t, verifiedObject, &v)
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil
+	}
+	if err != nil {
+		return &v, err
+	}
+	later, _, err := newestEdition[verifiedEdition](ctx, record{a, t, verifiedObject})
+	if later.Follows == first.SHA256 {
+		v = later.Verified
 	}
 	return &v, err
 }

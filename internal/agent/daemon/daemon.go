@@ -2,9 +2,9 @@
 // of them writes.
 //
 // They agree on the writer through the store, because nothing else is sure to work when a backup matters: etcd may be
-// read-only, the API servers may be down, and the nodes may not reach each other's ports. The writer replaces a small
-// note there every few seconds. When the note stops changing, another agent takes over. That is no perfect lock, and
-// need not be one: an archive allows writers that overlap.
+// read-only, the API servers may be down, and the nodes may not reach each other's ports. The writer adds a small
+// note there every few seconds, while it knows of another agent. When no more notes come, that agent takes over. That is
+// no perfect lock, and need not be one: an archive allows writers that overlap.
 package daemon
 
 import (
@@ -13,6 +13,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 // Options configure an agent.
@@ -57,12 +58,14 @@ const (
 
 // Times, in ticks.
 const (
-	noteEvery  = 2  // the writer replaces its note
-	patience   = 7  // without a new note, another agent takes over
-	storeLimit = 5  // for a request about a note
-	learnEvery = 15 // the member list is read again
-	stuckAfter = 30 // a writer that fails for so long leaves the work to another agent
-	hangsAfter = 90 // a loop that stands still for so long fails the liveness probe
+	noteEvery   = 2   // the writer adds a note
+	patience    = 7   // without a new note, another agent takes over
+	storeLimit  = 5   // for a request about a note
+	singleEvery = 5   // an agent looks for a writer of 55795600
+	listEvery   = 150 // it checks its place in the notes
+	learnEvery  = 15  // the member list is read again
+	stuckAfter  = 30  // a writer that fails for so long leaves the work to another agent
+	hangsAfter  = 90  // a loop that stands still for so long fails the liveness probe
 )
 
 // Agent is one agent.
@@ -71,9 +74,10 @@ type Agent struct {
 	members  members
 	election election
 	learned  time.Time
-	greeted  bool // it has written to the store
+	board    *board // nil before etcd has answered
 	notes    uint64
 	noted    time.Time
+	shared   time.Time // the time of the proofs in its last note
 	retryAt  time.Time // after its own backup has failed, the others try first
 	proving  chan struct{}
 	admitted bool // the archive is of this cluster
@@ -208,14 +212,17 @@ func (a *Agent) look(ctx context.Context) (s sight, err error) {
 	if s.head, s.cluster, err = capture.Head(ctx, a.members.sources(), a.members.timeout); err != nil {
 		return s, fmt.Errorf("%w: %w", errEtcd, err)
 	}
-	if !a.greeted { // a standby that can only read is of no use, and must not look ready
-		if err := a.put(ctx, "hello", note{Agent: a.election.self, Node: a.options.Node}); err != nil {
-			return s, err
-		}
-		a.greeted = true
+	if a.board == nil || a.board.cluster != s.cluster {
+		a.board = newBoard(a.options, s.cluster, a.election.self)
 	}
-	s.note, err = a.readNote(ctx, s.cluster)
-	return s, err
+	if err := a.board.read(ctx); err != nil {
+		return s, err
+	}
+	if err := a.board.greet(ctx); err != nil { // a standby that can only read is of no use, and must not look ready
+		return s, err
+	}
+	s.note = a.writersNote(ctx, s.head)
+	return s, nil
 }
 
 // seeNothing handles a look that has failed.
@@ -249,53 +256,78 @@ func (a *Agent) standBy(node string) {
 	})
 }
 
-// noteName has the cluster's ID, so that a copy of the cluster, restored elsewhere with its agents, holds off none here.
-func noteName(cluster etcd.ID) string { return "writer-" + cluster.String() }
-
-// readNote returns the writer's note, or nil if the store works and has none that can be read.
-func (a *Agent) readNote(ctx context.Context, cluster etcd.ID) (*note, error) {
-	get, cancel := context.WithTimeout(ctx, a.storeLimit())
-	defer cancel()
-	n, err := store.GetNote[note](get, a.options.Backup.Archive, noteName(cluster))
-	switch {
-	case err == nil:
-		return &n, nil
-	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDamaged):
-		return nil, nil
-	case get.Err() != nil:
-		return nil, fmt.Errorf("the store doesn't answer: %w", err)
+// writersNote returns the last note of a writer of this cluster; nil if there is none. A copy of the cluster may have the
+// same ID, and so the same notes. Its revisions give it away. head is from before the notes were read.
+func (a *Agent) writersNote(ctx context.Context, head segment.Revision) *note {
+	last := a.board.writer()
+	if last == nil || last.Released {
+		return last
 	}
-	return nil, a.options.Backup.Archive.Answers(get)
+	notes := append(slices.Clone(a.board.recent), last)
+	// If that writer knows more members, this agent is the one that is wrong: its member has lost its data.
+	ahead := func(n *note) bool { return n.Revision > head && 0 < n.Members && n.Members <= len(a.members.urls) }
+	if slices.ContainsFunc(notes, ahead) {
+		var err error
+		if head, _, err = capture.Head(ctx, a.members.sources(), a.members.timeout); err != nil {
+			return last
+		}
+	}
+	notes = slices.DeleteFunc(notes, ahead)
+	for _, n := range slices.Backward(notes) {
+		if n.Revision >= a.election.older {
+			return n
+		}
+	}
+	if len(notes) == 0 {
+		return nil
+	}
+	return notes[len(notes)-1]
 }
 
-func (a *Agent) storeLimit() time.Duration { return max(a.ticks(storeLimit), a.options.Timeout) }
-
-func (a *Agent) put(ctx context.Context, name string, n note) error {
-	ctx, cancel := context.WithTimeout(ctx, a.storeLimit())
-	defer cancel()
-	return store.PutNote(ctx, a.options.Backup.Archive, name, n)
-}
-
-// putNote says in the store that this agent writes, or no longer does.
+// putNote says in the store that this agent writes, or no longer does. Errors are errOvertaken and the store's.
 func (a *Agent) putNote(ctx context.Context, s sight, released bool) error {
-	a.notes, a.noted = a.notes+1, s.at
-	return a.put(ctx, noteName(s.cluster), note{
-		Agent: a.election.self, Node: a.options.Node, Count: a.notes, Revision: s.head, Released: released,
-		Proofs: a.Report().Proofs, Time: time.Now().UTC(),
-	})
+	a.mu.Lock()
+	proved := a.proofs.at
+	a.mu.Unlock()
+	a.notes++
+	n := note{
+		Agent: a.election.self, Node: a.options.Node, Count: a.notes, Revision: s.head, Members: len(a.members.urls),
+		Released: released, Proofs: a.Report().Proofs, Time: time.Now().UTC(),
+	}
+	err := a.board.post(ctx, n)
+	if !errors.Is(err, errOvertaken) {
+		a.noted = s.at
+	}
+	if err == nil {
+		a.shared = proved
+	}
+	return err
 }
 
-// claim reports whether this agent may write. Of several that claim at once, the last one wins. When in doubt, it
-// writes.
+// claim reports whether this agent may write. Of several that claim at once, the first one wins, or the last one in a
+// store that lets it overwrite. When in doubt, it writes.
 func (a *Agent) claim(ctx context.Context, s sight) bool {
-	if err := a.putNote(ctx, s, false); err != nil {
-		a.options.Log(Error, err.Error())
-	}
-	if wait.Sleep(ctx, a.options.Tick/2) != nil {
+	a.board.distrust()
+	if a.anotherWrites(ctx, s) {
 		return false
 	}
-	var err error
+	a.board.owed = 0 // the others answer its first note, if there are any
+	if err := a.putNote(ctx, s, false); err != nil && !errors.Is(err, errOvertaken) {
+		a.options.Log(Error, err.Error())
+	}
+	return wait.Sleep(ctx, a.options.Tick/2) == nil && !a.anotherWrites(ctx, s) && ctx.Err() == nil
+}
+
+// anotherWrites reads the notes again, and stands by if another agent has just shown that it writes.
+func (a *Agent) anotherWrites(ctx context.Context, s sight) bool {
 	s.at = time.Now()
-	s.note, err = a.readNote(ctx, s.cluster)
-	return ctx.Err() == nil && (err != nil || a.election.see(s) != otherWrites)
+	if a.board.read(ctx) != nil {
+		return false
+	}
+	if s.note = a.writersNote(ctx, s.head); a.election.see(s) != otherWrites {
+		return false
+	}
+	a.update(func() { a.joined = true })
+	a.standBy(s.note.Node)
+	return true
 }

@@ -2,6 +2,7 @@ package daemon_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -505,5 +506,73 @@ func TestPruningThatFails(t *testing.T) {
 	s.until("it is reported", func() bool { return r.Report().NotPruned == "refused" })
 	if s.writerOf(s.put()).Report().NotPruned == "" {
 		t.Error("the next segment has cleared it")
+	}
+}
+
+func (s *site) notes() int {
+	files, _ := filepath.Glob(filepath.Join(s.dir, "test/main/agents/*/*/*/*/*/*.json"))
+	return len(files)
+}
+
+func TestAgentAloneAddsNoNotes(t *testing.T) {
+	s := newSite(t, 1)
+	first := s.start(0, nil)
+	for range 5 {
+		s.writerOf(s.put())
+	}
+	if n := s.notes(); n != 2 {
+		t.Errorf("%d notes, want its hello and its claim", n)
+	}
+	second := s.start(0, patient)
+	s.until("it shows the second that it writes", func() bool { return s.notes() > 10 && second.Report().Writer != "" })
+	if s.writerOf(s.put()) != first {
+		t.Error("the second has taken over")
+	}
+}
+
+// An agent of 55795600 reads only the note that its own kind replaces, so it takes over beside a newer writer.
+func TestYieldsToAReleasedAgent(t *testing.T) {
+	s := newSite(t, 1)
+	s.start(0, patient)
+	r := s.writerOf(s.put())
+	status, err := s.cluster.Open(0).Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive, count := s.archive(store.Keys{}), 0
+	replace := func(released bool) {
+		count++
+		note := json.RawMessage(fmt.Sprintf(`{"agent":"old","node":"old","count":%d,"revision":%d,"released":%t}`, count, s.put(), released))
+		if err := store.PutNote(t.Context(), archive, "writer-"+status.ClusterID.String(), note); err != nil { //nolint:staticcheck // as that build does
+			t.Fatal(err)
+		}
+	}
+	s.until("it stands by", func() bool { replace(false); return r.Report().Writer == "old" })
+	replace(true)
+	last := s.put()
+	s.writerOf(last)
+	s.wantWhole(last)
+}
+
+// A copy of the cluster has the same ID and a raised revision, and its agents reach the same store.
+func TestCopyHoldsOffNoAgent(t *testing.T) {
+	for members, writes := range map[int]bool{1: true, 3: false} { // with more members, the other one is the real cluster
+		t.Run(fmt.Sprint(members), func(t *testing.T) {
+			s := newSite(t, 1)
+			status, err := s.cluster.Open(0).Status(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			notes := store.Notes[json.RawMessage]{Archive: s.archive(store.Keys{}), Name: status.ClusterID.String()}
+			note := fmt.Sprintf(`{"writer":{"agent":"other","node":"other","count":1,"revision":1000000000,"members":%d}}`, members)
+			if err := notes.Put(t.Context(), 1, json.RawMessage(note)); err != nil {
+				t.Fatal(err)
+			}
+			events := make(chan daemon.Event, 100)
+			s.start(0, func(o *daemon.Options) { o.Log = func(e daemon.Event, _ string) { events <- e } })
+			if first := <-events; (first == daemon.Writer) != writes {
+				t.Errorf("its first event is %s", first)
+			}
+		})
 	}
 }

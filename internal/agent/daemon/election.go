@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -8,19 +9,29 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// note is what the writer puts into the store every few seconds. The other agents only look whether it changes, by
-// their own clocks.
+// note is what the writer puts into the store every few seconds. The other agents only look whether a new one comes,
+// by their own clocks.
 type note struct {
 	Agent string `json:"agent"` // random, for each process
 	Node  string `json:"node"`
 	Count uint64 `json:"count"`
 	// Revision is the latest that the writer has seen in etcd.
 	Revision segment.Revision `json:"revision"`
+	// Members is the number of voting members that it knows; 0 in the notes of 55795600.
+	Members int `json:"members,omitempty"`
 	// Released means that the agent has stopped writing.
 	Released bool `json:"released,omitempty"`
 	// Proofs have their ages at Time.
 	Proofs agent.Proofs `json:"proofs"`
 	Time   time.Time    `json:"time"`
+}
+
+// id is different for each note, and empty for nil.
+func (n *note) id() string {
+	if n == nil {
+		return ""
+	}
+	return fmt.Sprint(n.Agent, "-", n.Count)
 }
 
 // sight is what an agent has just read from etcd and the store.

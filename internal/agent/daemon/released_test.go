@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// During an upgrade, old and new agents agree on a writer through the same notes.
+// During an upgrade, new agents read the notes of the old ones.
 func TestReleasedNotes(t *testing.T) {
 	t.Parallel()
 	for folder, released := range map[string]bool{"writing": false, "indexed": true} {

@@ -111,14 +111,14 @@ func (a *Agent) stopWriting(ctx context.Context, why string, how handover) {
 	a.election.blind(time.Now())
 	if how == release {
 		// If this fails, the others take over a little later.
-		_ = a.putNote(context.WithoutCancel(ctx), sight{cluster: a.election.cluster}, true)
+		_ = a.putNote(context.WithoutCancel(ctx), sight{}, true)
 	}
 }
 
 // write is the writer's part of a step.
 func (a *Agent) write(ctx context.Context, s sight, found finding) {
 	a.mu.Lock()
-	p := a.progress
+	p, proved := a.progress, a.proofs.at
 	a.mu.Unlock()
 	stuck := p.stuck(a.ticks(stuckAfter), s.at)
 	switch {
@@ -135,9 +135,14 @@ func (a *Agent) write(ctx context.Context, s sight, found finding) {
 	if s.at.Sub(a.noted) < a.ticks(noteEvery)-a.options.Tick/2 {
 		return
 	}
-	err := a.putNote(ctx, s, false)
+	// An agent that is alone adds a note only to hand down a proof, or to learn whether the store takes any write.
+	var err error
+	if a.board.awaited() || !proved.Equal(a.shared) || p.failed.err != nil {
+		err = a.putNote(ctx, s, false)
+	}
 	a.update(func() {
 		switch {
+		case errors.Is(err, errOvertaken): // the next look shows by whom
 		case err != nil:
 			a.blind.add(err, s.at)
 			a.progress.excuse(time.Now())
