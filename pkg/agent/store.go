@@ -91,6 +91,9 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	if try, ok := errors.AsType[*store.TryError](err); ok && try.Step == "delete" && r.NeverDeletes {
 		s.Warnings, err = append(s.Warnings, "a test object stays in the store: "+err.Error()), nil
 	}
+	if err == nil && !r.NeverDeletes && bucket.KeepsDeleted(ctx) {
+		s.Warnings = append(s.Warnings, "the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old versions")
+	}
 	if err == nil {
 		s.Bucket = bucket
 	}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -36,6 +37,9 @@ type Bucket struct {
 	share   *share        // of a folder
 	resumes bool          // the driver itself continues broken downloads
 	account account       // nil for a folder
+
+	prefix    string      // of all keys, in an object store
+	versioned atomic.Bool // Try has found that it keeps versions
 
 	onShared *func(error) // may be nil; a function itself can't be compared
 	shared   sync.Once
@@ -122,7 +126,7 @@ func openObjects(ctx context.Context, l Location, access Access, limit time.Dura
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, l, err)
 	}
 	if prefix := l.before + strings.TrimLeft(l.prefix+"/", "/"); prefix != "" {
-		b.Bucket = blob.PrefixedBucket(b.Bucket, prefix)
+		b.Bucket, b.prefix = blob.PrefixedBucket(b.Bucket, prefix), prefix
 	}
 	return b, nil
 }

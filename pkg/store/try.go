@@ -61,6 +61,9 @@ func (b *Bucket) tryRead(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
+	if d, ok := r.(*download); ok {
+		b.versioned.Store(isVersion(d.body))
+	}
 	content, err := io.ReadAll(io.LimitReader(r, int64(len(key))+1))
 	if err == nil && string(content) != key {
 		err = &failure{ErrNotStore, errors.New("it returns other bytes than were written")}
