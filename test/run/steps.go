@@ -68,8 +68,9 @@ func releaseSteps() []step {
 			only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants")),
 		}},
 		{"versions", "every version of etcd", release, []string{"test/e2e/versions/"}, []call{tagged("e2e", "./test/e2e/versions")}},
-		{"stores", "the store's contract on MinIO and SeaweedFS", release, []string{"pkg/store/s3"}, []call{
+		{"stores", "the store's contract on MinIO and SeaweedFS, and a month in a locked bucket", release, []string{"pkg/store/s3", "pkg/store/note.go", "pkg/store/record.go", "internal/agent/daemon/board"}, []call{
 			only("^TestContractOf(MinIO|SeaweedFS)$", tagged("stores", "./pkg/store")),
+			only("^TestMonthInALockedBucket$", tagged("stores", "./internal/agent/daemon")),
 		}},
 		{"older", "undelete, history, diff and at on older versions of Kubernetes and etcd", release, []string{"test/older/"}, []call{
 			tagged("older", "./test/older"),
