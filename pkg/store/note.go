@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,8 +134,8 @@ func (b *Bucket) names(ctx context.Context, folder string) (names []string, err 
 	if b.dir != "" {
 		return await(ctx, b.share, 0, func(func()) ([]string, error) {
 			names, err := sortedNames(filepath.Join(b.dir, filepath.FromSlash(folder)))
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil, b.checkFolder()
+			if gone := b.share.checkArchive(folder); errors.Is(err, fs.ErrNotExist) {
+				return nil, cmp.Or(b.checkFolder(), gone)
 			}
 			return names, err
 		})
