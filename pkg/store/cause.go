@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"cloud.google.com/go/auth"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
@@ -167,6 +168,7 @@ func tlsCause(err error) error {
 // and a proxy's page.
 func (b *Bucket) explainObject(ctx context.Context, key string, err error) error {
 	status, code := answerOf(err)
+	google, _ := errors.AsType[*googleapi.Error](err)
 	switch {
 	case err == nil:
 		return nil
@@ -177,6 +179,8 @@ func (b *Bucket) explainObject(ctx context.Context, key string, err error) error
 		return ErrNotFound
 	case status == http.StatusNotFound && (code == "NoSuchKey" || code == "BlobNotFound"):
 		return ErrNotFound
+	case status == http.StatusNotFound && google != nil && strings.Contains(google.Error(), "No such object"):
+		return ErrNotFound // agents ask for the next note all the time, and a listing costs more than ten reads
 	case status == http.StatusNotFound && codeCauses[code] == nil, b.limit == 0 && gcerrors.Code(err) == gcerrors.NotFound:
 		// An answer to HEAD has no code, and Google has the same one for objects and buckets.
 		switch listed, listErr := b.isListed(ctx, key); {

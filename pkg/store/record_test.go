@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/api/googleapi"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
@@ -89,5 +91,12 @@ func TestTryFindsVersions(t *testing.T) {
 		if err := bucket.Try(t.Context()); err != nil || bucket.KeepsDeleted(t.Context()) != test.want {
 			t.Errorf("%+v: %v", test, err)
 		}
+	}
+}
+
+func TestMissingAtGoogleNeedsNoListing(t *testing.T) {
+	missing := &googleapi.Error{Code: http.StatusNotFound, Body: "No such object: bucket/key"}
+	if err := (&Bucket{limit: stallLimit}).explainObject(t.Context(), "key", missing); !errors.Is(err, ErrNotFound) { // this bucket can't list
+		t.Error(err)
 	}
 }
