@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -185,7 +186,13 @@ func (o *installOptions) mayCopy(site *agentSite) bool {
 // explainStore adds the hints that only install has to a failure of the store.
 func (o *installOptions) explainStore(err error) error {
 	hints := cli.StoreRules.Hints(cli.Failure{Err: err})
+	try, _ := errors.AsType[*store.TryError](err)
 	switch {
+	case try != nil && try.Step == "delete" && !errors.Is(err, store.ErrUnreachable) && !errors.Is(err, store.ErrUnavailable):
+		hints = []command.Text{
+			command.Textf("the agents delete old backups, so allow these keys to delete"),
+			command.Textf("if the bucket is protected, let them keep all backups: %s", rerun.Add("--keep-all").Without(backupcmd.KeepNames...)),
+		}
 	case errors.Is(err, store.ErrUnreachable):
 		hints = append(hints, command.Textf("if only the nodes can reach it: %s", rerun.Add("--skip-store-check")))
 	case errors.Is(err, store.ErrNoKeys), errors.Is(err, store.ErrNoStaticKeys):
