@@ -25,7 +25,7 @@ done
 states 3 >states.jsonl
 
 curl -fsS -X POST http://127.0.0.1:23810/prove
-await grep -q '"passed"' indexed/test/main/agents/writer-*.json
+await grep -rq '"passed"' indexed/test/main/agents
 mkdir -p writing/test/main
 cp -r indexed/test/main/agents writing/test/main
 stop $agent
