@@ -268,6 +268,11 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 		judgePort(&found, m, "client", clients, isTrue(s["client-cert-auth"]) || s["trusted-ca-file"] != "")
 		peers := cmp.Or(s["listen-peer-urls"], "http://localhost:2380")
 		judgePort(&found, m, "peer", peers, isTrue(s["peer-client-cert-auth"]) || s["peer-trusted-ca-file"] != "")
+		for _, port := range []struct{ name, prefix string }{{"client", ""}, {"peer", "peer-"}} {
+			if value := s[port.prefix+"client-cert-auth"]; value != "" && !isTrue(value) && s[port.prefix+"trusted-ca-file"] != "" {
+				found.add(Warning, m.Name(), "the %s port has --%sclient-cert-auth=%s, so only its trusted CA makes it ask for a certificate", port.name, port.prefix, value)
+			}
+		}
 		for _, u := range parseURLs(s["listen-metrics-urls"]) {
 			if u.Scheme == "http" && slices.Contains([]string{"", "0.0.0.0", "::"}, u.Hostname()) {
 				found.add(Warning, m.Name(), "everyone who reaches the node can read etcd's metrics, at %s", u)

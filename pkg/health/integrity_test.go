@@ -242,6 +242,7 @@ func accessCases() []checkCase {
 		{id: "H46", name: "kubeadm's", change: resize(3), level: OK, says: "must show a certificate"},
 		{id: "H46", name: "no client certificates", change: allWith("client-cert-auth=false"), level: Critical, says: "the client port asks for no certificate: anyone who reaches it can read and change everything (etcd-node0, etcd-node1, etcd-node2)", fix: "--client-cert-auth"},
 		{id: "H46", name: "a CA asks too", change: allWith("client-cert-auth=", "trusted-ca-file=/ca.crt"), level: OK},
+		{id: "H46", name: "only a CA asks", change: allWith("client-cert-auth=false", "trusted-ca-file=/ca.crt"), level: Warning, says: "the client port has --client-cert-auth=false", fix: "--client-cert-auth=true"},
 		{id: "H46", name: "no peer certificates", change: with(1, "peer-client-cert-auth="), level: Critical, says: "the peer port asks for no certificate"},
 		{id: "H46", name: "no TLS", change: with(1, clients+"http://10.0.0.2:2379"), level: Critical, says: "the client port has no TLS: anyone"},
 		{id: "H46", name: "no TLS beside TLS", change: with(1, clients+"https://10.0.0.2:2379,http://0.0.0.0:2378"), level: Critical, says: "the client port has no TLS: anyone"},
