@@ -18,6 +18,9 @@ type ruling struct {
 func (a *adviser) judge(f flag) {
 	current := a.read(f)
 	r := a.worst(f, current).settle(f, current)
+	if gone, removed := removals()[f.name]; removed && r.suggested != "" {
+		r.reason += fmt.Sprintf("; etcd %s doesn't start with this flag", gone.in)
+	}
 	r = r.with(missingOf(current))
 	if !f.own {
 		r = r.with(f.differ(current, LevelWarning))

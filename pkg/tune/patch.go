@@ -16,6 +16,9 @@ func KubeadmPatch(changes []Change) string {
 	var b strings.Builder
 	b.WriteString("apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\netcd:\n  local:\n    extraArgs:\n")
 	for _, c := range changes {
+		if gone, removed := removals()[c.Flag]; removed {
+			fmt.Fprintf(&b, "    # remove this before the upgrade to etcd %s, which doesn't start with it\n", gone.in)
+		}
 		fmt.Fprintf(&b, "    - name: %s\n      value: %s\n", c.Flag, strconv.Quote(c.Value))
 	}
 	return b.String()
