@@ -104,7 +104,7 @@ var causeRules = rules{
 	is(rollout.ErrNodes, "name each control plane node once: %s", rerun.Set("--ssh", rerun.Login)).and(command.Textf("if a member's node is gone, see how to replace it: %s", SeeStatus)),
 	is(rollout.ErrUnhealthy, "see what is wrong: %s", SeeStatus).and(command.Textf("when it is fixed, run this again: %s", SameAgain)),
 	as(func(err *rollout.QuotaError) []command.Text {
-		return Texts("nothing was changed; choose a quota with room to grow: %s", rerun.Set("--set", rerun.From(&err.Enough)))
+		return Texts("nothing was changed; choose a quota with room to grow: %s", rerun.Set("--set", rerun.From(&err.Enough)).Without("--unset"))
 	}),
 	is(rollout.ErrNoWrite, "see what is wrong: %s", SeeStatus),
 	is(rollout.ErrValue, "nothing was changed; choose another flag or value: %s", rerun.Set("--set", rerun.Flag)),

@@ -111,7 +111,9 @@ func TestTuneApply(t *testing.T) {
 	tuneWith(t, "--apply --set quota-backend-bytes=8GiB", 2).wantStderr(t, "privileged", "--yes")
 	tuneWith(t, "--apply --yes --set no-such-flag=1", 1).wantStderr(t, "flag provided but not defined: -no-such-flag")
 	tuneWith(t, "--apply --yes --set quota-backend-bytes=8GiB --dry-run", 0).wantStdout(t, "+ --quota-backend-bytes=8589934592", "(leader)", "ClusterConfiguration")
-	tuneWith(t, "--apply --yes --set tls-min-version=TLS9 --give-up-after 40s", 1).wantStderr(t, "did not start", "TLS9", "it has its old manifest again")
+	tuneWith(t, "--apply --yes --set tls-min-version=TLS9", 1).wantStderr(t, "TLS9", "nothing was changed")
+	tuneWith(t, "--apply --yes --unset snapshot-count --dry-run", 0).wantStdout(t, "- --snapshot-count=10000", "kubeadm sets --snapshot-count by itself")
+	tuneWith(t, "--apply --yes --set log-outputs=/no/such/etcd.log --give-up-after 40s", 1).wantStderr(t, "did not start", "/no/such/etcd.log", "it has its old manifest again")
 	if strings.Join(manifests(t), "") != before {
 		t.Fatal("the manifests were changed")
 	}
@@ -220,7 +222,7 @@ func wantInKubeadmConfig(t *testing.T, parts ...string) {
 func TestTuneApplyToTheOnlyMember(t *testing.T) {
 	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-alone", Nodes: 1, Log: os.Stderr})
 	before := manifests(t)[0]
-	const broken = "--apply --yes --set tls-min-version=TLS9 --give-up-after 40s"
+	const broken = "--apply --yes --set log-outputs=/no/such/etcd.log --give-up-after 40s"
 	tuneWith(t, broken, 1).wantStderr(t, "it has only one", "--force")
 	tuneWith(t, broken+" --force", 1).wantStderr(t, "did not start", "it has its old manifest again")
 	if manifests(t)[0] != before {

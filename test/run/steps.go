@@ -67,7 +67,9 @@ func releaseSteps() []step {
 		{"slow", "the mutants, and the memory of at", release, []string{"test/mutants/"}, []call{
 			only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants")),
 		}},
-		{"versions", "every version of etcd", release, []string{"test/e2e/versions/"}, []call{tagged("e2e", "./test/e2e/versions")}},
+		{"versions", "every version of etcd", release, []string{"test/e2e/versions/", "internal/tune/rollout/trial"}, []call{
+			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./internal/tune/rollout")),
+		}},
 		{"stores", "the store's contract on MinIO and SeaweedFS, and a month in a locked bucket", release, []string{"pkg/store/s3", "pkg/store/note.go", "pkg/store/record.go", "internal/agent/daemon/board"}, []call{
 			only("^TestContractOf(MinIO|SeaweedFS)$", tagged("stores", "./pkg/store")),
 			only("^TestMonthInALockedBucket$", tagged("stores", "./internal/agent/daemon")),

@@ -43,6 +43,7 @@ these pods, it estimates the leader's round trips from reads, and names what it 
 --apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.
 A member that doesn't come back gets its old manifest. If it is interrupted, run it again.
 It reaches the nodes through temporary privileged pods, or by SSH with --ssh root@{node}.
+--set and --unset change flags of your choice, also in kubeadm's configuration.
 While etcd is full, --set quota-backend-bytes=SIZE needs --ssh or --on-node, and also clears the alarm.
 
 In -o json durations are seconds; etcd's flags use milliseconds.`
@@ -154,6 +155,7 @@ func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneRepor
 	report.silent, report.canApply = unlistedSilence(collected), c.Kubernetes != nil && canApply(c.Cluster) == nil
 	report.Notes = slices.Concat(report.silent, report.Notes)
 	report.addUnsteady(unsteadiness(collected))
+	report.Obsolete = findObsolete(ctx, c, found.Members, o.Timeout)
 	if o.version != nil {
 		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
@@ -190,6 +192,7 @@ type tuneReport struct {
 	Facts      *tune.Facts       `json:"facts,omitempty"` // what was measured; nil: simulated
 	ForVersion string            `json:"forVersion,omitempty"`
 	Removed    []memberRemovals  `json:"removedFlags,omitempty"`
+	Obsolete   []obsolete        `json:"breakUpgrade,omitempty"`
 	tune.Advice
 	Unsteady        []string          `json:"unsteadyLeader,omitempty"` // leader changes and late heartbeats
 	KubeadmPatch    string            `json:"kubeadmPatch,omitempty"`

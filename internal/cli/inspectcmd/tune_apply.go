@@ -27,16 +27,17 @@ import (
 // applyFlags are the flags of "kubectl etcd tune --apply".
 type applyFlags struct {
 	apply, dryRun, force bool
-	set                  []string
+	set, unset           []string
 	giveUpAfter          time.Duration
 	ssh                  cli.SSHHosts
 
-	given rollout.Flags // set, parsed
+	given rollout.Flags // set and unset, parsed
 }
 
 func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.apply, "apply", false, "set the suggested values, or those of --set, on all members")
 	flags.StringArrayVar(&f.set, "set", nil, "with --apply: `FLAG=VALUE` to set instead of the suggested ones; repeat it for several")
+	flags.StringSliceVar(&f.unset, "unset", nil, "with --apply: `FLAGS` to remove, also from kubeadm's configuration; separate them with commas")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --apply: show the changes, but restart nothing")
 	flags.BoolVar(&f.force, "force", false, "with --apply: restart the only member, although Kubernetes' API is down meanwhile")
 	flags.DurationVar(&f.giveUpAfter, "give-up-after", 3*time.Minute, "with --apply: `TIME` after which a member that is not back gets its old manifest")
@@ -65,12 +66,12 @@ const shortestWait = 30 * time.Second
 
 func (o *tuneOptions) completeApply() error {
 	switch {
-	case !o.apply && (len(o.set) > 0 || o.dryRun || o.force || o.Given("give-up-after") || len(o.ssh) > 0):
-		return cli.RunThis(cli.Usagef("--set, --dry-run, --force, --give-up-after and --ssh work only with --apply"), rerun.Add("--apply").Without("--yes"))
+	case !o.apply && (len(o.set) > 0 || o.Given("unset") || o.dryRun || o.force || o.Given("give-up-after") || len(o.ssh) > 0):
+		return cli.RunThis(cli.Usagef("--set, --unset, --dry-run, --force, --give-up-after and --ssh work only with --apply"), rerun.Add("--apply").Without("--yes"))
 	case !o.apply:
 		return nil
 	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":
-		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--dry-run", "--force", "--give-up-after", "--ssh")
+		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--unset", "--dry-run", "--force", "--give-up-after", "--ssh")
 	case o.here() && o.NodeRoot != "/":
 		return cli.AgainWithout(cli.Usagef("--apply changes a running node: leave out --node-root"), "--node-root")
 	case o.giveUpAfter < shortestWait:
@@ -80,6 +81,14 @@ func (o *tuneOptions) completeApply() error {
 	for _, text := range o.set {
 		if err := o.given.Set(text); err != nil {
 			return cli.RunThis(cli.Usagef("--set %.80q: %w", text, err), rerun.Set("--set", rerun.Flag).Without(strayValue(text, o.Name)...))
+		}
+	}
+	if o.Given("unset") && len(o.unset) == 0 { // an empty variable must not apply the suggested values
+		o.unset = []string{""}
+	}
+	for _, text := range o.unset {
+		if err := o.given.Unset(text); err != nil {
+			return cli.Usagef("--unset %.80q: %w", text, err).Hint("name a flag that etcd can do without: %s", rerun.Set("--unset", rerun.Any))
 		}
 	}
 	switch {
@@ -116,7 +125,7 @@ var printPatch = command.New(command.Cluster, "tune", "--suggest", "-o", "patch"
 
 // applied is the plan or the result of --apply.
 type applied struct {
-	Flags   rollout.Flags  `json:"flags"`
+	Flags   rollout.Flags  `json:"flags"` // with an empty value if it is removed
 	Steps   []rollout.Step `json:"restarts"`
 	Kubeadm bool           `json:"clusterConfiguration"` // it changes too
 	DryRun  bool           `json:"dryRun,omitempty"`
@@ -125,9 +134,13 @@ type applied struct {
 	Remaining []string `json:"remainingMembers,omitempty"`
 	// NotKept says why kubeadm's configuration was not updated.
 	NotKept string `json:"clusterConfigurationError,omitempty"`
+	// Warnings are what tune and health will say about the values.
+	Warnings []string `json:"warnings,omitempty"`
 
-	members int
-	unready string // the nodes whose API server is not ready after the alarm
+	saved     rollout.Flags // what kubeadm's configuration gets
+	untouched bool          // nothing had to be changed
+	members   int
+	unready   string // the nodes whose API server is not ready after the alarm
 }
 
 // idle reports whether there is nothing to confirm.
@@ -150,7 +163,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := o.ShowPlan(func(s *render.Screen) { viewApplyPlan(s, plan) }); err != nil {
+	if err := o.ShowPlan(func(s *render.Screen) { viewApplyPlan(s, plan, o.HintFlags) }); err != nil {
 		return err
 	}
 	if !o.dryRun {
@@ -201,10 +214,10 @@ func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (
 	plan = applied{Flags: o.given, DryRun: o.dryRun, members: rollout.Count(overview)}
 	switch unfinished := nodes.Unfinished(); {
 	case unfinished != nil && (len(o.given) == 0 || maps.Equal(unfinished, o.given)):
-		o.NoticeWrapped("going on with an interrupted run, which sets %s", strings.Join(unfinished.Args(), " "))
+		o.NoticeWrapped("going on with an interrupted run, which sets %s", unfinished.Describe())
 		plan.Flags = unfinished
 	case unfinished != nil:
-		o.NoticeWrapped("warning: an interrupted run is given up, so only some members may have %s", strings.Join(unfinished.Args(), " "))
+		o.NoticeWrapped("warning: an interrupted run is given up, so only some members may have %s", unfinished.Describe())
 	case len(o.given) > 0 || nodes.Full:
 	case s.kubernetes == nil:
 		return plan, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
@@ -226,6 +239,10 @@ func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (
 	if len(o.given) > 0 && rollout.ShortensTimeout(nodes.Nodes, plan.Flags) {
 		o.NoticeWrapped("warning: this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders")
 	}
+	if plan.saved = plan.Flags; len(o.given) == 0 { // only the user may choose a flag that breaks a later upgrade
+		plan.saved = rollout.Lasting(plan.Flags)
+	}
+	plan.Warnings = rollout.Risks(nodes.Nodes, overview, plan.Flags)
 	if quota, _ := plan.Flags.Quota(); o.here() {
 		plan.Remaining = slices.DeleteFunc(rollout.Lacking(quota, overview.Members), func(name string) bool { return name == nodes.Nodes[0].Member })
 	}
@@ -233,7 +250,7 @@ func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (
 		return plan, nil
 	}
 	plan.Disarm = nodes.Full
-	if plan.Kubeadm, err = s.remember(ctx, plan.Flags, true); err != nil && plan.survivesKubernetes(s) {
+	if plan.Kubeadm, err = s.remember(ctx, plan.saved, true); err != nil && plan.survivesKubernetes(s) {
 		plan.Kubeadm, err = true, ctx.Err()
 	}
 	return plan, err
@@ -244,6 +261,9 @@ func (a applied) survivesKubernetes(s *site) bool { return a.Disarm || s.kuberne
 
 // remember is [rollout.Remember], with the kubeconfig or else through a node.
 func (s *site) remember(ctx context.Context, flags rollout.Flags, dryRun bool) (changed bool, err error) {
+	if len(flags) == 0 {
+		return false, nil
+	}
 	if s.kubernetes == nil {
 		return s.nodes.Remember(ctx, flags, dryRun)
 	}
@@ -263,6 +283,9 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	viewAdvice(screen, r)
 	viewUnmeasured(screen, r, o.HintFlags)
 	viewUnsteady(screen, r, o.HintFlags)
+	for _, found := range r.Obsolete {
+		viewObsolete(screen, found, o.HintFlags)
+	}
 	for _, change := range r.Changes() {
 		if rollout.Shared(change.Flag) {
 			flags[change.Flag] = change.Value
@@ -280,6 +303,7 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 // carryOut asks, restarts the members, clears the alarm, and updates kubeadm's configuration. plan then has what was done.
 func (o *tuneOptions) carryOut(ctx context.Context, s *site, held *lock.Lock, plan *applied) (err error) {
 	if plan.idle() {
+		plan.untouched = true
 		return s.nodes.Forget(ctx)
 	}
 	question := "Update kubeadm's ClusterConfiguration?"
@@ -325,7 +349,7 @@ func (o *tuneOptions) finish(ctx context.Context, s *site, plan *applied) error 
 	}
 	var err error
 	node.Patience{Limit: comeback, Quiet: comeback / 6, Notice: func(text string) { o.Noticef("%s", text) }}.Reconnect(ctx, "the API server", func() bool {
-		_, err = s.remember(ctx, plan.Flags, false)
+		_, err = s.remember(ctx, plan.saved, false)
 		return !rollout.MayPass(err)
 	})
 	switch {

@@ -5,12 +5,14 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // viewApplyPlan shows the change to each manifest, in the order of the restarts.
-func viewApplyPlan(s *render.Screen, plan applied) {
+func viewApplyPlan(s *render.Screen, plan applied, flags command.Flags) {
 	for i, step := range plan.Steps {
 		title := fmt.Sprintf("%d. %s", i+1, step.Member)
 		if step.Leader {
@@ -40,17 +42,49 @@ func viewApplyPlan(s *render.Screen, plan applied) {
 		s.Text(0, "then run the same on the other nodes: "+strings.Join(plan.Remaining, ", "), render.Plain)
 	}
 	if plan.Kubeadm {
-		s.Text(0, "kubeadm's ClusterConfiguration gets these values, so that an upgrade keeps them", render.Plain)
+		viewSaved(s, plan)
 	}
 	if !plan.idle() {
+		viewAtUpgrade(s, plan, flags)
+		views.Warnings(s, plan.Warnings)
 		s.Line()
 	}
 }
 
+// viewSaved shows the change to kubeadm's configuration.
+func viewSaved(s *render.Screen, plan applied) {
+	if args := plan.saved.Args(); len(args) > 0 {
+		what := "these values"
+		if len(args) < len(plan.Flags) {
+			what = strings.Join(args, " ")
+		}
+		s.Text(0, "kubeadm's ClusterConfiguration gets "+what+", so that an upgrade keeps them", render.Plain)
+	}
+	if removed := plan.saved.Removed(); len(removed) > 0 {
+		s.Text(0, "kubeadm's ClusterConfiguration loses "+strings.Join(removed, " "), render.Plain)
+	}
+}
+
+// viewAtUpgrade shows the flags that an upgrade by kubeadm drops, brings back or fails with.
+func viewAtUpgrade(s *render.Screen, plan applied, flags command.Flags) {
+	for _, r := range rollout.Obsolete(plan.Flags) {
+		if plan.saved[r.Flag] == "" {
+			s.Text(0, fmt.Sprintf("note: etcd %s doesn't start with --%s, so it is not saved in kubeadm's configuration; the next upgrade drops it", r.In, r.Flag), render.Plain)
+		} else {
+			viewObsolete(s, obsolete{Removal: r, Saved: true}, flags)
+		}
+	}
+	for _, name := range plan.Flags.Removed() {
+		if rollout.KubeadmWrites(strings.TrimPrefix(name, "--")) {
+			s.Text(0, "note: kubeadm sets "+name+" by itself, so an upgrade may bring it back with kubeadm's value", render.Plain)
+		}
+	}
+}
+
 func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
-	values := strings.Join(plan.Flags.Args(), " ")
+	values := plan.Flags.Describe()
 	have := fmt.Sprintf(": %d of %d members", plan.members-len(plan.Remaining), plan.members)
-	if plan.NotKept == "" && len(plan.Remaining) == 0 {
+	if plan.NotKept == "" && len(plan.Remaining) == 0 && len(plan.saved) == len(plan.Flags) {
 		have += " and kubeadm's configuration"
 	}
 	if have += " have " + values; plan.Disarm {
@@ -59,6 +93,8 @@ func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
 	switch {
 	case len(plan.Flags) == 0:
 		s.Line(render.Cell{Text: "nothing was changed: no value is suggested"})
+	case (plan.untouched || plan.DryRun && plan.idle()) && len(plan.Flags.Args()) == 0:
+		s.Text(0, "nothing was changed: no member has "+strings.Join(plan.Flags.Removed(), " or ")+", and neither has kubeadm's configuration", render.Plain)
 	case plan.DryRun && !plan.idle():
 		cli.NothingChanged(s)
 	case len(plan.Remaining) > 0:
@@ -66,8 +102,12 @@ func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
 		s.Text(0, fmt.Sprintf("next: on %s, run as root: %s", plan.Remaining[0], render.Whole(cli.SameAgain.With(flags))), render.Strong)
 	case plan.NotKept != "":
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: have, Tone: render.Strong})
-		s.Item("kubeadm upgrade would lose the values: "+plan.NotKept, render.Plain)
-		s.Text(0, "note: before an upgrade, add them to etcd.local.extraArgs: "+render.Whole("kubectl edit configmap -n kube-system kubeadm-config"), render.Plain)
+		harm, fix := "lose the values", "add them to"
+		if len(plan.Flags.Removed()) > 0 {
+			harm, fix = "undo this", "make the same change in"
+		}
+		s.Item("kubeadm upgrade would "+harm+": "+plan.NotKept, render.Plain)
+		s.Text(0, "note: before an upgrade, "+fix+" etcd.local.extraArgs: "+render.Whole("kubectl edit configmap -n kube-system kubeadm-config"), render.Plain)
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: have, Tone: render.Strong})
 	}

@@ -74,7 +74,7 @@ func (o *tuneOptions) withoutKubernetes(how string) []command.Text {
 
 func (o *tuneOptions) onlyQuota() bool {
 	_, set := o.given.Quota()
-	return set && len(o.given) == 1
+	return set && len(o.given) == 1 && len(o.unset) == 0
 }
 
 // reach opens the nodes and their members. The caller closes s, also after an error.

@@ -72,6 +72,9 @@ func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags)
 	}
 	viewUnmeasured(s, r, flags)
 	viewNext(s, r, suggest || s.Wide, flags)
+	for _, o := range r.Obsolete {
+		viewObsolete(s, o, flags)
+	}
 	viewUnsteady(s, r, flags)
 }
 

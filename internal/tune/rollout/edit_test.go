@@ -29,6 +29,11 @@ func TestSet(t *testing.T) {
 		"feature-gates=A=true,B=false": "--feature-gates=A=true,B=false", "auto-compaction-retention=1h": "--auto-compaction-retention=1h",
 		"quota-backend-bytes": "", "quota-backend-bytes=": "", "quota-backend-bytes=lots": "", "heartbeat-interval=1500us": "", "Name=x": "", "=1": "",
 		"name=x": "", "data-dir=/x": "", "listen-peer-urls=http://x": "", "force-new-cluster=true": "", "initial-cluster-state=new": "",
+		`log-level="warn"`: "--log-level=warn", "log-level='warn'": "--log-level=warn", `log-level=""`: "",
+		"auto-compaction-retention=1h,auto-compaction-mode=periodic": "", "log-level=warn --metrics=basic": "", "auto-compaction-retention=1d": "",
+		"auth-token=jwt,ttl=5m": "--auth-token=jwt,ttl=5m", "cipher-suites=TLS_AES_128_GCM_SHA256": "--cipher-suites=TLS_AES_128_GCM_SHA256", "cipher-suites=AES": "",
+		"listen-metrics-urls=http://0.0.0.0:2381": "--listen-metrics-urls=http://0.0.0.0:2381", "listen-metrics-urls=http://10.0.0.1:2381": "",
+		"listen-metrics-urls=http://127.0.0.1:2381,http://[::]:2381": "", "listen-metrics-urls=0.0.0.0:2381": "",
 		"log-level=info\n- --name=x": "", "log-level=$(POD_NAME)": "",
 	} {
 		flags := Flags{}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,7 +27,7 @@ const (
 	configKey = "ClusterConfiguration"
 )
 
-// Remember sets flags in kubeadm's ClusterConfiguration, and reports whether that changes it. With dryRun, it only asks
+// Remember sets and removes flags in kubeadm's ClusterConfiguration, and reports whether that changes it. With dryRun, it only asks
 // the API server whether it may.
 func Remember(ctx context.Context, client coreclient.ConfigMapsGetter, flags Flags, dryRun bool) (changed bool, err error) {
 	configMaps, options := client.ConfigMaps(metav1.NamespaceSystem), metav1.UpdateOptions{}
@@ -50,6 +51,38 @@ func Remember(ctx context.Context, client coreclient.ConfigMapsGetter, flags Fla
 		return false, fmt.Errorf("update kubeadm's %s: %w", configKey, err)
 	}
 	return changed, nil
+}
+
+// Saved returns the flags of etcd in kubeadm's ClusterConfiguration.
+func Saved(ctx context.Context, client coreclient.ConfigMapsGetter) (Flags, error) {
+	config, err := client.ConfigMaps(metav1.NamespaceSystem).Get(ctx, configMap, metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	var parsed struct {
+		Etcd struct {
+			Local struct{ ExtraArgs json.RawMessage }
+		}
+	}
+	if err := yaml.Unmarshal([]byte(config.Data[configKey]), &parsed); err != nil {
+		return nil, err
+	}
+	var list []extraArg
+	saved, args := Flags{}, parsed.Etcd.Local.ExtraArgs
+	if args != nil && json.Unmarshal(args, &list) != nil {
+		err = json.Unmarshal(args, &saved) // before v1beta4
+	}
+	for _, arg := range list {
+		saved[arg.Name] = arg.Value
+	}
+	return saved, err
+}
+
+// KubeadmWrites reports whether kubeadm puts a flag into each new manifest by itself, under the name that fits its etcd
+// (kubeadm's phases/etcd, getEtcdCommand).
+func KubeadmWrites(name string) bool {
+	return slices.Contains([]string{"snapshot-count", "feature-gates", "initial-corrupt-check", "watch-progress-notify-interval"},
+		strings.TrimPrefix(name, "experimental-"))
 }
 
 // errAPIAway means that a node's API server doesn't work at the moment.
@@ -102,7 +135,7 @@ func rememberHere(ctx context.Context, n *recover.Node, flags Flags, dryRun bool
 // object is a part of the configuration. It keeps the fields that we don't know.
 type object map[string]json.RawMessage
 
-// withExtraArgs sets flags in etcd.local.extraArgs.
+// withExtraArgs sets and removes flags in etcd.local.extraArgs.
 func withExtraArgs(config string, flags Flags) (text string, changed bool, err error) {
 	var (
 		top, etcd, local object
@@ -126,10 +159,14 @@ func withExtraArgs(config string, flags Flags) (text string, changed bool, err e
 	if local["extraArgs"], err = set(before, flags); err != nil {
 		return "", false, fmt.Errorf("read etcd.local.extraArgs: %w", err)
 	}
+	changed = !bytes.Equal(before, local["extraArgs"])
+	if slices.Contains([]string{"null", "[]", "{}"}, string(local["extraArgs"])) {
+		delete(local, "extraArgs")
+	}
 	etcd["local"], _ = json.Marshal(local) // all parts are valid JSON
 	top["etcd"], _ = json.Marshal(etcd)
 	after, err := yaml.Marshal(top)
-	return string(after), !bytes.Equal(before, local["extraArgs"]), err
+	return string(after), changed, err
 }
 
 func setInMap(before json.RawMessage, flags Flags) (json.RawMessage, error) {
@@ -140,20 +177,29 @@ func setInMap(before json.RawMessage, flags Flags) (json.RawMessage, error) {
 	after := Flags{}
 	maps.Copy(after, args)
 	maps.Copy(after, flags)
+	maps.DeleteFunc(after, func(name, _ string) bool { return flags.removes(name) })
+	if maps.Equal(after, args) {
+		return before, nil
+	}
 	return json.Marshal(after)
+}
+
+type extraArg struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
 }
 
 // setInList is for v1beta4, where a flag may be in the list several times.
 func setInList(before json.RawMessage, flags Flags) (json.RawMessage, error) {
-	type arg struct {
-		Name  string `json:"name"`
-		Value string `json:"value"`
-	}
-	var args []arg
+	var args []extraArg
 	if err := json.Unmarshal(before, &args); err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		if flags.removes(name) {
+			args = slices.DeleteFunc(args, func(arg extraArg) bool { return arg.Name == name })
+			continue
+		}
 		found := false
 		for i := range args {
 			if args[i].Name == name {
@@ -161,7 +207,7 @@ func setInList(before json.RawMessage, flags Flags) (json.RawMessage, error) {
 			}
 		}
 		if !found {
-			args = append(args, arg{name, flags[name]})
+			args = append(args, extraArg{name, flags[name]})
 		}
 	}
 	return json.Marshal(args)

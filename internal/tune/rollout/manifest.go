@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,7 +23,7 @@ import (
 // Edit is a change of a manifest.
 type Edit struct {
 	Removed []string `json:"removed,omitempty"` // arguments of etcd
-	Added   []string `json:"added"`
+	Added   []string `json:"added,omitempty"`
 	// Rewritten means that the file gets kubeadm's format, and loses its comments.
 	Rewritten bool `json:"rewritten,omitempty"`
 
@@ -53,7 +54,7 @@ func argv(pod *corev1.Pod) []string {
 	return slices.Concat(c.Command, c.Args)
 }
 
-// edit sets flags in a manifest. It changes only their lines, if the file has one argument on each line.
+// edit sets and removes flags in a manifest. It changes only their lines, if the file has one argument on each line.
 func edit(manifest string, flags Flags) (Edit, error) {
 	e := Edit{before: manifest, after: manifest}
 	pod, err := parsePod(manifest)
@@ -70,8 +71,19 @@ func edit(manifest string, flags Flags) (Edit, error) {
 		if now.Value != "" && now.From != discover.FromFlag {
 			return e, fmt.Errorf("%s is set in the %s", name, now.From)
 		}
+		if flags.removes(name) {
+			for _, old := range slices.Concat(replace(&c.Command, name), replace(&c.Args, name)) {
+				e.Removed, e.after = append(e.Removed, old), editLine(e.after, old, "", true)
+			}
+			continue
+		}
 		if now.Value == flags[name] {
 			continue
+		}
+		if name == metricsFlag {
+			if err := checkProbes(c, now.Value, flags[name]); err != nil {
+				return e, err
+			}
 		}
 		e.Added = append(e.Added, arg)
 		old := slices.Concat(replace(&c.Command, name, arg), replace(&c.Args, name, arg))
@@ -112,10 +124,11 @@ func flagOf(arg string) string {
 	return name
 }
 
-// replace puts arg in the place of each use of a flag, and returns the arguments that it has removed.
-func replace(list *[]string, name, arg string) (removed []string) {
-	for i := 0; i < len(*list); i++ {
+// replace puts args in the place of each use of a flag, and returns the arguments that it has removed.
+func replace(list *[]string, name string, args ...string) (removed []string) {
+	for i := 0; i < len(*list); {
 		if flagOf((*list)[i]) != name {
+			i++
 			continue
 		}
 		end := i + 1
@@ -123,13 +136,18 @@ func replace(list *[]string, name, arg string) (removed []string) {
 			end++
 		}
 		removed = append(removed, (*list)[i:end]...)
-		*list = slices.Replace(*list, i, end, arg)
+		*list = slices.Replace(*list, i, end, args...)
+		i += len(args)
 	}
 	return removed
 }
 
-// editLine writes arg instead of the list item old, or after it. It returns the text unchanged if it finds no such line.
+// editLine writes arg instead of the list item old, or after it. An empty arg removes the item. It returns the text
+// unchanged if it finds no such line.
 func editLine(text, old, arg string, instead bool) string {
+	if isJSON(text) && arg == "" {
+		return regexp.MustCompile(`,\s*`+regexp.QuoteMeta(strconv.Quote(old))).ReplaceAllLiteralString(text, "")
+	}
 	if isJSON(text) {
 		item, added := strconv.Quote(old), strconv.Quote(arg) // edit notices if JSON quotes them otherwise
 		if !instead {
@@ -142,6 +160,10 @@ func editLine(text, old, arg string, instead bool) string {
 		var item []string
 		if yaml.Unmarshal([]byte(line), &item) != nil || !slices.Equal(item, []string{old}) {
 			continue
+		}
+		if arg == "" {
+			lines[i] = ""
+			break
 		}
 		if yaml.Unmarshal([]byte("- "+arg), &item) != nil || !slices.Equal(item, []string{arg}) {
 			arg = strconv.Quote(arg)

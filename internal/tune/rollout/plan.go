@@ -174,10 +174,13 @@ func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
 				maps.Copy(flags, timings[n.Member])
 			}
 			e, err := edit(cmp.Or(manifests[n.Member], n.Manifest), flags)
+			if errors.Is(err, ErrValue) {
+				return nil, err
+			}
 			if err != nil {
 				return nil, fmt.Errorf("%w on %s: %w", ErrManifest, n.Member, err)
 			}
-			if manifests[n.Member] = e.after; len(e.Added) > 0 {
+			if manifests[n.Member] = e.after; len(e.Added)+len(e.Removed) > 0 {
 				steps = append(steps, Step{Pass: pass + 1, Member: n.Member, File: n.File, Leader: n.Leads, Edit: e})
 			}
 		}
@@ -188,7 +191,7 @@ func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
 // timingPasses returns, for each pass, the timeouts that change on each member. There is at least one pass.
 func timingPasses(nodes []*Node, goal Flags) (passes []map[string]Flags, err error) {
 	passes = []map[string]Flags{{}}
-	if goal[heartbeatFlag] == "" && goal[electionFlag] == "" {
+	if !goal.has(heartbeatFlag) && !goal.has(electionFlag) {
 		return passes, nil
 	}
 	var (
@@ -240,6 +243,6 @@ func timings(manifest string, goal Flags) (now, want tune.Timing, err error) {
 	}
 	heartbeat, election := cmp.Or(discover.StaticSetting(pod, heartbeatFlag).Value, "100"), cmp.Or(discover.StaticSetting(pod, electionFlag).Value, "1000")
 	now = tune.Timing{Heartbeat: millis(heartbeatFlag, heartbeat), Election: millis(electionFlag, election)}
-	want = tune.Timing{Heartbeat: millis(heartbeatFlag, cmp.Or(goal[heartbeatFlag], heartbeat)), Election: millis(electionFlag, cmp.Or(goal[electionFlag], election))}
+	want = tune.Timing{Heartbeat: millis(heartbeatFlag, goal.after(heartbeatFlag, heartbeat, "100")), Election: millis(electionFlag, goal.after(electionFlag, election, "1000"))}
 	return now, want, err
 }

@@ -34,10 +34,10 @@ func Full(o etcd.Overview) bool {
 		slices.ContainsFunc(o.Members, func(m etcd.MemberView) bool { return slices.Contains(m.Alarms, noSpace) })
 }
 
-// Quota returns the quota in bytes, which is negative if there is no limit. set is false if f has none.
+// Quota returns the quota in bytes, which is negative if there is no limit. set is false if f leaves it as it is.
 func (f Flags) Quota() (quota int64, set bool) {
 	quota, err := strconv.ParseInt(f[quotaFlag], 0, 64)
-	return cmp.Or(quota, etcd.DefaultQuota), err == nil
+	return cmp.Or(quota, etcd.DefaultQuota), err == nil || f.removes(quotaFlag)
 }
 
 // CheckRoom returns a [QuotaError] if etcd would be full with the goal, or soon after.

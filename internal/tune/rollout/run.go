@@ -236,7 +236,7 @@ func (r *Rollout) Failure() error {
 	return errors.Join(lines...)
 }
 
-// Check returns ErrValue if the etcd on a node doesn't know a flag of the goal, or can't parse its value.
+// Check returns ErrValue if the etcd on a node doesn't know a flag of the goal, or doesn't accept its value.
 func (r *Rollout) Check(ctx context.Context, goal Flags) error {
 	if err := r.each(func(n *Node) error { return r.ask(ctx, n, request{Check: goal}, patience) }); err != nil {
 		return err

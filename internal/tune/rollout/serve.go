@@ -1,14 +1,12 @@
 package rollout
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -103,7 +101,9 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	}
 	switch s.Manifest, s.Running = string(text), host.EtcdProcess(string(text)) != 0; {
 	case r.Check != nil:
-		s.Rejected = rejected(ctx, host.EtcdProcess(s.Manifest), r.Check)
+		if pid := host.EtcdProcess(s.Manifest); pid != 0 {
+			s.Rejected = rejected(ctx, fmt.Sprintf("/proc/%d/exe", pid), s.Manifest, r.Check)
+		}
 	case r.Remember != nil:
 		s.Remembered = rememberHere(ctx, here, r.Remember, r.DryRun)
 	case r.Forget && s.Job != nil && !s.Job.running():
@@ -180,19 +180,3 @@ func loadJob() (*Job, error) {
 }
 
 func saveJob(job *Job) error { return node.Save(jobFile, job) }
-
-// rejected returns what the running etcd's program says about flags that it can't parse. With --version, it does
-// nothing else. If the program can't be run, the flags pass: a member that doesn't start gets its old manifest.
-func rejected(ctx context.Context, pid int, flags Flags) string {
-	if pid == 0 {
-		return ""
-	}
-	try := exec.CommandContext(ctx, fmt.Sprintf("/proc/%d/exe", pid), append([]string{"--version"}, flags.Args()...)...)
-	try.Env = []string{}
-	out, err := try.CombinedOutput()
-	if failed, ok := errors.AsType[*exec.ExitError](err); !ok || failed.ExitCode() != 2 { // as after every error in Go's flags
-		return ""
-	}
-	line, _, _ := bytes.Cut(out, []byte("\n"))
-	return strings.TrimSpace(string(line))
-}
