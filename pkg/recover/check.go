@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -41,6 +42,8 @@ type Review struct {
 	// last revision before any of these deletions, or 0 if the snapshot doesn't go back that far.
 	Deleting []string `json:"deleting,omitempty"`
 	Before   int64    `json:"before,omitempty"`
+	// Agents are the backup agents in the snapshot, and in this node's data.
+	Agents agents.States `json:"agents,omitzero"`
 	// Warnings are those of the snapshot file.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -76,6 +79,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 		now, err := os.ReadFile(n.authority())
 		r.Foreign = readable && err == nil && !strings.Contains(then, strings.TrimSpace(string(now)))
 	}
+	r.Agents = n.agentStates(ctx, data, database(n.DataDir))
 	return r, errors.Join(r.findDeletions(ctx, data, n.prefix()), n.checkKeys(ctx, path))
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -42,6 +43,8 @@ type Proof struct {
 	// Strays has the nodes that still ran unknown pods when the controllers started, and these pods. A node
 	// without pods could not be asked.
 	Strays map[string][]string `json:"strayPods,omitempty"`
+	// Agents is what the restored state lacks of the backup agents.
+	Agents []agents.Gap `json:"agents,omitempty"`
 }
 
 // Prove tests that the control plane works after the recovery recorded in a journal.
@@ -67,6 +70,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		if err := j.missing(ctx, own.Client.Raw(), p); err != nil {
 			p.Problems = append(p.Problems, err.Error())
 		}
+		p.Agents = agents.Compare(j.Node.agentStates(ctx, past.Live{Client: own.Client}, database(j.Node.old())))
 	}
 	if j.untold && ctx.Err() == nil {
 		j.told()

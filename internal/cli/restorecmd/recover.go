@@ -60,6 +60,7 @@ type recoverOptions struct {
 	newest  bool               // the archive is restored only if no node has newer data
 	file    *source.Restorable // of --from-file
 	fetched *source.Restorable // of an archive, with --on-node; it is closed
+	archive *source.Plan       // with --on-node, also in a dry run; it may be closed
 	telling sync.Mutex
 	allLost bool // no node had data to go back to
 }
@@ -176,7 +177,13 @@ func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
 
 // printProof shows what works after the recovery.
 func (o *recoverOptions) printProof(proof *recover.Proof) error {
-	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) { viewRecovered(s, proof) })
+	if o.source.gaps != nil { // the plan may have known more, from the archive
+		proof.Agents = o.source.gaps
+	}
+	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) {
+		viewRecovered(s, proof)
+		viewAgents(s, proof.Agents, o.KubeFlags())
+	})
 	if err == nil && len(proof.Problems) > 0 {
 		err = cli.ExitWith(cli.ExitFindings)
 	}

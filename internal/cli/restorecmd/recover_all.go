@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
@@ -33,6 +34,8 @@ type recoverPlan struct {
 	LeftOut []members.Other `json:"leftOut,omitempty"`
 	// Size is the estimated size of the restored database.
 	Size int64 `json:"size,omitempty"`
+	// Agents is what the backup lacks of the backup agents.
+	Agents []agents.Gap `json:"agents,omitempty"`
 
 	archive *source.Plan
 }
@@ -93,6 +96,10 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		return o.explainRefusal(o.withRaise(err, nodes, plan.Size), nodes)
 	}
 	shown.Backup, shown.Undone, shown.LeftOut, shown.Size = plan.Backup, plan.Loss(ctx), plan.Others, plan.Size
+	if plan.Backup != nil {
+		o.compareAgents(ctx, plan.Backup, nodes[0].Look, shown.archive)
+		shown.Agents = o.source.gaps
+	}
 	for _, source := range plan.Sources {
 		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})
 	}
@@ -284,6 +291,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 			o.source.viewUndone(screen, a, loss)
 		}
 		viewReview(screen, plan.Backup, o.HintFlags)
+		viewAgents(screen, plan.Agents, o.KubeFlags())
 		if remote.Quorum(plan.Nodes) {
 			screen.Line(render.Cell{Text: undeleteInstead.With(o.HintFlags).String()})
 		}

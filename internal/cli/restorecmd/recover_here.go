@@ -139,6 +139,7 @@ func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (e
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
 	o.warnOf(from.File.Warnings)
+	o.archive = from.Plan
 	o.Noticef("the backup is intact, up to revision %d", from.File.Contents.Revision)
 	if o.Snapshot == "" { // the review needs a plain file; this one has no name, and is beside etcd's own data
 		plain, err := tmpfile.Create(restore.WorkDir(o.Node.DataDir))
@@ -197,6 +198,8 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	viewSize(screen, backup.Size, fit.Quota{}.Min(left.Quota, "on "+left.Member))
 	o.showLoss(ctx, screen, left, backup)
 	viewReview(screen, backup, o.HintFlags)
+	o.compareAgents(ctx, backup, left, o.archive)
+	viewAgents(screen, o.source.gaps, o.KubeFlags())
 	return errors.Join(screen.Flush(), o.refuseOwner(backup.Owner))
 }
 
@@ -256,7 +259,7 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 	}
 	o.Snapshot, o.Highest = path, from.Highest()
 	if from.Plan != nil {
-		o.fetched = from
+		o.fetched, o.archive = from, from.Plan
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -98,6 +99,7 @@ type restoreOptions struct {
 	members    []restore.Target // of --initial-cluster
 	targetFlag string           // a given flag that chooses a cluster
 	quota      fit.Quota        // for the plan of an archive
+	gaps       []agents.Gap     // what the backup lacks of the backup agents
 	now        func() time.Time
 }
 
@@ -243,10 +245,11 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
+	o.compareAgents(ctx, from, found)
 	name := cmp.Or(from.Label, plan.Snapshot.Path)
 	if o.dryRun {
 		plan.Snapshot.Path = name
-		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space) })
+		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space, o.gaps, o.KubeFlags()) })
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
 	if err != nil {
@@ -290,7 +293,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
 		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(&report.Plan, found, space), OwnersWay: found.cluster.Owner.Restore,
-		room: space,
+		Agents: o.gaps, room: space, way: o.KubeFlags(),
 	}
 	if from.Plan != nil {
 		done.Newest = int64(from.Plan.Newest)
@@ -354,10 +357,12 @@ type restored struct {
 	Undone   *restore.LossReport `json:"undone,omitempty"`         // the changes after the restore point
 	Others   []other             `json:"otherMembers,omitempty"`   // to be built by other commands
 	Next     []runbook.Step      `json:"nextSteps,omitempty"`      // empty until all members are built
+	Agents   []agents.Gap        `json:"agents,omitempty"`         // what the state lacks of the backup agents
 
 	InPlace   command.Command `json:"-"`                   // does the same as the steps; empty without steps
 	ByHand    string          `json:"-"`                   // the command that prints the steps
 	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
 
 	room room
+	way  []string // the flags that choose the cluster
 }

@@ -10,11 +10,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -25,6 +27,7 @@ type running struct {
 	cluster discover.Cluster // as the pods, or the node's disk, show it
 	seats   []roster.Seat    // of its static pods
 	quota   fit.Quota
+	agents  []agents.Agent
 }
 
 // askRunning returns the voters of the running cluster, and the highest revision of any member. It returns an
@@ -51,6 +54,11 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 	if err := o.enough(overview, found); err != nil {
 		return running{}, cli.WithHint(fmt.Errorf("read the running cluster: %w", err),
 			"use the members in the snapshot instead: %s", rerun.Without(append([]string{"--live"}, o.HintFlags.Cluster...)...))
+	}
+	if client := reached[0].Reader(ctx, o.Timeout); client != nil {
+		bounded, cancel := context.WithTimeout(ctx, o.Timeout) // without a quorum, no read is answered
+		defer cancel()
+		found.agents, _ = agentsIn(bounded, past.Live{Client: client})
 	}
 	return found, nil
 }

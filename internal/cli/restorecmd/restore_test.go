@@ -105,7 +105,7 @@ func TestRestoreViews(t *testing.T) {
 		{Title: "Stop", Where: "every node", Why: strings.Repeat("a long reason ", 9), Commands: []string{"one", "two"}, Check: "it stopped"},
 		{Title: "Start", Where: "here", Commands: []string{"three"}},
 	}
-	clitest.Golden(t, "restore-plan.txt", drawRestore(t, func(s *render.Screen) { viewPlan(s, &plan, done.room) }))
+	clitest.Golden(t, "restore-plan.txt", drawRestore(t, func(s *render.Screen) { viewPlan(s, &plan, done.room, nil, nil) }))
 	clitest.Golden(t, "restore-done.txt", drawRestore(t, func(s *render.Screen) { viewRestore(s, done) }))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -56,7 +57,7 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 }
 
 // viewPlan shows what would be restored, and where.
-func viewPlan(s *render.Screen, p *restore.Plan, space room) {
+func viewPlan(s *render.Screen, p *restore.Plan, space room, gaps []agents.Gap, way []string) {
 	s.Line(render.Cell{Text: "plan: restore " + p.Snapshot.Path, Tone: render.Strong})
 	viewSource(s, p)
 	views.Fact(s, "size", "%s", space.quota.Describe(space.size))
@@ -65,6 +66,7 @@ func viewPlan(s *render.Screen, p *restore.Plan, space room) {
 	}
 	views.Fact(s, "disk", "needs up to %s", render.Bytes(p.DiskBytes))
 	views.Warnings(s, p.Warnings)
+	viewAgents(s, gaps, way)
 	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 }
 
@@ -134,6 +136,7 @@ func viewRestore(s *render.Screen, r restored) {
 	}
 	views.Fact(s, "written", "%s", strings.Join(dirs, ", "))
 	views.Warnings(s, r.Plan.Warnings)
+	viewAgents(s, r.Agents, r.way)
 	if len(r.InPlace.Args) > 0 {
 		s.Line()
 		s.Line(render.Cell{Text: "next, to restore this state on all nodes of a kubeadm cluster:", Tone: render.Strong})

@@ -1,0 +1,104 @@
+package restorecmd
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// agentsLimit is how long the look for the agents in another state may delay a restore.
+const agentsLimit = time.Minute
+
+// agentsIn returns the backup agents in a state. ok is false if that can't be read, which doesn't prevent a restore.
+func agentsIn(ctx context.Context, state past.Source) (found []agents.Agent, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, agentsLimit)
+	defer cancel()
+	prefix, err := past.FindPrefix(ctx, state)
+	if err == nil {
+		found, err = agents.Read(ctx, state, prefix)
+	}
+	return found, err == nil
+}
+
+// archivedAgents returns the agents in the archive's newest state, or none if that can't be read.
+func (o *restoreOptions) archivedAgents(ctx context.Context) (found []agents.Agent) {
+	ctx, cancel := context.WithTimeout(ctx, agentsLimit)
+	defer cancel()
+	o.NoticeTTY("looking for backup agents in the archive's newest state")
+	spec := o.spec
+	spec.Notice, spec.Etcd = nil, nil
+	state, err := source.Open(ctx, spec, source.Latest(), func(state *source.State) (err error) {
+		found, err = agents.Read(ctx, state, state.Prefix)
+		return err
+	})
+	if err == nil {
+		_ = state.Close() // only read
+	}
+	return found
+}
+
+// compareAgents finds what a backup lacks of the agents. It asks the archive, which may be nil, if that goes on after the
+// backup and the node's data doesn't.
+func (o *recoverOptions) compareAgents(ctx context.Context, backup *recover.Review, left recover.Look, archive *source.Plan) {
+	states := backup.Agents
+	if archive != nil && archive.Highest > backup.Revision && (left.Revision <= backup.Revision || left.Damage != "") {
+		if archived := o.source.archivedAgents(ctx); archived != nil {
+			states.Latest = archived
+		}
+	}
+	o.source.gaps = agents.Compare(states)
+}
+
+// compareAgents finds what a restored file lacks of the agents of the running cluster, or else of the archive.
+func (o *restoreOptions) compareAgents(ctx context.Context, from *source.Restorable, found running) {
+	latest := found.agents
+	if !o.live && from.Plan != nil && (from.Plan.Highest > int64(from.Plan.Newest) || changesDaemonSets(from.Loss)) {
+		latest = o.archivedAgents(ctx)
+	}
+	if latest == nil || from.File.Contents.Partial {
+		return
+	}
+	data, err := past.OpenSnapshot(ctx, from.File.Path)
+	if err != nil {
+		return
+	}
+	defer data.Close() //nolint:errcheck // only read
+	if restored, ok := agentsIn(ctx, data); ok {
+		o.gaps = agents.Compare(agents.States{Restored: restored, Latest: latest})
+	}
+}
+
+func changesDaemonSets(loss *restore.LossReport) bool {
+	if loss != nil {
+		for _, r := range loss.Resources {
+			if strings.HasPrefix(r.Resource, "daemonsets") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// viewAgents shows what the restored state lacks of the backup agents, and how to get it back. way are the flags that
+// choose the cluster.
+func viewAgents(s *render.Screen, gaps []agents.Gap, way []string) {
+	for _, gap := range gaps {
+		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + gap.Problem})
+		if gap.Install == nil {
+			s.Text(2, gap.Fix, render.Plain)
+			continue
+		}
+		s.Text(2, gap.Fix+":", render.Plain)
+		install := slices.Concat([]string{"agent", "install"}, gap.Install, way)
+		s.Line(render.Cell{Text: "  " + command.New(command.Nothing, install...).String()})
+	}
+}

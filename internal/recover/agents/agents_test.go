@@ -1,0 +1,91 @@
+package agents
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+func TestCompare(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
+	const secretKey, setKey = "/k/secrets/kube-system/" + usualName + "-store", "/k/daemonsets/kube-system/" + usualName
+	read := func() []Agent {
+		found, err := Read(t.Context(), past.Live{Client: client}, "/k/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found
+	}
+	generation := int64(0)
+	install := func(manager, program string, args ...string) []Agent {
+		set := agent.DaemonSet(agent.Options{
+			Namespace: usualNamespace, Name: usualName, Image: "pause", Program: program, EnvFrom: usualName + "-store",
+			Args: append([]string{"--archive-name", "prod", "--archive-etcd", "main", "--recipient", "age1a", "--keep-daily", "14", "--keep-within", "48h"}, args...),
+		})
+		generation++
+		set.Labels["app.kubernetes.io/managed-by"], set.Generation = manager, generation
+		text, err := json.Marshal(set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		etcdtest.Put(t, client.Raw(), setKey, string(text))
+		return read()
+	}
+	etcdtest.Put(t, client.Raw(), "/k/daemonsets/kube-system/other", `{"kind":"DaemonSet","apiVersion":"apps/v1","metadata":{"annotations":{"see":"`+usualName+`"}}}`)
+	none := read()
+	etcdtest.Put(t, client.Raw(), secretKey, "first-key")
+	first := install("kubectl-etcd", "/gone", "--archive", "s3://b/p?region=eu-west-1", "--every", "30m")
+	etcdtest.Put(t, client.Raw(), secretKey, "second-key")
+	rotated := read()
+	moved := install("kubectl-etcd", "/new", "--archive", "s3://c/p", "--every", "1h")
+	helm := install("Helm", "", "--archive", "s3://c/p")
+	pasted := install("kubectl-etcd", "/new", "--archive", "s3://id:third-key@c/p")
+	etcdtest.Put(t, client.Raw(), setKey, "k8s:enc:kms:v2:x:")
+	encrypted := read()
+	pruned := slices.Clone(first)
+	LookForPrograms(pruned, "node0")
+	logs := t.TempDir()
+	if err := os.Mkdir(filepath.Join(logs, "backup_"+usualName+"-x7k2p_1234"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, test := range map[string]struct {
+		States
+		says, install string // says is empty if there is no gap
+	}{
+		"never any":         {States{none, none}, "", ""},
+		"the same":          {States{first, first}, "", ""},
+		"no old data":       {States{first, nil}, "", ""},
+		"older old data":    {States{moved, first}, "", ""},
+		"before install":    {States{none, first}, "backup stops; once Kubernetes works, set the store's keys", "s3://b/p?region=eu-west-1 --archive-name prod --recipient age1a"},
+		"older keys":        {States{first, rotated}, "older keys in Secret", "--copy-credentials"},
+		"older settings":    {States{rotated, moved}, "another archive and older settings and an older program", "s3://c/p --every 1h"},
+		"program is gone":   {States{pruned, nil}, "no longer on node0", ""},
+		"chart":             {States{none, helm}, "Helm chart", ""},
+		"key in the URL":    {States{none, pasted}, "instead of LOCATION", "LOCATION --archive-name prod --recipient age1a"},
+		"encrypted, there":  {States{encrypted, moved}, "", ""},
+		"encrypted, absent": {States{none, encrypted}, "no backup agents", "LOCATION"},
+		"only logs":         {States{none, FromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},
+	} {
+		gaps := Compare(test.States)
+		if len(gaps) != min(len(test.says), 1) {
+			t.Errorf("%s: %+v", name, gaps)
+		}
+		for _, gap := range gaps {
+			if !strings.Contains(gap.Problem+"; "+gap.Fix, test.says) || strings.Join(gap.Install, " ") != test.install || (gap.Install == nil) != (name == "chart") {
+				t.Errorf("%s: %+v", name, gap)
+			}
+		}
+		if sent, err := json.Marshal(test.States); err != nil || strings.Contains(string(sent), "-key") {
+			t.Errorf("%s: a node sends %s, %v", name, sent, err)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package agents
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+)
+
+// Gap is what a restored state lacks of an agent.
+type Gap struct {
+	Agent   string `json:"agent"` // NAMESPACE/NAME
+	Problem string `json:"problem"`
+	// Fix says what to do once Kubernetes works. Install are the arguments of agent install for that, unless a chart or a
+	// manifest does it.
+	Fix     string   `json:"fix"`
+	Install []string `json:"install,omitzero"`
+}
+
+// Compare returns what the restored state lacks. An agent that is newer there than in the latest known state is no gap.
+func Compare(s States) (gaps []Gap) {
+	for _, latest := range s.Latest {
+		if !slices.ContainsFunc(s.Restored, latest.sameAs) {
+			gaps = append(gaps, missing(latest))
+		}
+	}
+	for _, restored := range s.Restored {
+		latest := restored
+		if at := slices.IndexFunc(s.Latest, restored.sameAs); at >= 0 && !s.Latest[at].Unread && !restored.Unread {
+			latest = s.Latest[at]
+		}
+		if gap := older(restored, latest); gap.Problem != "" {
+			gaps = append(gaps, gap)
+		}
+	}
+	return gaps
+}
+
+// defaults are the settings that agent install needs no flag for.
+var defaults = []string{
+	"--archive-etcd main", "--every 30m", "--flush 10s", "--prove-every 24h", "--spool-max 1GiB", "--rate 0", "--agent-port 9978",
+	"--keep-daily 14 --keep-within 48h", "--keep-within 48h --keep-daily 14",
+}
+
+func missing(a Agent) Gap {
+	location := a.Location
+	if location == "" {
+		location = rerun.Location.String()
+	}
+	args, needs := []string{location}, []string(nil)
+	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
+		if !slices.Contains(defaults, strings.Join(a.Settings[name], " ")) {
+			args = append(args, a.Settings[name]...)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(a.Secrets)) {
+		needs = append(needs, a.needsSecret(name, "create Secret "+a.Namespace+"/"+name+" again if it is gone"))
+	}
+	if a.StoreCA {
+		args, needs = append(args, "--ca-file", rerun.File.String()), append(needs, "put the store's CA in FILE")
+	}
+	if a.Location == "" {
+		needs = append(needs, "write your archive instead of LOCATION")
+	}
+	return a.gap("has no backup agents"+a.label()+", so the continuous backup stops", needs, args)
+}
+
+func older(restored, latest Agent) Gap {
+	var problems, needs, args []string
+	if latest.Created < restored.Created || latest.Created == restored.Created && latest.Generation < restored.Generation {
+		latest = restored
+	}
+	if latest.Location != restored.Location && latest.Location != "" {
+		problems, args = append(problems, "another archive"), append(args, latest.Location)
+	}
+	given := len(args)
+	for _, name := range slices.Sorted(maps.Keys(latest.Settings)) {
+		if !slices.Equal(latest.Settings[name], restored.Settings[name]) {
+			args = append(args, latest.Settings[name]...)
+		}
+	}
+	if latest.StoreCA && !restored.StoreCA {
+		args, needs = append(args, "--ca-file", rerun.File.String()), append(needs, "put the store's CA in FILE")
+	}
+	if len(args) > given {
+		problems = append(problems, "older settings")
+	}
+	for _, name := range slices.Sorted(maps.Keys(latest.Secrets)) {
+		if latest.Secrets[name] <= restored.Secrets[name] {
+			continue
+		}
+		secret := "Secret " + latest.Namespace + "/" + name
+		problems, needs = append(problems, "older keys in "+secret), append(needs, latest.needsSecret(name, "put the current keys into "+secret))
+		if name == latest.ownSecret() && latest.Installed {
+			args = append(args, "--copy-credentials")
+		}
+	}
+	switch {
+	case restored.LacksProgram != "":
+		problems = append(problems, "a program that is no longer on "+restored.LacksProgram)
+	case latest.Program != restored.Program:
+		problems = append(problems, "an older program")
+	}
+	if len(problems) == 0 {
+		return Gap{}
+	}
+	return latest.gap("has backup agents"+latest.label()+" with "+strings.Join(problems, " and ")+", so the continuous backup may not work as before", needs, args)
+}
+
+// needsSecret returns what a user has to do for a Secret before the agents are installed.
+func (a Agent) needsSecret(name, otherwise string) string {
+	if name == a.ownSecret() && a.Installed {
+		return "set the store's keys in your environment"
+	}
+	return otherwise
+}
+
+// label names the agent, unless it is the usual one.
+func (a Agent) label() string {
+	if a.Name == usualName && a.Namespace == usualNamespace {
+		return ""
+	}
+	return " " + a.Namespace + "/" + a.Name
+}
+
+// gap completes a problem. needs are the steps before agent install, and args its arguments.
+func (a Agent) gap(problem string, needs, args []string) Gap {
+	g := Gap{Agent: a.Namespace + "/" + a.Name, Problem: "the restored state " + problem}
+	last := "apply their Helm chart or manifest again"
+	if a.Installed || a.Unread {
+		last, g.Install = "run this with your kubeconfig", append([]string{}, args...)
+		if a.Name != usualName {
+			g.Install = append(g.Install, "--agent-name", a.Name)
+		}
+		if a.Namespace != usualNamespace {
+			g.Install = append(g.Install, "--agent-namespace", a.Namespace)
+		}
+		if etcd := a.Settings["--archive-etcd"]; len(etcd) == 2 && etcd[1] == "events" {
+			g.Install = append(g.Install, "--etcd", etcd[1])
+		}
+	}
+	if len(needs) > 0 {
+		last = strings.Join(needs, ", ") + ", and " + last
+	}
+	g.Fix = "once Kubernetes works, " + last
+	return g
+}

@@ -1,0 +1,31 @@
+package recover
+
+import (
+	"context"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// agentStates returns the backup agents in a restored state, and in the database that it replaces. What can't be read is
+// left out: the agents never keep a recovery from going on.
+func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced string) (s agents.States) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, keys, _ := n.encryption()
+	prefix := n.prefix().of(usualPrefix)
+	var err error
+	if s.Restored, err = agents.Read(ctx, past.Decrypt(restored, keys), prefix); err != nil {
+		return s
+	}
+	agents.LookForPrograms(s.Restored, n.Member)
+	if data, done, err := openPinned(ctx, replaced); err == nil {
+		defer done()
+		if s.Latest, err = agents.Read(ctx, past.Decrypt(data, keys), prefix); err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
+			return s
+		}
+	}
+	s.Latest = agents.FromLogs("/var/log/pods")
+	return s
+}
