@@ -61,7 +61,7 @@ func (o *recoverOptions) compareAgents(ctx context.Context, backup *recover.Revi
 // compareAgents finds what a restored file lacks of the agents of the running cluster, or else of the archive.
 func (o *restoreOptions) compareAgents(ctx context.Context, from *source.Restorable, found running) {
 	latest := found.agents
-	if !o.live && from.Plan != nil && (from.Plan.Highest > int64(from.Plan.Newest) || changesDaemonSets(from.Loss)) {
+	if !o.live && from.Plan != nil && mayUndoDaemonSets(from.Plan, from.Loss) {
 		latest = o.archivedAgents(ctx)
 	}
 	if latest == nil || from.File.Contents.Partial {
@@ -77,7 +77,12 @@ func (o *restoreOptions) compareAgents(ctx context.Context, from *source.Restora
 	}
 }
 
-func changesDaemonSets(loss *restore.LossReport) bool {
+// mayUndoDaemonSets reports whether the archive's newest state is worth reading. loss doesn't list the changes in another
+// timeline, nor always those in a base that is rewound.
+func mayUndoDaemonSets(p *source.Plan, loss *restore.LossReport) bool {
+	if p.Highest > int64(p.Newest) || p.Chain.Base.Info.Last > p.Revision {
+		return true
+	}
 	if loss != nil {
 		for _, r := range loss.Resources {
 			if strings.HasPrefix(r.Resource, "daemonsets") {

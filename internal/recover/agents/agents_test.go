@@ -70,7 +70,7 @@ func TestCompare(t *testing.T) {
 		"older settings":    {States{rotated, moved}, "another archive and older settings and an older program", "s3://c/p --every 1h"},
 		"program is gone":   {States{pruned, nil}, "no longer on node0", ""},
 		"chart":             {States{none, helm}, "Helm chart", ""},
-		"key in the URL":    {States{none, pasted}, "instead of LOCATION", "LOCATION --archive-name prod --recipient age1a"},
+		"key in the URL":    {States{none, pasted}, "no backup agents", "s3://c/p --archive-name prod --recipient age1a"},
 		"encrypted, there":  {States{encrypted, moved}, "", ""},
 		"encrypted, absent": {States{none, encrypted}, "no backup agents", "LOCATION"},
 		"only logs":         {States{none, FromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},

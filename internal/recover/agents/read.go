@@ -104,7 +104,7 @@ func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 	pod, options := set.Spec.Template.Spec, agent.OptionsOf(set.Spec.Template.ObjectMeta, set.Spec.Template.Spec)
 	a.Installed, a.Created, a.Generation = set.Labels["app.kubernetes.io/managed-by"] == "kubectl-etcd", kv.CreateRevision, set.Generation
 	a.Program, a.Node, a.StoreCA, a.Settings, a.Secrets = options.Program, options.Node, options.StoreCA != "", settingsOf(a, pod, options), map[string]int64{}
-	if place, err := store.ParseLocation(agent.Flag(pod, "--archive")); err == nil { // it refuses keys in a URL
+	if place, err := store.ParseLocation(agent.Flag(pod, "--archive")); err == nil { // it drops keys in a URL
 		a.Location = place.Text()
 	}
 	for _, secret := range []string{options.EnvFrom, options.SignKey} {
