@@ -232,7 +232,8 @@ var PlainRules = rules{
 	is(agent.ErrHelm, "change it with helm upgrade, or remove it with helm uninstall"),
 	is(agent.ErrFolderNode, "start that node; or start a new archive on another one: %s", rerun.Set("--node", rerun.Node)),
 	is(agent.ErrNoNode, "see which members are down: %s", SeeStatus),
-	is(agent.ErrExpiringKeys, "use keys that don't expire, or a workload identity: %s", rerun.Set("--service-account", rerun.Account).Without("--env-from")),
+	is(agent.ErrExpiringKeys, "use keys that don't expire, or a workload identity: %s", rerun.Set("--service-account", rerun.Account).Without("--env-from")).and(
+		command.Textf("if your AWS profile assumes a role, use its source profile, and add the option role=ARN to the location")),
 	is(agent.ErrNotStarted, "see each agent: %s", SeeAgents),
 	is(agent.ErrNotReadBack, "see each agent: %s", SeeAgents),
 	is(remote.ErrNoData, "name a backup: %s", rerun.Set("--from-file", rerun.File)),

@@ -8,6 +8,10 @@ import (
 
 const storeVariables = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for s3://, AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY for azblob://, GOOGLE_APPLICATION_CREDENTIALS for gs://"
 
+// SecretVariables names the keys of each kind of store in an agent's Secret.
+const SecretVariables = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for s3://, AZURE_STORAGE_KEY or a service principal for azblob://, " +
+	"the content of a key file as GOOGLE_APPLICATION_CREDENTIALS_JSON for gs://"
+
 var (
 	otherServerHint = command.Textf("s3://BUCKET means AWS, unless an endpoint is set; for another S3 server, write https://HOST/BUCKET/PREFIX")
 	withCA          = rerun.Set("--ca-file", rerun.File)
@@ -20,7 +24,7 @@ var StoreRules = rules{
 	is(store.ErrNoBucket, "correct the bucket's name, or create the bucket first; if it is a share, mount it again").and(otherServerHint),
 	is(store.ErrNoKeys, "set the store's keys in the environment: %s", storeVariables),
 	is(store.ErrWrongKeys, "correct or renew the keys: %s", storeVariables).and(otherServerHint),
-	is(store.ErrNoStaticKeys, "create a key that can be stored in a Secret, or give the agent a service account with a workload identity"),
+	is(store.ErrNoStaticKeys, "your own login can't be copied, so create a key for the backup: a service account's key file in GOOGLE_APPLICATION_CREDENTIALS for gs://, AZURE_STORAGE_KEY or AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET for azblob://"),
 	is(store.ErrDenied, "allow these keys to list the bucket, and to read, write and delete its objects; in S3: s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload"),
 	is(store.ErrClock, "correct the clock of this machine or of the store; to see this machine's: date -u"),
 	is(store.ErrUnknownCA, "pass the certificate of the CA that signed it: %s", withCA),

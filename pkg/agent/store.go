@@ -7,13 +7,18 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
+	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -28,6 +33,8 @@ type Store struct {
 	Credentials map[string]string
 	// Location is the requested one, with what the agents' variables add to it.
 	Location store.Location
+	// CA has the certificates that the agents need besides Options.StoreCA, as PEM: the caller trusts them for the store.
+	CA string
 	// InCluster means that the store is a Service of the cluster itself.
 	InCluster bool
 	Warnings  []string
@@ -44,26 +51,33 @@ type StoreRequest struct {
 	NeverDeletes bool
 }
 
-// TryStore writes, reads, lists and deletes an object, with the credentials that the agents will have. It changes
-// nothing else. Errors are ErrExpiringKeys and those of [store.Bucket.Try].
+// TryStore writes, reads, lists and deletes an object, with the location and the variables that the agents will have,
+// but through the caller's proxy. It changes nothing else.
+// Errors are ErrExpiringKeys and those of [store.Bucket.Try].
 func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err error) {
 	s.Location = r.Location
 	if r.Location.Scheme() == "" { // a folder on the nodes
 		return s, nil
-	}
-	access := store.Access{CA: []byte(r.Options.StoreCA)}
-	if r.Options.EnvFrom != "" {
-		if access.Env, err = SecretEnv(ctx, in.Client.CoreV1(), r.Options.Namespace, r.Options.EnvFrom); err != nil {
-			return s, err
-		}
 	}
 	if name := r.Options.ServiceAccount; name != "" {
 		if _, err := in.Client.CoreV1().ServiceAccounts(r.Options.Namespace).Get(ctx, name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
 			return s, fmt.Errorf("in namespace %s: %w", r.Options.Namespace, err)
 		}
 	}
-	bucket, err := store.OpenBucketWith(ctx, r.Location.Text(), false, access)
-	if err != nil && r.Options.ServiceAccount == "" {
+	login, err := in.login(ctx, r, &s)
+	if err != nil {
+		return s, err
+	}
+	profile, location := handover.Profile(r.Location)
+	if profile != "" && s.Credentials == nil {
+		s.Warnings = append(s.Warnings, "the agents don't get the keys of the profile "+profile+", because they have another login")
+	}
+	s.Location = location.With(login.Env)
+	s.InCluster = InCluster(ctx, in.Client.CoreV1(), location, r.Options.Namespace, login.Env)
+	s.Warnings = slices.Concat(s.Warnings, hostWarnings(hostOf(location, login.Env), s.InCluster), handover.Warnings(location.Scheme(), login.Env, time.Now()))
+	trust := handover.NewTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
+	bucket, err := store.OpenBucketWith(ctx, location.Text(), false, store.Access{CA: trust.All(), Env: login.Env})
+	if err != nil && r.Options.ServiceAccount == "" && (!r.Untried || !errors.Is(err, store.ErrNoKeys)) { // the nodes may have a login
 		return s, err
 	}
 	defer func() {
@@ -71,23 +85,12 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 			err = errors.Join(err, bucket.Close())
 		}
 	}()
-	env := access.Env
-	if r.Options.EnvFrom == "" && r.Options.ServiceAccount == "" {
-		if s.Credentials, err = staticKeys(ctx, bucket); err != nil {
-			return s, err
-		}
-		env = s.Credentials
-	}
-	if env["AWS_SESSION_TOKEN"] != "" {
-		return s, fmt.Errorf("%w: Secret %s has a session token", ErrExpiringKeys, r.Options.EnvFrom)
-	}
-	s.Location = r.Location.With(env)
-	s.InCluster = InCluster(ctx, in.Client.CoreV1(), r.Location, r.Options.Namespace, env)
-	s.Warnings = hostWarnings(hostOf(r.Location, env), s.InCluster)
 	if r.Untried || s.InCluster || r.Options.ServiceAccount != "" {
+		s.trustUntried(trust)
 		return s, nil
 	}
-	err = bucket.Try(ctx)
+	err = bucket.Try(trust.Watch(ctx))
+	s.CA = string(trust.Missing())
 	if try, ok := errors.AsType[*store.TryError](err); ok && try.Step == "delete" && r.NeverDeletes {
 		s.Warnings, err = append(s.Warnings, "a test object stays in the store: "+err.Error()), nil
 	}
@@ -100,12 +103,56 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	return s, err
 }
 
-func staticKeys(ctx context.Context, bucket *store.Bucket) (map[string]string, error) {
+// login returns the variables that the agents will have. If they are the caller's, it sets s.Credentials.
+func (in *Installer) login(ctx context.Context, r StoreRequest, s *Store) (login store.Login, err error) {
+	switch {
+	case r.Options.EnvFrom != "":
+		login.Env, err = SecretEnv(ctx, in.Client.CoreV1(), r.Options.Namespace, r.Options.EnvFrom)
+		if login.Env["AWS_SESSION_TOKEN"] != "" {
+			err = fmt.Errorf("%w: Secret %s has a session token", ErrExpiringKeys, r.Options.EnvFrom)
+		}
+	case r.Options.ServiceAccount != "":
+		login.Env = map[string]string{}
+	default:
+		login, err = ownLogin(ctx, r)
+		s.Credentials = login.Env
+	}
+	if end := handover.TokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
+		err = fmt.Errorf("%w: the SAS token ends at %s", ErrExpiringKeys, end.UTC().Format(time.RFC3339))
+	}
+	return login, err
+}
+
+func ownLogin(ctx context.Context, r StoreRequest) (store.Login, error) {
+	bucket, err := store.OpenBucketWith(ctx, r.Location.Text(), false, store.Access{CA: []byte(r.Options.StoreCA)})
+	if err != nil {
+		return store.Login{}, err
+	}
 	login, err := bucket.Login(ctx)
 	if err == nil && login.Expires {
 		err = ErrExpiringKeys
 	}
-	return login.Env, err
+	return login, errors.Join(err, bucket.Close())
+}
+
+// caFiles returns the content of the files of CAs that the caller's settings name.
+func caFiles(location store.Location, login store.Login) [][]byte {
+	system, _ := input.ReadLines(os.Getenv("SSL_CERT_FILE")) // crypto/x509 ignores a missing file too
+	if login.CA == nil && location.Scheme() == "s3" {
+		login.CA, _ = input.ReadLines(os.Getenv("AWS_CA_BUNDLE")) // the agents' login may not need it
+	}
+	return [][]byte{login.CA, system}
+}
+
+// trustUntried sets s.CA for a store whose certificate was not seen.
+func (s *Store) trustUntried(trust *handover.Trust) {
+	if handover.Server(s.Location).Scheme != "https" {
+		return
+	}
+	named, leftOut := trust.Named()
+	if s.CA = string(named); leftOut && s.Location.Endpoint() != "" {
+		s.Warnings = append(s.Warnings, "the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --ca-file")
+	}
 }
 
 // SecretEnv returns the variables that a pod gets from a Secret.

@@ -57,8 +57,10 @@ func (a Access) roots() (*x509.CertPool, error) {
 // Login is what another process needs for the same access to a bucket, besides Location.Text and Access.CA.
 type Login struct {
 	Env map[string]string // environment variables
-	// Expires means that the keys are temporary: a session token, SSO, or a role.
+	// Expires means that the keys are temporary: a session token, SSO, or a profile with a role.
 	Expires bool
+	// CA has the certificates in AWS_CA_BUNDLE, or in the ca_bundle of the profile.
+	CA []byte
 }
 
 // Login returns the keys, the region and the endpoint that the bucket was opened with, also if they came from a profile

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/cloud"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -25,6 +28,9 @@ var azureVariables = []string{
 	"AZURE_STORAGE_DOMAIN", "AZURE_STORAGE_PROTOCOL", "AZURE_STORAGE_IS_CDN", "AZURE_STORAGE_IS_LOCAL_EMULATOR",
 }
 
+// azurePrincipal are the variables of a service principal with a secret. The last one is optional.
+var azurePrincipal = []string{"AZURE_TENANT_ID", "AZURE_CLIENT_ID", "AZURE_CLIENT_SECRET", "AZURE_AUTHORITY_HOST"}
+
 func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error {
 	roots, err := access.roots()
 	if err != nil {
@@ -39,8 +45,17 @@ func (b *Bucket) openAzure(ctx context.Context, l Location, access Access) error
 	}}
 	b.account = &fixedAccount{keys: Login{Env: env, Expires: env["AZURE_STORAGE_KEY"] == "" && env["AZURE_STORAGE_SAS_TOKEN"] != ""}}
 	client, err := azureClient(l, env, options)
-	if errors.Is(err, ErrNoKeys) && access.Env == nil {
-		b.account = &fixedAccount{err: fmt.Errorf("%w: AZURE_STORAGE_KEY is not set", ErrNoStaticKeys)}
+	switch {
+	case !errors.Is(err, ErrNoKeys):
+	case !slices.ContainsFunc(azurePrincipal[:3], func(name string) bool { return access.getenv(name) == "" }):
+		for _, name := range azurePrincipal {
+			if value := access.getenv(name); value != "" {
+				env[name] = value
+			}
+		}
+		client, err = azureIdentityClient(l, env, options)
+	case access.Env == nil:
+		b.account = &fixedAccount{err: fmt.Errorf("%w: neither AZURE_STORAGE_KEY nor AZURE_CLIENT_SECRET is set", ErrNoStaticKeys)}
 		client, err = azureIdentityClient(l, env, options)
 	}
 	if err != nil {
@@ -81,7 +96,7 @@ func azureClient(l Location, env map[string]string, options *container.ClientOpt
 	case token != "":
 		return container.NewClientWithNoCredential(address+"?"+strings.TrimPrefix(token, "?"), options)
 	}
-	return nil, &failure{ErrNoKeys, errors.New("AZURE_STORAGE_KEY is missing")}
+	return nil, &failure{ErrNoKeys, errors.New("AZURE_STORAGE_KEY is missing, or one of AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET")}
 }
 
 // azureIdentityClient returns a client that logs in as Azure's tools do, for example with a managed identity.
@@ -90,11 +105,22 @@ func azureIdentityClient(l Location, env map[string]string, options *container.C
 	if err != nil {
 		return nil, err
 	}
-	credential, err := azidentity.NewDefaultAzureCredential(nil)
+	credential, err := azureCredential(env, options.ClientOptions)
 	if err != nil {
 		return nil, &failure{ErrNoKeys, err}
 	}
 	return container.NewClient(address, azureTokens{credential}, options)
+}
+
+// azureCredential returns the service principal in env, or else Azure's default login.
+func azureCredential(env map[string]string, options azcore.ClientOptions) (azcore.TokenCredential, error) {
+	tenant, client, secret, authority := env["AZURE_TENANT_ID"], env["AZURE_CLIENT_ID"], env["AZURE_CLIENT_SECRET"], env["AZURE_AUTHORITY_HOST"]
+	if secret == "" {
+		return azidentity.NewDefaultAzureCredential(nil)
+	}
+	options.Cloud.ActiveDirectoryAuthorityHost = cmp.Or(authority, cloud.AzurePublic.ActiveDirectoryAuthorityHost)
+	// Instance discovery asks the public cloud, which may not know another one, or may be out of reach.
+	return azidentity.NewClientSecretCredential(tenant, client, secret, &azidentity.ClientSecretCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: authority != ""})
 }
 
 // azureTokens limits the time for getting a token, and marks its failure as ErrNoKeys.
@@ -104,6 +130,9 @@ func (t azureTokens) GetToken(ctx context.Context, o policy.TokenRequestOptions)
 	ctx, cancel := context.WithTimeout(ctx, 3*stallLimit)
 	defer cancel()
 	token, err := t.from.GetToken(ctx, o)
+	if refused, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && refused.RawResponse != nil && refused.RawResponse.StatusCode == http.StatusUnauthorized {
+		return token, final{&failure{ErrWrongKeys, err}}
+	}
 	if err != nil {
 		return token, final{&failure{ErrNoKeys, err}}
 	}

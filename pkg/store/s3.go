@@ -6,9 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -16,16 +14,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
-	gcaws "gocloud.dev/aws"
 	"gocloud.dev/blob/s3blob"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 )
 
 // fallbackRegion is used if nothing names a region. Most other servers accept it, and AWS answers with the right one.
@@ -33,16 +25,17 @@ const fallbackRegion = "us-east-1"
 
 func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 	options := l.options()
-	cfg, err := s3Config(ctx, options, access)
+	settings, err := loadS3(ctx, options, access)
 	if err != nil {
 		return err
 	}
-	roots, err := s3Roots(cfg, access)
+	cfg := &settings.Config
+	roots, err := s3Roots(settings.bundle, access)
 	if err != nil {
 		return err
 	}
 	// Only a client resolves AWS_ENDPOINT_URL_S3 and the services of a profile.
-	endpoint := cmp.Or(l.Endpoint(), aws.ToString(s3.NewFromConfig(cfg).Options().BaseEndpoint))
+	endpoint := cmp.Or(l.Endpoint(), aws.ToString(s3.NewFromConfig(*cfg).Options().BaseEndpoint))
 	if endpoint != "" {
 		if endpoint, err = parseEndpoint(endpoint, l.bucket, isTrue(options, "disable_https")); err != nil {
 			return fmt.Errorf("AWS_ENDPOINT_URL or the AWS profile: %w", err)
@@ -55,9 +48,10 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 	if !server.amazon && !options.Has("request_checksum_calculation") && access.getenv("AWS_REQUEST_CHECKSUM_CALCULATION") == "" {
 		cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired // many servers refuse checksums in a trailer
 	}
-	if !options.Has("response_checksum_validation") { // every object has its own checksums
-		cfg.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
-	}
+	account := &s3Account{bundle: settings.bundle, env: map[string]string{
+		"AWS_REQUEST_CHECKSUM_CALCULATION": access.getenv("AWS_REQUEST_CHECKSUM_CALCULATION"),
+	}}
+	server.account, b.account, b.name = account, server, l.atS3(endpoint, unquote(cfg.Region)).String()
 	cfg.Region, cfg.HTTPClient, cfg.Logger = server.dialect.Load().region, newClient(roots, b.limit), logging.Nop{}
 	cfg.Retryer = func() aws.Retryer {
 		return retry.NewStandard(func(o *retry.StandardOptions) {
@@ -65,88 +59,51 @@ func (b *Bucket) openS3(ctx context.Context, l Location, access Access) error {
 			o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusRequestTimeout: {}, http.StatusTooManyRequests: {}}})
 		})
 	}
-	if !isTrue(options, "anonymous") {
-		cfg.Credentials = s3Keys{cfg.Credentials, 3 * b.limit}
+	if cfg.Credentials != nil {
+		account.keys = s3Keys{cfg.Credentials, 3 * b.limit}
+		cfg.Credentials = account.keys
 	}
-	server.client = s3.NewFromConfig(cfg, server.install, func(o *s3.Options) {
+	if options.Has("role") {
+		role, err := settings.assume(options.Get("role"))
+		if err != nil {
+			return err
+		}
+		cfg.Credentials, account.env["AWS_ENDPOINT_URL_STS"] = s3Keys{role, 3 * b.limit}, settings.stsEndpoint
+	}
+	server.client = s3.NewFromConfig(*cfg, server.install, func(o *s3.Options) {
 		o.UseAccelerate, o.EndpointOptions.DisableHTTPS = isTrue(options, "accelerate"), isTrue(options, "disable_https")
-		if isTrue(options, "dualstack") {
+		if isTrue(options, "dualstack") || strings.EqualFold(access.getenv("AWS_USE_DUALSTACK_ENDPOINT"), "true") {
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
-		if isTrue(options, "fips") {
+		if isTrue(options, "fips") || strings.EqualFold(access.getenv("AWS_USE_FIPS_ENDPOINT"), "true") {
 			o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateEnabled
 		}
 		if endpoint != "" { // the SDK refuses these together with an endpoint
 			o.EndpointOptions.UseDualStackEndpoint, o.EndpointOptions.UseFIPSEndpoint = aws.DualStackEndpointStateDisabled, aws.FIPSEndpointStateDisabled
 		}
 	})
+	hosts := server.client.Options().EndpointOptions // a profile may have set them
+	if hosts.UseDualStackEndpoint == aws.DualStackEndpointStateEnabled {
+		account.env["AWS_USE_DUALSTACK_ENDPOINT"] = "true"
+	}
+	if hosts.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled {
+		account.env["AWS_USE_FIPS_ENDPOINT"] = "true"
+	}
 	encryption, err := encryptionType(options.Get("ssetype"))
 	if err != nil {
 		return err
 	}
-	b.account, b.name = server, l.atS3(endpoint, unquote(cfg.Region)).String()
 	b.Bucket, err = s3blob.OpenBucket(ctx, server.client, l.bucket, &s3blob.Options{
 		EncryptionType: encryption, KMSEncryptionID: options.Get("kmskeyid"), RequestChecksumCalculation: cfg.RequestChecksumCalculation,
 	})
 	return err
 }
 
-// s3Config returns the credentials and settings, from Access.Env or from wherever AWS's SDK looks.
-func s3Config(ctx context.Context, options url.Values, access Access) (aws.Config, error) {
-	if access.Env == nil {
-		options = maps.Clone(options)
-		for _, ours := range []string{"endpoint", "use_path_style", "ssetype", "kmskeyid", "accelerate", "disable_https"} {
-			options.Del(ours)
-		}
-		return gcaws.V2ConfigFromURLParams(ctx, options)
-	}
-	if options.Has("profile") {
-		return aws.Config{}, errors.New("a Secret has no AWS profiles: leave out the option profile")
-	}
-	env := access.getenv
-	cfg := aws.Config{
-		Region:                     cmp.Or(options.Get("region"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
-		BaseEndpoint:               aws.String(cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))),
-		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported,
-	}
-	if strings.EqualFold(cmp.Or(options.Get("request_checksum_calculation"), env("AWS_REQUEST_CHECKSUM_CALCULATION")), "when_required") {
-		cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
-	}
-	if isTrue(options, "anonymous") {
-		return cfg, nil
-	}
-	keys := aws.Credentials{AccessKeyID: env("AWS_ACCESS_KEY_ID"), SecretAccessKey: env("AWS_SECRET_ACCESS_KEY"), SessionToken: env("AWS_SESSION_TOKEN")}
-	cfg.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-		if !keys.HasKeys() {
-			return keys, errors.New("AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY is missing")
-		}
-		return keys, nil
-	})
-	if role := options.Get("role"); role != "" {
-		tokens := sts.New(sts.Options{Region: cmp.Or(cfg.Region, fallbackRegion), Credentials: cfg.Credentials})
-		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(tokens, role))
-	}
-	return cfg, nil
-}
-
 // s3Roots returns the certificates to trust. As in AWS's own tools, AWS_CA_BUNDLE replaces the usual roots.
-func s3Roots(cfg aws.Config, access Access) (*x509.CertPool, error) {
-	var path string
-	for _, source := range cfg.ConfigSources {
-		switch source := source.(type) {
-		case config.EnvConfig:
-			path = cmp.Or(path, source.CustomCABundle)
-		case config.SharedConfig:
-			path = cmp.Or(path, source.CustomCABundle)
-		}
-	}
+func s3Roots(bundle []byte, access Access) (*x509.CertPool, error) {
 	roots, err := access.roots()
-	if err != nil || path == "" {
+	if err != nil || bundle == nil {
 		return roots, err
-	}
-	bundle, err := input.ReadLines(path)
-	if err != nil {
-		return nil, fmt.Errorf("read AWS_CA_BUNDLE: %w", err)
 	}
 	if roots == nil {
 		roots = x509.NewCertPool()
@@ -181,25 +138,4 @@ func (k s3Keys) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	}
 	keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken = unquote(keys.AccessKeyID), strings.TrimSpace(keys.SecretAccessKey), unquote(keys.SessionToken)
 	return keys, nil
-}
-
-func (s *s3Server) login(ctx context.Context) (Login, error) {
-	login := Login{Env: map[string]string{"AWS_REGION": s.dialect.Load().region}}
-	if s.endpoint != "" {
-		login.Env["AWS_ENDPOINT_URL_S3"] = s.endpoint
-	}
-	provider, signs := s.client.Options().Credentials.(s3Keys)
-	if !signs {
-		return login, nil
-	}
-	keys, err := provider.Retrieve(ctx)
-	if err != nil {
-		return Login{}, err
-	}
-	login.Env["AWS_ACCESS_KEY_ID"], login.Env["AWS_SECRET_ACCESS_KEY"] = keys.AccessKeyID, keys.SecretAccessKey
-	if keys.SessionToken != "" {
-		login.Env["AWS_SESSION_TOKEN"] = keys.SessionToken
-	}
-	login.Expires = keys.CanExpire || keys.SessionToken != ""
-	return login, nil
 }

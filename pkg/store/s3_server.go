@@ -37,6 +37,7 @@ type dialect struct {
 // the request.
 type s3Server struct {
 	client     *s3.Client
+	account    *s3Account
 	bucket     string
 	endpoint   string // empty for AWS's regular hosts
 	amazon     bool

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
@@ -211,7 +212,8 @@ func usualPort(c discover.Cluster) int {
 
 // args returns the arguments of the backup, which runs without Kubernetes.
 func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
-	args := []string{"--endpoints", endpointsOf(c), "--archive", o.place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	_, place := handover.Profile(o.place) // a pod has none
+	args := []string{"--endpoints", endpointsOf(c), "--archive", place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
 	if uid != "" {
 		args = append(args, "--cluster-uid", uid)
 	}

@@ -45,8 +45,10 @@ type installOptions struct {
 	agentOptions
 	flags                         *pflag.FlagSet
 	yes, copyCredentials, untried bool
+	copyProxy                     bool
 
 	key archiveKey
+	way storeWay
 }
 
 func newAgentInstallCommand(s *cli.Session) *cobra.Command {
@@ -65,6 +67,7 @@ func (o *installOptions) command() *cobra.Command {
 	o.flags.StringVar(&o.image, "image", o.ReleaseImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
 	o.flags.StringArrayVar(&o.Identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+cli.IdentityEnv+")")
 	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
+	o.flags.BoolVar(&o.copyProxy, "copy-proxy", false, "give the agents your proxy for the store (HTTPS_PROXY)")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
 	o.flags.BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent, or Cluster API would replace the nodes that get a copy")
 	o.addAgentFlags(o.flags)
@@ -139,6 +142,9 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 
 // request tries the store, and returns what to install. The caller closes its bucket, also after an error.
 func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.Request, err error) {
+	if err := o.completePlace(ctx, site.installed); err != nil {
+		return r, err
+	}
 	options, id, err := o.options(ctx, site.cluster, site.k)
 	if err != nil {
 		return r, err
@@ -166,6 +172,9 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		return r, o.explainStore(err)
 	}
 	o.place = r.Store.Location
+	if err := o.handOver(ctx, site, &r); err != nil {
+		return r, err
+	}
 	if r.Store.Bucket == nil {
 		return r, nil
 	}
@@ -195,6 +204,12 @@ func (o *installOptions) explainStore(err error) error {
 		}
 	case errors.Is(err, store.ErrUnreachable):
 		hints = append(hints, command.Textf("if only the nodes can reach it: %s", rerun.Add("--skip-store-check")))
+	case errors.Is(err, store.ErrNoKeys) && o.envFrom != "":
+		hints = []command.Text{
+			command.Textf("add the store's keys to Secret %s: %s", o.envFrom, cli.SecretVariables),
+			command.Textf("or copy yours: %s", rerun.Add("--copy-credentials").Without("--env-from")),
+			command.Textf("if the nodes have a login of their own: %s", rerun.Add("--skip-store-check")),
+		}
 	case errors.Is(err, store.ErrNoKeys), errors.Is(err, store.ErrNoStaticKeys):
 		hints = append(hints, otherCredentials...)
 	case hints != nil && o.envFrom != "" && !o.flags.Changed("env-from"):

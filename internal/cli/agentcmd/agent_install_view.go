@@ -30,13 +30,14 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 		views.Fact(s, "metrics", "on %s of each node, without a login", o.Metrics)
 	}
 	switch {
-	case p.Secret != "":
-		views.Fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
-	case o.envFrom != "":
-		views.Fact(s, "login", "the keys in Secret %s", o.envFrom)
 	case o.serviceAccount != "":
 		views.Fact(s, "login", "service account %s; only the agents can try it", o.serviceAccount)
+	case o.envFrom != "":
+		views.Fact(s, "login", "the keys in Secret %s", o.envFrom)
+	case p.Secret != "":
+		views.Fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
 	}
+	o.way.view(s)
 	views.Fact(s, "agents", "DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", "))
 	if p.FolderNode != "" {
 		views.Fact(s, "folder", "privileged pods check whether the nodes share it; if not, only %s gets an agent", p.FolderNode)

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
@@ -107,6 +108,9 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	}
 	if options.Folder != "" {
 		o.NoticeWrapped("note: an agent starts only if the folder %s exists on its node: create it there", options.Folder)
+	}
+	if profile, _ := handover.Profile(o.place); profile != "" {
+		o.Noticef("warning: the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile)
 	}
 	var env map[string]string
 	if o.envFrom != "" {

@@ -29,6 +29,7 @@ import (
 	"strings"
 	"time"
 
+	"cloud.google.com/go/auth"
 	"cloud.google.com/go/auth/credentials"
 	"cloud.google.com/go/auth/httptransport"
 	"github.com/googleapis/gax-go/v2"
@@ -67,7 +68,8 @@ func Open(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 type Options struct {
 	Client *http.Client  // sends the requests; nil means http.DefaultClient
 	Pause  time.Duration // before the second attempt of a request, at most; 0 means one second
-	// Env replaces the environment if it is not nil. The credentials of this process are then not used.
+	// Env replaces the environment if it is not nil. The credentials of this process are then not used, but the key
+	// of a service account in GOOGLE_APPLICATION_CREDENTIALS_JSON.
 	Env map[string]string
 }
 
@@ -127,10 +129,7 @@ func clientOptions(ctx context.Context, query url.Values, o Options) ([]option.C
 	if anonymous {
 		return []option.ClientOption{option.WithHTTPClient(client), option.WithUniverseDomain(domain)}, nil
 	}
-	if o.Env != nil {
-		return nil, &CredentialsError{errors.New("they can't be given in variables")}
-	}
-	found, err := credentials.DetectDefault(&credentials.DetectOptions{Scopes: []string{storage.CloudPlatformScope}, UniverseDomain: domain, Client: client})
+	found, err := findCredentials(o.Env, &credentials.DetectOptions{Scopes: []string{storage.CloudPlatformScope}, UniverseDomain: domain, Client: client})
 	if err != nil {
 		return nil, &CredentialsError{err}
 	}
@@ -143,6 +142,22 @@ func clientOptions(ctx context.Context, query url.Values, o Options) ([]option.C
 	}
 	signing.CheckRedirect = client.CheckRedirect
 	return []option.ClientOption{option.WithHTTPClient(signing), option.WithUniverseDomain(domain)}, nil
+}
+
+// findCredentials accepts only a service account's key from env: other types name files and programs of this machine.
+func findCredentials(env map[string]string, o *credentials.DetectOptions) (*auth.Credentials, error) {
+	const variable = "GOOGLE_APPLICATION_CREDENTIALS_JSON"
+	switch {
+	case env == nil:
+		return credentials.DetectDefault(o)
+	case env[variable] == "":
+		return nil, errors.New(variable + " is missing")
+	}
+	found, err := credentials.NewCredentialsFromJSON(credentials.ServiceAccount, []byte(env[variable]), o)
+	if err != nil {
+		return nil, fmt.Errorf("%s must have the content of a service account's key file: %w", variable, err)
+	}
+	return found, nil
 }
 
 // Attributes returns an object's size, times and other properties.
