@@ -81,7 +81,7 @@ func sideBySide(all []*Contents) map[TimelineID]bool {
 			case copies[older.Timeline.ID]:
 				copies[id] = copies[id] || other == own && copies[all[own].Timeline.ID]
 			case !older.wentOn(c, ends[j]):
-			case own < other:
+			case own < other && c.resumes(all[:j], ends):
 				copies[older.Timeline.ID] = true
 			default:
 				copies[id] = true
@@ -89,6 +89,18 @@ func sideBySide(all []*Contents) map[TimelineID]bool {
 		}
 	}
 	return copies
+}
+
+// resumes reports whether c goes on where one of some timelines ended, with the same etcd. A restore by hand may get the
+// cluster ID of an etcd that is long gone.
+func (c *Contents) resumes(earlier []*Contents, ends []Mark) bool {
+	const raised = 500_000_000 // half of what a restore adds
+	for i, other := range earlier {
+		if since := c.Bases[0].Info.Last - ends[i].Revision; other.Timeline.Identity.Cluster == c.Timeline.Identity.Cluster && 0 <= since && since < raised {
+			return true
+		}
+	}
+	return false
 }
 
 // handOver is how long a writer may still upload what it had captured when the next one began.

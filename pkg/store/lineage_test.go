@@ -46,6 +46,9 @@ func TestCopies(t *testing.T) {
 		"and is then restored in place": {
 			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31), line("c", "b", "3", 32, 99)}, nil, "c",
 		},
+		"a drill gets the first cluster ID again": {
+			[]*Contents{line("a", "", "1", 0, 9), line("b", "a", "2", 10, 30), line("c", "b", "1", 20, 30, func(c *Contents) { c.Bases[0].Info.Last = 105 })}, []TimelineID{"c"}, "b",
+		},
 		"two writers of one etcd": {[]*Contents{line("a", "", "1", 0, 9), line("b", "a", "2", 10, 15), line("c", "a", "2", 10, 30)}, nil, "c"},
 	} {
 		found := Copies(test.all)
