@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -16,7 +17,10 @@ import (
 // otherMoment replaces the hints that name the flags of a restore, for the commands that don't have them.
 func otherMoment(f Failure) []command.Text {
 	lost, isLost := errors.AsType[*source.LostStateError](f.Err)
+	between, isBetween := errors.AsType[*source.BetweenTimelinesError](f.Err)
 	switch {
+	case isBetween && (f.inPast() || strings.HasSuffix(f.path, " top")):
+		return Texts("ask for revision %d, which is the last state before it, or for a later time", int64(between.Last))
 	case !f.inPast():
 		return nil
 	case isLost:
@@ -60,8 +64,9 @@ var sourceRules = rules{
 		return Texts("choose one: %s", archiveAgain(err.Matching[0]))
 	}),
 	ofType[*source.NoTimelineError]("choose one from this list: %s", SeeBackups),
-	as(func(err *source.SeveralTimelinesError) []command.Text {
-		return Texts("this restores the newest: %s", rerun.Set("--timeline", rerun.From(&err.Newest)))
+	ofType[*source.SeveralTimelinesError]("choose one of them: %s", rerun.Set("--timeline", rerun.Timeline)),
+	as(func(err *source.BetweenTimelinesError) []command.Text {
+		return Texts("use the last state before it: %s", rerun.Set("--to-revision", rerun.From(&err.Last)).Without("--at"))
 	}),
 	ofType[*source.DamagedTimelineError]("choose another timeline from this list: %s; then run this: %s", SeeBackups, rerun.Set("--timeline", rerun.Timeline)),
 	as(func(err *source.LostTimelineError) []command.Text {

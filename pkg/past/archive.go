@@ -298,7 +298,7 @@ func ArchivedHistory(ctx context.Context, a *store.Archive, c *store.Contents, s
 		if err != nil {
 			return nil, err
 		}
-		return archivedKey(ctx, a, plan, key, keys, scratchDir)
+		return ArchivedKey(ctx, a, plan, key, keys, scratchDir)
 	})
 }
 

@@ -36,9 +36,9 @@ func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan,
 	return base, nil
 }
 
-// archivedKey returns a key at the revision of a plan, or nil if it did not exist. It reads only the segments that may
+// ArchivedKey returns a key at the revision of a plan, or nil if it did not exist. It reads only the segments that may
 // change the key, and the base if none does.
-func archivedKey(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (*KeyValue, error) {
+func ArchivedKey(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (*KeyValue, error) {
 	segments := a.MayChange(ctx, plan.Timeline, plan.Chain.Segments, key)
 	slices.Reverse(segments)
 	for changes, err := range changesOf(ctx, a, plan.Timeline.ID, segments, key, keys) {

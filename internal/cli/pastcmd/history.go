@@ -73,10 +73,12 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 
 // objectHistory is the command's result.
 type objectHistory struct {
-	Object  string      `json:"object"`
-	From    int64       `json:"from"` // the oldest revision that was read
-	To      int64       `json:"to"`
-	Changes []past.Edit `json:"changes"`
+	Object  string        `json:"object"`
+	From    int64         `json:"from"` // the oldest revision that was read
+	To      int64         `json:"to"`
+	Changes []source.Edit `json:"changes"`
+	// Breaks are the restores and the gaps of an archive between the changes.
+	Breaks []source.Crossing `json:"breaks,omitempty"`
 }
 
 func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
@@ -98,21 +100,23 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 	if err != nil {
 		return err
 	}
-	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]past.Edit{}, edits.List...)}
+	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]source.Edit{}, edits.List...), Breaks: edits.Breaks}
 	return o.Print(render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found}, func(s *render.Screen) {
 		viewHistory(s, found)
-		if slices.ContainsFunc(found.Changes, func(edit past.Edit) bool { return edit.Encrypted }) && o.keys == nil {
+		if slices.ContainsFunc(found.Changes, func(edit source.Edit) bool { return edit.Encrypted }) && o.keys == nil {
 			o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
 		}
 	})
 }
 
 func viewHistory(s *render.Screen, found objectHistory) {
-	if len(found.Changes) == 0 {
+	if len(found.Changes) == 0 && !slices.ContainsFunc(found.Breaks, func(b source.Crossing) bool { return b.Effect != "none" }) {
+		viewBreaks(s, found.Breaks, 0)
 		s.Line(render.Cell{Text: fmt.Sprintf("no change of %s between revisions %d and %d", found.Object, found.From, found.To)})
 		return
 	}
-	for _, edit := range found.Changes {
+	for i, edit := range found.Changes {
+		viewBreaks(s, found.Breaks, i)
 		when := fmt.Sprintf("%-20s", "time not recorded")
 		if !edit.At.IsZero() {
 			when = render.Time(edit.At)
@@ -128,9 +132,34 @@ func viewHistory(s *render.Screen, found objectHistory) {
 			line += " (its value can't be read)"
 		}
 		s.Line(render.Cell{Text: when, Tone: render.Dim}, render.Cell{Text: line})
-		for _, field := range edit.Fields {
-			s.Text(4, fmt.Sprintf("%s  %s → %s", field.Path, shortValue(field.Old), shortValue(field.New)), render.Plain)
+		viewFields(s, edit.Fields)
+	}
+	viewBreaks(s, found.Breaks, len(found.Changes))
+}
+
+func viewFields(s *render.Screen, fields []past.Field) {
+	for _, field := range fields {
+		s.Text(4, fmt.Sprintf("%s  %s → %s", field.Path, shortValue(field.Old), shortValue(field.New)), render.Plain)
+	}
+}
+
+// viewBreaks shows the restores and gaps just before a change.
+func viewBreaks(s *render.Screen, breaks []source.Crossing, next int) {
+	for _, b := range breaks {
+		if b.Next != next {
+			continue
 		}
+		what := fmt.Sprintf("  not backed up: revisions %d to %d", b.Before+1, b.After)
+		effects := map[string]string{"changed": "the object changed meanwhile", "removed": "the object was deleted meanwhile", "added": "the object was created meanwhile"}
+		if b.Restored {
+			what = "  the cluster was restored"
+			effects = map[string]string{"changed": "this changed the object", "removed": "this removed the object", "added": "this brought the object back", "": "its effect on the object is not known"}
+		}
+		s.Line(render.Cell{Text: render.Time(b.At), Tone: render.Dim}, render.Cell{Text: what, Tone: render.Warn})
+		if effect := effects[b.Effect]; effect != "" && len(b.Fields) == 0 {
+			s.Text(4, effect, render.Plain)
+		}
+		viewFields(s, b.Fields)
 	}
 }
 

@@ -92,7 +92,16 @@ func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Re
 
 // viewUndone is viewLoss for an archive that may end before the nodes' data does.
 func (o *restoreOptions) viewUndone(s *render.Screen, p *source.Plan, l *restore.LossReport) {
-	viewLoss(s, l, p.Revision, max(p.Newest, segment.Revision(o.reached)))
+	if len(p.Later) == 0 {
+		viewLoss(s, l, p.Revision, max(p.Newest, segment.Revision(o.reached)))
+		return
+	}
+	label, also := "undone", ""
+	if l != nil && l.Revisions > 0 {
+		viewLoss(s, l, p.Revision, segment.Revision(l.Last))
+		label, also = "", "also "
+	}
+	views.Fact(s, label, "%sall later changes, which are not listed: the cluster went on in %s", also, etcd.Count(len(p.Later), "other timeline"))
 }
 
 // viewLostResources shows what a restore does to each resource, and to objects that have something outside the cluster.

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// archive is an archive as a source. location.go finds it, timeline.go chooses its timeline, and plan.go the base and
-// the segments for a moment.
+// archive is an archive as a source. location.go finds it, lineage.go traces the history through its timelines,
+// choose.go chooses one for a moment, and plan.go the base and the segments.
 type archive struct{ Spec }
 
 func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
@@ -41,9 +43,10 @@ func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
 	return state, nil
 }
 
-// openDeleted opens the state before the deletion of a key.
+// openDeleted opens the state before the deletion of a key. If a timeline has no trace of the object, the one before it
+// has its deletion, or had the object until it ended.
 func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, error) {
-	t, err := a.openGenuine(ctx)
+	t, err := a.openTimeline(ctx, Moment{})
 	if err != nil {
 		return nil, err
 	}
@@ -54,16 +57,43 @@ func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, 
 			return nil, err
 		}
 	}
-	records, revision, err := past.OpenDeleted(ctx, t.Archive, t.contents, key, exists, a.Keys, scratch)
+	newest, found, err := t.deletedIn(ctx, t.contents, key, exists, scratch)
+	if err != nil || found {
+		return newest, err
+	}
+	for i := slices.Index(t.line, t.contents); i > 0; i-- {
+		if later := t.line[i]; len(later.Pruned) > 0 || len(later.Spans()) > 1 {
+			break // its deletion may be among the missing changes, and an older version is not the one to bring back
+		}
+		state, found, err := t.deletedIn(ctx, t.line[i-1], key, exists, scratch)
+		if err != nil {
+			return nil, errors.Join(err, newest.Close())
+		}
+		if found {
+			a.notice("note: the object last existed before %s, so it is read from timeline %s; nothing to do", breakBetween(t.line[i-1], t.line[i]).what(), t.line[i-1].Timeline.ID)
+			_ = newest.Close() // only read
+			return state, nil
+		}
+		_ = state.Close() // only read
+	}
+	return newest, nil // the plan says what is missing
+}
+
+// deletedIn is openDeleted for one timeline. If the object is not found, it returns the timeline's last state.
+func (l *lineage) deletedIn(ctx context.Context, c *store.Contents, key string, exists bool, scratch string) (_ *State, found bool, err error) {
+	if c, err = l.genuine(ctx, c); err != nil {
+		return nil, false, err
+	}
+	records, revision, err := past.OpenDeleted(ctx, l.Archive, c, key, exists, l.spec.Keys, scratch)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	state := &State{Source: past.Decrypt(records, a.Keys), Revision: revision, close: records.Close}
-	// A deletion that no segment has may be in the base's own history. If not, the plan says what is missing.
-	if err := state.backToIntact(ctx, key); err != nil && !errors.Is(err, past.ErrNotDeleted) {
-		return nil, errors.Join(err, state.Close())
+	state := &State{Source: past.Decrypt(records, l.spec.Keys), Revision: revision, close: records.Close}
+	// A deletion that no segment has may be in the base's own history.
+	if err = state.backToIntact(ctx, key); err != nil && !errors.Is(err, past.ErrNotDeleted) {
+		return nil, false, errors.Join(err, state.Close())
 	}
-	return state, nil
+	return state, err == nil, nil
 }
 
 func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {

@@ -13,19 +13,33 @@ import (
 )
 
 // Changes calls each with the changes in s.Archive between two moments, including both. The zero Moment sets no limit.
+// Where the history goes on in another timeline, there is a notice.
 func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Change) error) (err error) {
-	t, err := archive{s}.openGenuine(ctx)
+	l, err := archive{s}.openLineage(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, t.Close()) }()
-	within := newBounds(from, to)
-	return eachChange(ctx, t.Archive, t.contents.Timeline.ID, within.choose(t.contents.Cover(), time.Now()), func(change segment.Change) error {
-		if !within.has(change) {
-			return nil
+	defer func() { err = errors.Join(err, l.Close()) }()
+	parts, err := l.parts(ctx, from, to)
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		if p.crossed() {
+			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s; nothing to do", p.entry.what(), p.entry.Before, p.Timeline.ID)
 		}
-		return each(change)
-	})
+		within := p.bounds()
+		err := eachChange(ctx, l.Archive, p.Timeline.ID, within.choose(p.Cover(), time.Now()), func(change segment.Change) error {
+			if !within.has(change) {
+				return nil
+			}
+			return each(change)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func eachChange(ctx context.Context, a *store.Archive, id store.TimelineID, segments []store.Segment, each func(segment.Change) error) (err error) {

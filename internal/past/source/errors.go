@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -127,24 +128,47 @@ func (e *NoTimelineError) Error() string {
 
 func (e *NoTimelineError) Unwrap() error { return store.ErrNotFound }
 
-// SeveralTimelinesError means that the user has to name a timeline.
+// SeveralTimelinesError means that timelines give different answers, so the user has to name one.
 type SeveralTimelinesError struct {
-	Choices []*store.Contents
-	Newest  store.TimelineID
+	What    string // was asked for
+	Choices []Choice
+}
+
+// Choice is a timeline, and what distinguishes it from others.
+type Choice struct {
+	ID          store.TimelineID
+	About       string
+	From, To    time.Time
+	First, Last segment.Revision
+	Keys        int // of its last base
 }
 
 func (e *SeveralTimelinesError) Error() string {
-	lines := []string{fmt.Sprintf("the archive has %d timelines:", len(e.Choices))}
+	lines := []string{fmt.Sprintf("%d timelines differ in %s:", len(e.Choices), e.What)}
 	for _, c := range e.Choices {
-		last, at := c.Latest()
-		keys := 0
-		if n := len(c.Bases); n > 0 {
-			keys = c.Bases[n-1].Info.Keys
-		}
-		lines = append(lines, fmt.Sprintf("  %s  up to revision %d at %s, %d keys at its last base (%s)", c.Timeline.ID, last, stamp(at), keys, c.Timeline.Reason))
+		lines = append(lines, fmt.Sprintf("  %s  %s to %s\n    %s\n    revisions %d to %d, %s", c.ID, stamp(c.From), stamp(c.To), c.About, c.First, c.Last, etcd.Count(c.Keys, "key")))
 	}
 	return strings.Join(lines, "\n")
 }
+
+// BetweenTimelinesError means that a time or a revision is after the end of one timeline, and before the next. It wraps
+// store.ErrNoBase.
+type BetweenTimelinesError struct {
+	At             time.Time // zero if Revision was asked for
+	Revision       int64
+	Last           segment.Revision // the last before it
+	Until, Resumed time.Time
+}
+
+func (e *BetweenTimelinesError) Error() string {
+	asked := fmt.Sprintf("revision %d", e.Revision)
+	if !e.At.IsZero() {
+		asked = stamp(e.At)
+	}
+	return fmt.Sprintf("%s is not in the archive: etcd or its backup stopped after revision %d at %s, and went on at %s", asked, e.Last, stamp(e.Until), stamp(e.Resumed))
+}
+
+func (e *BetweenTimelinesError) Unwrap() error { return store.ErrNoBase }
 
 // DamagedTimelineError means that the user has to name a timeline, because one that may be the newest can't be read.
 type DamagedTimelineError struct{ Err error }

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,13 +11,31 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Edits are the changes of an object between two revisions.
 type Edits struct {
 	From, To int64 // the oldest and the newest revision that was read
-	List     []past.Edit
+	List     []Edit
+	Breaks   []Crossing // of an archive, oldest first
+}
+
+// Edit is a change of an object.
+type Edit struct {
+	past.Edit
+	Timeline store.TimelineID `json:"timeline,omitempty"` // of an archive; revisions may repeat in another one
+}
+
+// Crossing is a break in the history, and what became of an object in it.
+type Crossing struct {
+	Break
+	// Effect is "none", "changed", "removed" or "added". It is empty if that is not known.
+	Effect string       `json:"effect,omitempty"`
+	Fields []past.Field `json:"fields,omitempty"`
+	Next   int          `json:"next"` // the position of the first change after it
 }
 
 // History returns the changes of a key that keep accepts, between two moments, including both. The zero Moment sets no
@@ -67,7 +86,7 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 		}
 		found.To = min(found.To, end.Last)
 	}
-	found.List, err = collect(past.History(ctx, state, key, found.From, found.To), keep)
+	err = found.collect(past.History(ctx, state, key, found.From, found.To), "", keep)
 	return found, err
 }
 
@@ -76,17 +95,44 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 	if err != nil {
 		return found, err
 	}
-	t, err := a.openGenuine(ctx)
+	l, err := a.openLineage(ctx)
 	if err != nil {
 		return found, err
 	}
-	defer func() { err = errors.Join(err, t.Close()) }()
-	within := newBounds(from, to)
-	segments := within.choose(t.contents.Cover(), time.Now())
-	if len(segments) == 0 {
+	defer func() { err = errors.Join(err, l.Close()) }()
+	parts, err := l.parts(ctx, from, to)
+	if err != nil {
+		return found, err
+	}
+	for i, p := range parts {
+		if p.crossed() {
+			crossing := l.cross(ctx, parts[i-1].Contents, p, key)
+			crossing.Next = len(found.List)
+			found.Breaks = append(found.Breaks, crossing)
+			found.From, found.To = cmp.Or(found.From, crossing.Before), crossing.After
+		}
+		within := p.bounds()
+		segments := within.choose(p.Cover(), time.Now())
+		if len(segments) == 0 {
+			continue
+		}
+		found.From, found.To = cmp.Or(found.From, int64(segments[0].First)), int64(segments[len(segments)-1].Last)
+		a.announce(segments)
+		err = found.collect(past.ArchivedHistory(ctx, l.Archive, p.Contents, segments, key, a.Keys, scratch), p.Timeline.ID, func(edit past.Edit) bool {
+			return within.has(segment.Change{Revision: segment.Revision(edit.Revision), Lower: edit.At, Upper: edit.At}) && keep(edit)
+		})
+		if err != nil {
+			return found, err
+		}
+	}
+	if found.To == 0 {
 		return found, ErrNoChanges
 	}
-	found.From, found.To = int64(segments[0].First), int64(segments[len(segments)-1].Last)
+	return found, ctx.Err()
+}
+
+// announce says which segments are searched.
+func (a archive) announce(segments []store.Segment) {
 	size := int64(0)
 	for i, s := range segments {
 		size += s.Size
@@ -95,20 +141,45 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 		}
 	}
 	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))
-	found.List, err = collect(past.ArchivedHistory(ctx, t.Archive, t.contents, segments, key, a.Keys, scratch), func(edit past.Edit) bool {
-		return within.has(segment.Change{Revision: segment.Revision(edit.Revision), Lower: edit.At, Upper: edit.At}) && keep(edit)
-	})
-	return found, err
 }
 
-func collect(edits iter.Seq2[past.Edit, error], keep func(past.Edit) bool) (list []past.Edit, err error) {
-	for edit, err := range edits {
-		if err != nil {
-			return nil, err
-		}
-		if keep(edit) {
-			list = append(list, edit)
+// cross compares an object before and after the break at which a part begins.
+func (l *lineage) cross(ctx context.Context, before *store.Contents, p part, key string) Crossing {
+	c := Crossing{Break: *p.entry}
+	if len(p.Pruned) > 0 { // the state after it is gone
+		return c
+	}
+	was, err := l.keyAt(ctx, before, c.Before, key)
+	if err != nil {
+		return c
+	}
+	switch is, err := l.keyAt(ctx, p.Contents, c.After, key); {
+	case err != nil:
+	case was == nil && is == nil, was != nil && is != nil && bytes.Equal(was.Value, is.Value):
+		c.Effect = "none"
+	case was == nil:
+		c.Effect = "added"
+	case is == nil:
+		c.Effect = "removed"
+	default:
+		c.Effect = "changed"
+		old, oldErr := registry.Decode(was.Value)
+		if now, err := registry.Decode(is.Value); err == nil && oldErr == nil {
+			c.Fields = past.Compare(old.Object, now.Object)
 		}
 	}
-	return list, nil
+	return c
+}
+
+// collect adds the edits that keep accepts.
+func (e *Edits) collect(edits iter.Seq2[past.Edit, error], timeline store.TimelineID, keep func(past.Edit) bool) error {
+	for edit, err := range edits {
+		if err != nil {
+			return err
+		}
+		if keep(edit) {
+			e.List = append(e.List, Edit{edit, timeline})
+		}
+	}
+	return nil
 }

@@ -67,8 +67,14 @@ func (e *OrderError) Error() string {
 // planStart returns the plan for the state at from. It is called while p.plan leads to the end.
 func (p *Period) planStart(ctx context.Context, from Moment) (*restore.ArchivePlan, error) {
 	contents, when := p.plan.timeline.contents, from.when()
-	oldest := contents.Bases[0]
+	oldest, t := contents.Bases[0], p.plan.timeline
+	i := slices.Index(t.line, contents)
 	switch {
+	case i > 0 && (from.hasTime() && from.at.Before(oldest.Time) || from.revision > 0 && !hasRevision(contents, from.revision) &&
+		slices.ContainsFunc(t.line[:i], func(c *store.Contents) bool { return hasRevision(c, from.revision) })):
+		b := breakBetween(t.line[i-1], contents)
+		t.spec.notice("warning: this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s", b.what(), t.line[i-1].Timeline.ID)
+		when = restore.When{Revision: min(segment.Revision(b.After), p.plan.Revision)}
 	case from.IsZero():
 		when = restore.When{Revision: min(p.plan.Chain.Base.Info.Last, p.plan.Revision)}
 	case from.hasTime() && from.at.Before(oldest.Time), from.revision > 0 && from.revision < int64(oldest.Info.Floor):

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -20,6 +21,8 @@ type Plan struct {
 	Archive *store.Archive
 	Asked   time.Time // zero unless the moment is a time or an age
 	Highest int64     // the highest revision of all timelines
+	// Later are the timelines in which the cluster's history goes on. Newest and NewestTime are those of its end.
+	Later []store.TimelineID
 
 	spec     Spec
 	timeline *timeline
@@ -27,16 +30,19 @@ type Plan struct {
 
 // PlanArchive finds a moment in s.Archive. The caller closes the plan.
 func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
-	a := archive{s}
-	t, err := a.openTimeline(ctx)
+	t, err := archive{s}.openTimeline(ctx, m)
 	if err != nil {
 		return nil, err
 	}
+	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
 	if err = a.checkNewest(t.contents, m); err == nil {
 		p.ArchivePlan, err = restore.PlanArchive(ctx, t.Archive, t.contents, m.when())
 	}
 	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {
+		if len(t.all) > 1 {
+			s.Archive.Timeline = t.contents.Timeline.ID
+		}
 		err = &ClocksError{Err: err, Archive: s.Archive, First: clocks.First, Last: clocks.Last}
 	}
 	if err != nil {
@@ -44,6 +50,12 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	}
 	for _, c := range t.all {
 		p.Highest = max(p.Highest, int64(c.Highest(p.Revision)))
+	}
+	if i := slices.Index(t.line, t.contents); i >= 0 && t.contents != t.end() {
+		for _, c := range t.line[i+1:] {
+			p.Later = append(p.Later, c.Timeline.ID)
+		}
+		p.Newest, p.NewestTime = t.end().Latest()
 	}
 	return p, nil
 }

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,17 +106,101 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 	return err
 }
 
+// openStretch opens the timelines between two moments as one source, as far as their revisions don't repeat.
+func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Stretch, err error) {
+	l, err := a.openLineage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close() //nolint:errcheck // only read
+	parts, err := l.parts(ctx, from, to)
+	if err != nil {
+		return nil, err
+	}
+	parts = a.joinable(during(parts))
+	for i, p := range parts {
+		if i < len(parts)-1 {
+			p.to = Moment{}
+		}
+		if i > 0 {
+			p.from = AtRevision(max(p.entry.After, int64(p.Bases[0].Info.Floor)))
+		}
+		next, err := (&timeline{l, p.Contents}).openStretch(ctx, p.from, p.to)
+		if stretch == nil {
+			stretch = next
+		} else if next != nil {
+			err = errors.Join(err, stretch.join(ctx, next, *p.entry))
+			a.notice("note: this reaches back before %s; nothing to do", p.entry.what())
+		}
+		if err != nil {
+			return stretch, err
+		}
+	}
+	return stretch, nil
+}
+
+// during returns the parts that were live in the period, at least one. Without a start, that is its last hour.
+func during(parts []part) []part {
+	last := parts[len(parts)-1]
+	for len(parts) > 1 && (last.to.hasTime() && last.entry.At.After(last.to.at) || last.to.revision > 0 && last.entry.After > last.to.revision && !hasRevision(last.Contents, last.to.revision)) {
+		parts = parts[:len(parts)-1]
+		if last = parts[len(parts)-1]; last.to.at.After(ended(last.Contents)) {
+			parts[len(parts)-1].to = endOf(last.Contents) // the time is between two timelines
+		}
+	}
+	since := parts[0].from.at
+	if parts[0].from.IsZero() {
+		since = cmp.Or(last.to.at, ended(last.Contents)).Add(-lookBack)
+	}
+	for len(parts) > 1 && (ended(parts[0].Contents).Before(since) || parts[1].entry.Before < parts[1].from.revision) {
+		parts = parts[1:]
+	}
+	return parts
+}
+
+func endOf(c *store.Contents) Moment {
+	last, _ := c.Latest()
+	return AtRevision(int64(last))
+}
+
+// joinable returns the parts whose revisions follow one another: from the start if the user has named one, and otherwise
+// up to the end.
+func (a archive) joinable(parts []part) []part {
+	for i := 1; i < len(parts); i++ {
+		b := parts[i].entry
+		switch {
+		case !b.Restored || int64(parts[i].Bases[0].Info.Floor) > b.Before:
+		case parts[0].from.IsZero():
+			a.notice("note: what was deleted before %s is left out, because revisions repeat; to read it, add --timeline %s", b.what(), parts[i-1].Timeline.ID)
+			return a.joinable(parts[i:])
+		default:
+			a.notice("warning: the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline)
+			parts[i-1].to = endOf(parts[i-1].Contents)
+			return parts[:i]
+		}
+	}
+	return parts
+}
+
+// join continues a stretch with that of the next timeline, and closes that with itself.
+func (s *Stretch) join(ctx context.Context, next *Stretch, b Break) error {
+	floor, last, err := s.Bounds(ctx)
+	first, head, nextErr := next.Bounds(ctx)
+	earlier := *s.State
+	s.close = func() error { return errors.Join(earlier.Close(), next.Close()) }
+	if s.Last = next.Last; head > last { // or else it has only what another writer had captured
+		s.Source = &joined{Source: next.Source, earlier: earlier.Source, floor: floor, last: last, first: max(first, last), restored: b.Restored}
+	}
+	return errors.Join(err, nextErr)
+}
+
 // openStretch opens the newest base that has the start, and all changes from there to the end.
-func (a archive) openStretch(ctx context.Context, from, to Moment) (*Stretch, error) {
+func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, error) {
+	a := t.spec
 	scratch, err := ScratchDir(a.Scratch)
 	if err != nil {
 		return nil, err
 	}
-	t, err := a.openGenuine(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer t.Close() //nolint:errcheck // only read
 	if latest, _ := t.contents.Latest(); to.revision > int64(latest) {
 		to = Moment{}
 	}

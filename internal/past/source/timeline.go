@@ -14,6 +14,9 @@ import (
 // seeDamage lists what is damaged in an archive.
 var seeDamage = command.New(command.Archive, "verify")
 
+// seeTimelines lists the timelines of an archive.
+var seeTimelines = command.New(command.Archive, "backups")
+
 // List returns all timelines of the archive that can be read, or only the one with an ID. damage is about the others,
 // and doesn't keep these from being used.
 func (o *Opened) List(ctx context.Context, only store.TimelineID) (timelines []store.Timeline, damage, err error) {
@@ -42,43 +45,33 @@ func Trusted(ctx context.Context, a *store.Archive, t store.Timeline) (*store.Co
 
 // timeline is the timeline of an archive that is read.
 type timeline struct {
-	*Opened
+	*lineage
 	contents *store.Contents
-	all      []*store.Contents // of every timeline
 }
 
-func (a archive) openTimeline(ctx context.Context) (_ *timeline, err error) {
-	opened, err := OpenArchive(ctx, a.Spec)
+// openTimeline opens the timeline that a moment means.
+func (a archive) openTimeline(ctx context.Context, m Moment) (*timeline, error) {
+	l, err := a.openLineage(ctx)
 	if err != nil {
 		return nil, err
 	}
-	t := &timeline{Opened: opened}
-	if t.all, err = a.readAll(ctx, opened); err == nil {
-		t.contents, err = choose(opened.Location(), t.all, a.Archive.Timeline)
-	}
-	if err == nil {
-		err = a.checkDamage(t.contents, t.all)
-	}
+	c, err := l.at(ctx, m)
 	if err != nil {
-		return nil, errors.Join(err, opened.Close())
+		return nil, errors.Join(err, l.Close())
 	}
-	return t, nil
+	return &timeline{l, c}, nil
 }
 
-// openGenuine is openTimeline for reading segments one by one. It leaves out those that somebody else put there.
-func (a archive) openGenuine(ctx context.Context) (*timeline, error) {
-	t, err := a.openTimeline(ctx)
+// genuine returns a timeline for reading segments one by one. It leaves out those that somebody else put there.
+func (l *lineage) genuine(ctx context.Context, listed *store.Contents) (*store.Contents, error) {
+	c, err := l.WithoutPlanted(ctx, listed)
 	if err != nil {
 		return nil, err
 	}
-	listed := len(t.contents.Segments)
-	if t.contents, err = t.WithoutPlanted(ctx, t.contents); err != nil {
-		return nil, errors.Join(err, t.Close())
+	if planted := len(listed.Segments) - len(c.Segments); planted > 0 {
+		l.spec.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s", etcd.Count(planted, "segment"), seeDamage)
 	}
-	if planted := listed - len(t.contents.Segments); planted > 0 {
-		a.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s", etcd.Count(planted, "segment"), seeDamage)
-	}
-	return t, nil
+	return c, nil
 }
 
 // readAll returns the contents of all timelines. It refuses a signed archive whose signatures would not be checked, if
@@ -110,28 +103,22 @@ func isSigned(c *store.Contents) bool {
 	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed })
 }
 
-// choose returns the timeline with an ID. Without an ID, it returns the only one that the user may mean.
-func choose(location string, all []*store.Contents, id store.TimelineID) (*store.Contents, error) {
-	choices := slices.DeleteFunc(slices.Clone(all), func(c *store.Contents) bool { return c.Timeline.ID != id && (id != "" || !offered(c)) })
+// choices returns the timeline with an ID. Without an ID, it returns all that the user may mean.
+func choices(location string, all []*store.Contents, id store.TimelineID) ([]*store.Contents, error) {
+	found := slices.DeleteFunc(slices.Clone(all), func(c *store.Contents) bool { return c.Timeline.ID != id && (id != "" || !offered(c)) })
 	switch {
-	case len(choices) == 1:
-		return choices[0], nil
+	case len(found) > 0:
+		return found, nil
 	case id != "":
 		return nil, &NoTimelineError{Location: location, ID: id}
-	case len(choices) == 0:
-		missing := &NoBaseError{Location: location}
-		for _, c := range all {
-			if n := len(c.Damaged); n > 0 {
-				missing.Damage = c.Damaged[n-1]
-			}
+	}
+	missing := &NoBaseError{Location: location}
+	for _, c := range all {
+		if n := len(c.Damaged); n > 0 {
+			missing.Damage = c.Damaged[n-1]
 		}
-		return nil, missing
 	}
-	newest := store.Current(all)
-	if !slices.Contains(choices, newest) {
-		newest = choices[len(choices)-1]
-	}
-	return nil, &SeveralTimelinesError{Choices: choices, Newest: newest.Timeline.ID}
+	return nil, missing
 }
 
 // offered reports whether a timeline is one that the user may mean. A folder without a document, in which no trusted
@@ -142,7 +129,8 @@ func offered(c *store.Contents) bool {
 
 // checkDamage warns of damage in the chosen timeline, and of newer timelines that can't be restored. If one of those
 // has lost its full backups, the user must choose: the state that they want is probably there.
-func (a archive) checkDamage(chosen *store.Contents, all []*store.Contents) error {
+func (l *lineage) checkDamage(chosen *store.Contents) error {
+	a, all := l.spec, l.all
 	if n := len(chosen.Damaged); n > 0 {
 		more := ""
 		if n > 1 {
@@ -150,14 +138,14 @@ func (a archive) checkDamage(chosen *store.Contents, all []*store.Contents) erro
 		}
 		a.notice("warning: %v%s; check the archive: %s", chosen.Damaged[0], more, seeDamage)
 	}
-	if a.Archive.Timeline != "" {
+	if a.Archive.Timeline != "" || chosen != l.end() {
 		return nil
 	}
 	_, reached := chosen.Latest()
 	for i, c := range all {
 		newer := i > slices.Index(all, chosen) || c.Timeline.Damage != nil && c != chosen
 		abandoned := !c.HasData() && !c.Timeline.Opened.After(reached) // the chosen timeline went on after it
-		if !newer || abandoned {
+		if !newer || abandoned || offered(c) {
 			continue
 		}
 		sameCluster := store.SameCluster(c.Timeline.Identity.Segment(), chosen.Timeline.Identity.Segment()) == nil

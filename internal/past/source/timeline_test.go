@@ -64,14 +64,17 @@ func planOf(t *testing.T, a *store.Archive, timeline store.TimelineID, m Moment)
 	return p, notices.String(), err
 }
 
-// If there are several timelines, the caller must choose one.
+// If timelines differ, the caller must choose one.
 func TestChooseTimeline(t *testing.T) {
 	a, ids := twoTimelines(t)
-	_, _, err := planOf(t, a, "", Latest())
-	if several, ok := errors.AsType[*SeveralTimelinesError](err); !ok || several.Newest != ids[1] {
-		t.Fatalf("%v, want a choice with %s as the newest", err, ids[1])
+	if p, _, err := planOf(t, a, "", Latest()); err != nil || p.Timeline.ID != ids[1] {
+		t.Fatalf("the newest: %v", err)
 	}
-	for _, part := range []string{string(ids[0]), string(ids[1]), "revision 10", "7 keys", "fork", "2026-07-25T13:00:00Z"} {
+	_, _, err := planOf(t, a, "", AtRevision(10)) // their bases can't be compared
+	if !errors.As(err, new(*SeveralTimelinesError)) {
+		t.Fatalf("%v, want a choice", err)
+	}
+	for _, part := range []string{string(ids[0]), string(ids[1]), "revision 10", "7 keys", "2026-07-25T13:00:00Z"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("the error lacks %q: %v", part, err)
 		}
@@ -103,11 +106,11 @@ func TestLatestBesideALostObject(t *testing.T) {
 			if err := lose(paths[0]); err != nil {
 				t.Fatal(err)
 			}
-			_, notices, err := planOf(t, a, "", Latest())
+			p, notices, err := planOf(t, a, "", Latest())
 			var told bool
 			switch {
 			case pattern == "timeline.json":
-				told = errors.As(err, new(*SeveralTimelinesError)) && strings.Contains(err.Error(), string(ids[1]))
+				told = err == nil && p.Timeline.ID == ids[1] && strings.Contains(notices, "warning:")
 			case pattern == "*.info" && how == "missing": // like an upload that is still running
 				told = err == nil && strings.Contains(notices, "warning: timeline "+string(ids[1]))
 			default:
