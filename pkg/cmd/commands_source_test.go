@@ -159,6 +159,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	// Several words at once.
 	values["deleted"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--deletes", "-n", "tenant"})
 	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--since", "1", "--until", "2"})
+	values["reindex"] = slices.Concat([]string{"index", "--repair"}, flags.Archive)
 	values["follow"] = []string{"backup", "--follow", "--recipient", recipient, "--sign-key", dir + "/sign-key", "--keep-within", "48h", "--keep-daily", "14"}
 	values["direct"] = []string{"status", "--endpoints", member.ClientURL, "--cacert", dir + "/file"}
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
@@ -236,7 +237,7 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && !c.Flags().Lookup("yes").Hidden && c.Flags().Lookup("dry-run") != nil && c.Name() != "backup" && (c.Name() != "tune" || slices.Contains(args, "--apply")) {
 		args = append(args, "--dry-run")
 	}
-	if c, _, _ := root.Find(args); c.Hidden {
+	if c, _, _ := root.Find(args); c.Hidden && c.Name() != "index" { // that one is for users, who need it only after a hint
 		t.Errorf("%s\nis an internal command", line)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -59,6 +60,8 @@ type VerifyOptions struct {
 	Deep       bool
 	ScratchDir string
 	OnStep     func(string) // may be nil
+	// OnSegment gets the keys of each segment that was read, in order. It may be nil.
+	OnSegment func(store.Segment, keyindex.Part) error
 }
 
 // Verify reads all objects of a timeline. What is damaged is listed in Faults; the error is that of
@@ -213,9 +216,12 @@ func (v *verifier) segment(ctx context.Context, s store.Segment, next []store.Se
 	}
 	defer r.Close() //nolint:errcheck // only read
 	v.overlap.forget(s.First)
-	forked := false
+	forked, keys := false, keyindex.Part{Writer: s.Writer}
 	for {
 		record, err := r.Next()
+		if errors.Is(err, io.EOF) && v.options.OnSegment != nil {
+			return v.options.OnSegment(s, keys)
+		}
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -227,6 +233,7 @@ func (v *verifier) segment(ctx context.Context, s store.Segment, next []store.Se
 			continue
 		}
 		v.out.Changes++
+		keys.Add(change)
 		if err := v.overlap.compare(change); err != nil && !forked {
 			forked = true // the first difference is enough
 			v.out.fault(s.String(), err)

@@ -21,6 +21,9 @@ import (
 // indexFolder is in a timeline's folder. Programs that know no indexes don't look into it.
 const indexFolder = "index/"
 
+// maxIndex limits the stored size of an index.
+const maxIndex = keyindex.MaxSize + 64<<10
+
 // indexPattern also matches the name of a file in a folder while it is written.
 var indexPattern = regexp.MustCompile(`^keys-([0-9a-f]{16})-([0-9a-f]{16})-[0-9a-f]{8}\.kidx(\.age)?(\.[0-9a-f]+\.tmp)?$`)
 
@@ -46,13 +49,56 @@ func (a *Archive) indexes(ctx context.Context, timeline TimelineID) (list []inde
 }
 
 // MayChange returns those of some segments in which a key may have changed: all but those that an index rules out.
-// An index that can't be used, for whatever reason, rules out nothing.
+// An index that can't be used, for whatever reason, rules out nothing. If indexes disagree, the segment is read: so adding
+// a correct one repairs a wrong one, also where nothing can be replaced.
 func (a *Archive) MayChange(ctx context.Context, t Timeline, segments []Segment, key string) []Segment {
-	unchanged := map[segment.WriterID][]keyindex.Range{}
+	indexed, changed := map[segment.WriterID][]keyindex.Range{}, map[segment.WriterID][]keyindex.Range{}
 	for _, found := range a.lookUp(ctx, t, segments, key) {
-		unchanged[found.writer] = append(unchanged[found.writer], found.unchanged...)
+		indexed[found.writer] = append(indexed[found.writer], found.all)
+		changed[found.writer] = append(changed[found.writer], subtract([]keyindex.Range{found.all}, found.unchanged)...)
 	}
-	return without(segments, unchanged)
+	for writer, ranges := range indexed {
+		indexed[writer] = subtract(join(ranges), join(changed[writer]))
+	}
+	return without(segments, indexed)
+}
+
+// subtract returns the revisions of some ranges that are not in others. Both ascend, and don't overlap.
+func subtract(ranges, others []keyindex.Range) (rest []keyindex.Range) {
+	for _, r := range ranges {
+		for ; len(others) > 0 && others[0].First <= r.Last; others = others[1:] { // each is within one of ranges
+			if r.First < others[0].First {
+				rest = append(rest, keyindex.Range{First: r.First, Last: others[0].First - 1})
+			}
+			r.First = others[0].Last + 1
+		}
+		if 0 < r.First && r.First <= r.Last { // a forged one may end at the highest number
+			rest = append(rest, r)
+		}
+	}
+	return rest
+}
+
+// Indexes returns the indexes of a timeline, for an audit. Without a private key, encrypted ones are checked only as
+// they are stored.
+func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []keyindex.File, err error) {
+	list, err := a.indexes(ctx, t.ID)
+	for _, x := range slices.DeleteFunc(list, func(x index) bool { return strings.HasSuffix(x.name, ".tmp") }) {
+		files = append(files, keyindex.File{Name: indexFolder + x.name, Range: x.Range, Read: func(ctx context.Context) ([]byte, error) {
+			plain, err := a.openIndex(ctx, t, x)
+			if err == nil {
+				_, err = x.lookUp(t, plain, 0)
+			}
+			switch {
+			case errors.Is(err, ErrNotFound), errors.Is(err, ErrSealed) && len(a.keys.Identities) == 0: // the first is pruned
+				return nil, nil
+			case unusable(err), errors.Is(err, ErrSealed), errors.Is(err, ErrOtherCluster):
+				return nil, &keyindex.UnusableError{Err: err}
+			}
+			return plain, err
+		}})
+	}
+	return files, err
 }
 
 // Unindexed returns those of some segments for which a has no index that it can use.
@@ -80,7 +126,7 @@ func (a *Archive) lookUp(ctx context.Context, t Timeline, segments []Segment, ke
 	last := slices.MaxFunc(segments, func(a, b Segment) int { return cmp.Compare(a.Last, b.Last) }).Last
 	list, _ := a.indexes(ctx, t.ID) // a store that has failed fails again for the segments
 	list = slices.DeleteFunc(list, func(x index) bool {
-		return x.Last < first || x.First > last || x.size > keyindex.MaxSize+64<<10 || strings.HasSuffix(x.name, ".tmp")
+		return x.Last < first || x.First > last || x.size > maxIndex || strings.HasSuffix(x.name, ".tmp")
 	})
 	hash := keyindex.HashOf([]byte(key))
 	look := func(ctx context.Context, x index) (*lookup, error) {
@@ -108,6 +154,18 @@ var indexDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
 
 // readIndex returns what an index says about a key, or nil with an error.
 func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyindex.Hash) (*lookup, error) {
+	plain, err := a.openIndex(ctx, t, x)
+	if err != nil {
+		return nil, err
+	}
+	return x.lookUp(t, plain, hash)
+}
+
+// openIndex returns an index, unpacked.
+func (a *Archive) openIndex(ctx context.Context, t Timeline, x index) ([]byte, error) {
+	if x.size > maxIndex {
+		return nil, damaged("it is too large")
+	}
 	key := a.key(t.ID, indexFolder+x.name)
 	r, err := a.bucket.open(ctx, key, -1)
 	if err != nil {
@@ -125,12 +183,23 @@ func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyin
 	if err := a.verifyOrigin(key, body, signature); err != nil {
 		return nil, err
 	}
-	plain, err := a.unpackIndex(body, strings.HasSuffix(x.name, ageSuffix))
-	if err != nil {
-		return nil, err
+	sealed := strings.HasSuffix(x.name, ageSuffix)
+	if sealed && !bytes.HasPrefix(body, []byte("age-encryption.org/")) {
+		return nil, damaged("it is not encrypted with age")
 	}
+	plain, err := a.unpackIndex(body, sealed)
+	if err != nil && !errors.Is(err, ErrSealed) && !errors.Is(err, ErrDamaged) {
+		return nil, damaged("%v", err)
+	}
+	return plain, err
+}
+
+// lookUp returns what the unpacked index says about a key.
+func (x index) lookUp(t Timeline, plain []byte, hash keyindex.Hash) (*lookup, error) {
 	head, unchanged, err := keyindex.Unchanged(plain, x.Last, hash)
-	if err == nil && (head.Timeline != string(t.ID) || head.First != x.First) {
+	if err != nil {
+		err = damaged("%v", err)
+	} else if head.Timeline != string(t.ID) || head.First != x.First {
 		err = damaged("it belongs elsewhere")
 	}
 	if err := cmp.Or(err, SameCluster(t.Identity.Segment(), segment.Identity{KubeSystemUID: head.KubeSystemUID, Cluster: head.Cluster})); err != nil {

@@ -6,18 +6,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -96,7 +99,7 @@ func TestIndex(t *testing.T) {
 	expect("a damaged index", false)
 	spec := source.Spec{Archive: source.Archive{Location: a.location, Identities: []string{keyFile}}}
 	for _, objects := range []int64{1, 0} { // the second run has nothing to do
-		done, err := source.Index(t.Context(), spec, store.Keys{})
+		done, err := source.Index(t.Context(), spec, store.Keys{}, false)
 		if err != nil || len(done) != 1 || done[0].Objects != objects || done[0].Unusable != 0 {
 			t.Fatalf("got %+v, %v, want %d new files", done, err, objects)
 		}
@@ -127,4 +130,51 @@ func TestCreatedAgainInAGap(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, found, err)
 		}
 	}
+}
+
+// verify names a bad index, and a repair only adds files.
+func TestVerifyIndex(t *testing.T) {
+	t.Parallel()
+	a, _ := shopArchive(t, clientv3.OpDelete(shopKey))
+	archive, list := a.timelines()
+	want, _ := a.searchShop()
+	expect := func(what string, bad int) {
+		t.Helper()
+		v, err := source.Verify(t.Context(), archive, list[0], restore.VerifyOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.DeleteFunc(v.BadIndexes, func(p keyindex.Problem) bool { return p.Harmless }); len(got) != bad || len(v.Faults) > 0 {
+			t.Fatalf("%s: %+v and %v, want %d bad indexes", what, got, v.Faults, bad)
+		}
+	}
+	repair := func(what string) {
+		t.Helper()
+		expect(what, 1)
+		if _, err := source.Index(t.Context(), a.spec(), store.Keys{}, true); err != nil {
+			t.Fatal(err)
+		}
+		expect(what+", repaired", 0)
+		if got, _ := a.searchShop(); got != want {
+			t.Errorf("%s, repaired: a search finds %q, want %q", what, got, want)
+		}
+	}
+	expect("the writer's", 0)
+	dir := filepath.Join(archive.Location(), string(list[0].Timeline.ID), "index")
+	flip(t, files(t, dir)[0], 220)
+	repair("damaged")
+
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	forger := a.writer().NewIndexer(list[0].Timeline.ID, list[0].Timeline.Identity.Segment())
+	for _, s := range list[0].Cover() {
+		if err := forger.Add(t.Context(), keyindex.Part{Writer: s.Writer, First: s.First, Last: s.Last}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := forger.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	repair("without keys")
 }

@@ -21,7 +21,8 @@ const indexExample = `  # Index the changes that have no index yet; a signed arc
 
 const indexLong = `Stores where in an archive each object changed, so that history and undelete read only those changes.
 
-The agent and backup --follow write this index themselves. Run the command if these searches are slow.
+The agent and backup --follow write this index themselves. Run the command if these searches are slow,
+or with --repair if verify names an index.
 It only adds small files, and is safe to interrupt and repeat. For a folder, run it as the folder's owner.
 
 The index is encrypted for the keys in --identity, and for those in --recipient. A signed archive
@@ -31,7 +32,8 @@ needs --sign-key: then only changes signed with that key, or by a --trusted-writ
 type indexOptions struct {
 	*cli.Session
 	cli.ArchiveFlags
-	etcd string
+	etcd   string
+	repair bool
 }
 
 // NewIndexCommand builds "kubectl etcd index".
@@ -46,6 +48,7 @@ func NewIndexCommand(s *cli.Session) *cobra.Command {
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "also encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign the index with this private key `FILE` (or "+cli.SignKeyEnv+")")
+	c.Flags().BoolVar(&o.repair, "repair", false, "read all changes, and add a correct index wherever one is damaged or wrong")
 	return c
 }
 
@@ -62,7 +65,7 @@ func (o *indexOptions) run(ctx context.Context) error {
 			return err
 		}
 	}
-	list, err := source.Index(ctx, spec, writer)
+	list, err := source.Index(ctx, spec, writer, o.repair)
 	if errors.Is(err, source.ErrNoSigner) {
 		return cli.RunThis(cli.Usagef("%w: add --sign-key FILE", err), rerun.Set("--sign-key", rerun.File))
 	}

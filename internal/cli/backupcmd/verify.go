@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -30,7 +31,7 @@ const verifyExample = `  # Read, decrypt and check the whole archive
   kubectl etcd verify --archive archive`
 
 const verifyLong = `Checks that an archive can be restored: reads everything back, and looks for damage and gaps.
-It also fails if there is no full backup to check.
+It also fails if there is no full backup to check, or if an index is damaged or hides changes.
 
 Without --identity only the encrypted files are checked, not their contents.
 
@@ -75,7 +76,7 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var list []*restore.Verification
+	var list []*source.Verification
 	for _, t := range timelines {
 		v, err := o.verify(ctx, a.Archive, t, len(spec.Archive.Identities) > 0)
 		if err != nil {
@@ -83,18 +84,23 @@ func (o *verifyOptions) run(ctx context.Context) (err error) {
 		}
 		list = append(list, v)
 	}
-	result := cli.ListOf("ArchiveVerification", list, func(v *restore.Verification) string { return string(v.Timeline) })
-	if err := errors.Join(o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, viewVerification) }), damage, faulty(list)); err != nil {
+	result := cli.ListOf("ArchiveVerification", list, func(v *source.Verification) string { return string(v.Timeline) })
+	err = o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, viewVerification) })
+	if slices.ContainsFunc(list, func(v *source.Verification) bool { return badIndexes(v) > 0 }) {
+		reindex := slices.Concat([]string{"index", "--repair"}, cli.ArchiveArgs(spec.Archive), etcdArgs(o.etcd))
+		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", command.New(command.Nothing, reindex...)).With(o.HintFlags))
+	}
+	if err := errors.Join(err, damage, faulty(list)); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(list, func(v *restore.Verification) bool { return v.Bases > 0 }) {
+	if !slices.ContainsFunc(list, func(v *source.Verification) bool { return v.Bases > 0 }) {
 		return cli.WithHint(fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase),
 			"see what the archive contains: %s", cli.SeeBackups)
 	}
 	return nil
 }
 
-func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline, hasKey bool) (*restore.Verification, error) {
+func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline, hasKey bool) (*source.Verification, error) {
 	c, err := a.Contents(ctx, t)
 	if err != nil {
 		return nil, err
@@ -103,7 +109,7 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	if sealed && o.deep {
 		return nil, cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
 	}
-	v, err := restore.Verify(ctx, a, c, restore.VerifyOptions{
+	v, err := source.Verify(ctx, a, c, restore.VerifyOptions{
 		Sealed: sealed, Deep: o.deep, ScratchDir: o.scratch, OnStep: func(step string) { o.Log.Info(step) },
 	})
 	if err != nil {
@@ -124,8 +130,25 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 	return v, nil
 }
 
+func etcdArgs(name string) []string {
+	if name == "" {
+		return nil
+	}
+	return []string{"--etcd", name}
+}
+
+// badIndexes counts the indexes that need a repair. With the wrong key, that is not known.
+func badIndexes(v *source.Verification) (n int) {
+	for _, p := range v.BadIndexes {
+		if !p.Harmless && !lacksKey(v) {
+			n++
+		}
+	}
+	return n
+}
+
 // lacksKey reports whether another private key may be all that is missing.
-func lacksKey(v *restore.Verification) bool { return v.OtherKey > 0 && v.OtherKey == len(v.Faults) }
+func lacksKey(v *source.Verification) bool { return v.OtherKey > 0 && v.OtherKey == len(v.Faults) }
 
 // encrypted reports whether any object is encrypted.
 func encrypted(c *store.Contents) bool {
@@ -134,14 +157,14 @@ func encrypted(c *store.Contents) bool {
 }
 
 // faulty returns an error if anything is damaged.
-func faulty(list []*restore.Verification) error {
-	if slices.ContainsFunc(list, func(v *restore.Verification) bool { return len(v.Faults) > 0 }) {
+func faulty(list []*source.Verification) error {
+	if slices.ContainsFunc(list, func(v *source.Verification) bool { return len(v.Faults)+badIndexes(v) > 0 }) {
 		return cli.ExitWith(cli.ExitDamaged)
 	}
 	return nil
 }
 
-func viewVerification(s *render.Screen, v *restore.Verification) {
+func viewVerification(s *render.Screen, v *source.Verification) {
 	how := "decrypted and read"
 	if !v.Opened {
 		how = "read as stored, not decrypted"
@@ -154,6 +177,9 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 			Text: fmt.Sprintf(": your keys don't open %s in timeline %s", etcd.Count(v.OtherKey, "object"), v.Timeline)})
 	case len(v.Faults) > 0:
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
+	case badIndexes(v) > 0:
+		s.Say(2, s.State("damaged", render.Bad), render.Cell{Tone: render.Strong,
+			Text: fmt.Sprintf(": the index of timeline %s; its backups are complete, %s", v.Timeline, how)})
 	case v.Bases == 0:
 		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
 	case v.Deep && !slices.ContainsFunc(v.Proofs, func(p restore.Proof) bool { return p.Proven }):
@@ -165,10 +191,22 @@ func viewVerification(s *render.Screen, v *restore.Verification) {
 	for _, f := range faults {
 		s.Item(f.Object+": "+f.Error, render.Bad)
 	}
+	for _, p := range v.BadIndexes {
+		switch {
+		case lacksKey(v):
+		case p.Harmless:
+			s.Item(p.Object+" is not needed, and is ignored: "+p.Error, render.Dim)
+		default:
+			s.Item(p.Object+": "+p.Error, render.Bad)
+		}
+	}
 	if v.OtherKey > 0 {
 		views.Fact(s, "key", "repeat --identity for each key that the archive has had; what none of them opens is damaged")
 	}
 	views.Fact(s, "read", "%s, %s, %s", etcd.Count(v.Bases, "base"), etcd.Count(v.Segments, "segment"), render.Bytes(v.Bytes))
+	if v.Indexes > 0 {
+		views.Fact(s, "index", "%s", etcd.Count(v.Indexes, "file"))
+	}
 	if v.Opened {
 		views.Fact(s, "revisions", "%d in segments, each one above the one before", v.Changes)
 	}

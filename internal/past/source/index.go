@@ -26,8 +26,9 @@ type Indexed struct {
 }
 
 // Index stores indexes for the segments of s.Archive that have none. Encrypted segments get an index that its private
-// keys and those of the writer's recipients open. The writer needs a Signer only if the archive is signed.
-func Index(ctx context.Context, s Spec, writer store.Keys) (all []Indexed, err error) {
+// keys and those of the writer's recipients open. The writer needs a Signer only if the archive is signed. With repair,
+// it reads all segments, and also indexes those whose indexes are wrong.
+func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []Indexed, err error) {
 	opened, err := OpenArchive(ctx, s)
 	if err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func Index(ctx context.Context, s Spec, writer store.Keys) (all []Indexed, err e
 		if err != nil {
 			return all, err
 		}
-		done, err := s.indexTimeline(ctx, a, genuine)
+		done, err := s.indexTimeline(ctx, a, genuine, repair)
 		if err != nil {
 			return all, err
 		}
@@ -64,9 +65,16 @@ func Index(ctx context.Context, s Spec, writer store.Keys) (all []Indexed, err e
 	return all, damage
 }
 
-func (s Spec) indexTimeline(ctx context.Context, a *store.Archive, c *store.Contents) (Indexed, error) {
-	cover := c.Cover()
-	done, segments := Indexed{Timeline: c.Timeline.ID, Segments: len(cover)}, a.Unindexed(ctx, c.Timeline, cover)
+func (s Spec) indexTimeline(ctx context.Context, a *store.Archive, c *store.Contents, repair bool) (done Indexed, err error) {
+	segments := c.Cover()
+	done = Indexed{Timeline: c.Timeline.ID, Segments: len(segments)}
+	var files []keyindex.File
+	if !repair {
+		segments = a.Unindexed(ctx, c.Timeline, segments)
+	} else if files, err = a.Indexes(ctx, c.Timeline); err != nil {
+		return done, err
+	}
+	audit := keyindex.NewAudit(files)
 	if len(segments) > 0 {
 		s.notice("reading %s of timeline %s", etcd.Count(len(segments), "segment"), c.Timeline.ID)
 	}
@@ -79,8 +87,12 @@ func (s Spec) indexTimeline(ctx context.Context, a *store.Archive, c *store.Cont
 		return part, err
 	}
 	for part, err := range store.ReadAhead(ctx, segments, read, func(keyindex.Part) {}) {
+		good := false
+		if err == nil && part.Last > 0 {
+			good, err = audit.Check(ctx, part)
+		}
 		switch {
-		case err != nil:
+		case err != nil, good:
 		case part.Last == 0:
 			done.Unusable++
 		default:
@@ -91,7 +103,7 @@ func (s Spec) indexTimeline(ctx context.Context, a *store.Archive, c *store.Cont
 			return done, err
 		}
 	}
-	err := indexer.Flush(ctx)
+	err = indexer.Flush(ctx)
 	done.Objects, done.Bytes = indexer.Objects, indexer.Bytes
 	return done, err
 }

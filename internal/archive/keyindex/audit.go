@@ -1,0 +1,179 @@
+package keyindex
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// File is a stored index.
+type File struct {
+	Name string
+	Range
+	// Read returns the unpacked index, or nil if it is encrypted and there is no key. If the index can't be used, the
+	// error is an [*UnusableError].
+	Read func(context.Context) ([]byte, error)
+}
+
+// UnusableError means that a search ignores an index.
+type UnusableError struct{ Err error }
+
+func (e *UnusableError) Error() string { return e.Err.Error() }
+func (e *UnusableError) Unwrap() error { return e.Err }
+
+// Problem is an index that is damaged, or that hides changes.
+type Problem struct {
+	Object string `json:"object"`
+	Error  string `json:"error"`
+	// Harmless means that no search needs it: other indexes cover its segments.
+	Harmless bool `json:"harmless,omitempty"`
+}
+
+// maxCached is how many bytes of indexes an Audit keeps. Only planted ones overlap that much.
+const maxCached = 16 * MaxSize
+
+// Audit compares indexes with the segments that they describe.
+type Audit struct {
+	files  []*audited
+	cached int
+}
+
+type audited struct {
+	File
+	read, sealed bool
+	head         Head
+	entries      []byte // nil unless cached
+	unusable     error
+	hides        bool
+}
+
+// NewAudit returns an Audit that has read nothing yet.
+func NewAudit(files []File) *Audit {
+	a := &Audit{}
+	for _, f := range files {
+		a.files = append(a.files, &audited{File: f})
+	}
+	return a
+}
+
+// load returns the entries of an index; nil if it can't be used.
+func (a *Audit) load(ctx context.Context, f *audited) ([]byte, error) {
+	if f.entries != nil || f.unusable != nil || f.sealed {
+		return f.entries, nil
+	}
+	index, err := f.Read(ctx)
+	if unusable, ok := errors.AsType[*UnusableError](err); ok {
+		f.read, f.unusable = true, unusable.Err
+		return nil, nil
+	}
+	if f.read, f.sealed = true, index == nil; err != nil || f.sealed {
+		return nil, err
+	}
+	if f.head, _, f.unusable = Unchanged(index, f.Last, 0); f.unusable != nil {
+		return nil, nil
+	}
+	_, entries, _ := bytes.Cut(index, []byte("\n"))
+	if a.cached+len(entries) <= maxCached {
+		f.entries, a.cached = entries, a.cached+len(entries)
+	}
+	return entries, nil
+}
+
+// Check reports whether the indexes cover a segment, and name every key that it changes. Segments must come in order.
+func (a *Audit) Check(ctx context.Context, p Part) (good bool, err error) {
+	missing := map[Hash]bool{}
+	for _, key := range p.keys {
+		missing[key] = true
+	}
+	var asked []*audited
+	for _, f := range a.files {
+		if f.Last < p.First {
+			f.entries, a.cached = nil, a.cached-len(f.entries)
+		}
+		if f.Last < p.First || f.First > p.Last {
+			continue
+		}
+		entries, err := a.load(ctx, f)
+		if err != nil {
+			return false, err
+		}
+		if f.unusable == nil && !f.sealed && f.head.Writer == p.Writer {
+			asked = append(asked, f)
+			f.strike(entries, Range{p.First, p.Last}, missing)
+		}
+	}
+	if !covers(asked, Range{p.First, p.Last}) {
+		return false, nil
+	}
+	for _, f := range asked {
+		f.hides = f.hides || len(missing) > 0
+	}
+	return len(missing) == 0, nil
+}
+
+// strike removes the keys that changed in a range, according to valid entries.
+func (f *audited) strike(entries []byte, r Range, keys map[Hash]bool) {
+	var within [256]bool
+	first := f.head.First
+	for part, length := range f.head.Lengths {
+		next := first + segment.Revision(length)
+		within[part], first = first <= r.Last && r.First < next, next
+	}
+	for len(entries) > 0 {
+		key, steps, part := Hash(binary.BigEndian.Uint32(entries)), entries[5:5+int(entries[4])], byte(0)
+		for _, step := range steps {
+			if part += step; within[part] {
+				delete(keys, key)
+			}
+		}
+		entries = entries[5+len(steps):]
+	}
+}
+
+// covers reports whether some indexes together have all revisions of a range.
+func covers(files []*audited, r Range) bool {
+	next := r.First
+	for _, f := range slices.SortedFunc(slices.Values(files), func(a, b *audited) int { return cmp.Compare(a.First, b.First) }) {
+		if f.First <= next {
+			next = max(next, f.Last+1)
+		}
+	}
+	return next > r.Last
+}
+
+// Finish reads the remaining indexes, and returns the problems. segments are those that a search may read.
+func (a *Audit) Finish(ctx context.Context, segments []Part) (problems []Problem, err error) {
+	for _, f := range a.files {
+		if !f.read {
+			if _, err := a.load(ctx, f); err != nil {
+				return nil, err
+			}
+		}
+		f.entries, a.cached = nil, a.cached-len(f.entries)
+	}
+	for _, f := range a.files {
+		switch {
+		case f.hides:
+			problems = append(problems, Problem{Object: f.Name, Error: "it leaves out keys that have changed, so history and undelete miss changes"})
+		case f.unusable != nil:
+			needed := slices.ContainsFunc(segments, func(p Part) bool { return p.First <= f.Last && f.First <= p.Last && !a.indexed(p) })
+			problems = append(problems, Problem{Object: f.Name, Error: f.unusable.Error(), Harmless: !needed})
+		}
+	}
+	return problems, nil
+}
+
+func (a *Audit) indexed(p Part) bool {
+	var usable []*audited
+	for _, f := range a.files {
+		if f.First <= p.Last && p.First <= f.Last && f.unusable == nil && (f.sealed || f.head.Writer == p.Writer) {
+			usable = append(usable, f)
+		}
+	}
+	return covers(usable, Range{p.First, p.Last})
+}

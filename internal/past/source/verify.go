@@ -1,0 +1,41 @@
+package source
+
+import (
+	"context"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Verification is the result of [Verify].
+type Verification struct {
+	*restore.Verification
+	Indexes int `json:"indexes"`
+	// BadIndexes are no Faults: no restore needs an index.
+	BadIndexes []keyindex.Problem `json:"badIndexes,omitempty"`
+}
+
+// Verify is restore.Verify, and also compares the timeline's indexes with its segments.
+func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o restore.VerifyOptions) (*Verification, error) {
+	files, err := a.Indexes(ctx, c.Timeline)
+	if err != nil {
+		return nil, err
+	}
+	audit, searched := keyindex.NewAudit(files), map[store.Segment]bool{}
+	var parts []keyindex.Part
+	for _, s := range c.Cover() {
+		searched[s], parts = true, append(parts, keyindex.Part{Writer: s.Writer, First: s.First, Last: s.Last})
+	}
+	o.OnSegment = func(s store.Segment, keys keyindex.Part) (err error) {
+		if searched[s] {
+			_, err = audit.Check(ctx, keys)
+		}
+		return err
+	}
+	v := &Verification{Indexes: len(files)}
+	if v.Verification, err = restore.Verify(ctx, a, c, o); err == nil {
+		v.BadIndexes, err = audit.Finish(ctx, parts)
+	}
+	return v, err
+}
