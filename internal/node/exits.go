@@ -27,11 +27,16 @@ type Exits struct {
 	longest     time.Duration // of the runs that have ended
 }
 
-// Watch counts until ctx ends. It looks often, because a run may last for a fraction of a second.
+// Watch counts until ctx ends. It looks often, because a run may last for a fraction of a second. While a run lasts, it
+// looks only at that process, because the starting part needs the CPU.
 func (e *Exits) Watch(ctx context.Context, host Host, p Part) {
+	var run Run
 	for {
 		looked := time.Now()
-		e.see(host.Latest(p), looked)
+		if !running(run.PID) {
+			run = host.Latest(p)
+		}
+		e.see(run, looked)
 		if wait.Sleep(ctx, max(20*time.Millisecond, 4*time.Since(looked))) != nil {
 			return
 		}

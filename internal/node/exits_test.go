@@ -1,9 +1,26 @@
 package node
 
 import (
+	"os"
+	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
+
+func TestRunning(t *testing.T) {
+	needs.Linux(t, "/proc")
+	ended := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^$")
+	if err := ended.Run(); err != nil {
+		t.Fatal(err)
+	}
+	for pid, want := range map[int]bool{os.Getpid(): true, ended.Process.Pid: false, 0: false} {
+		if running(pid) != want {
+			t.Errorf("process %d: want %t", pid, want)
+		}
+	}
+}
 
 func TestExits(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -20,6 +20,12 @@ func processes(matches func(argv []string) bool) (pids []int) {
 	return pids
 }
 
+// running reports whether a process exists, and has not exited.
+func running(pid int) bool {
+	line, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline") // there is none for 0
+	return len(line) > 0
+}
+
 func kill(pids []int) {
 	for _, pid := range pids {
 		if p, err := os.FindProcess(pid); err == nil {
