@@ -180,7 +180,7 @@ func (w *world) freeze(ctx context.Context, hit []*node) error {
 
 // hog keeps all but some bytes of a node's disk filled, as a log that grows does, until the node's free is called.
 func (n *node) hog(left int64) error {
-	if err := os.Remove(n.Path(lab.Installed)); err != nil { // a real copy would need room
+	if err := os.RemoveAll(n.Path(lab.Copies)); err != nil { // a real copy would need room
 		return err
 	}
 	file, err := os.Create(n.Path("/var/lib/runaway.log"))
@@ -219,8 +219,7 @@ func (n *node) hog(left int64) error {
 		close(stop)
 		growing.Wait()
 		n.free = nil
-		return errors.Join(file.Close(), os.Remove(file.Name()), os.Symlink(lab.Bin+"/kubectl-etcd", n.Path(lab.Installed)+".link"),
-			os.Rename(n.Path(lab.Installed)+".link", n.Path(lab.Installed)))
+		return errors.Join(file.Close(), os.Remove(file.Name()), n.lab.Install())
 	}
 	return nil
 }

@@ -45,6 +45,7 @@ type Programs struct {
 type Lab struct {
 	authorities authorities
 	cables      int
+	sum         []byte // of the product
 }
 
 const sshScript = `#!/bin/sh
@@ -72,7 +73,7 @@ esac
 
 // sumScript knows the checksum of the program, which recover asks each node for. That saves a third of its CPU time.
 const sumScript = `#!/bin/sh
-if [ "$*" = ` + Installed + ` ] && [ -L "$1" ]; then echo "%x  $1"; else exec /usr/bin/sha256sum "$@"; fi
+if [ "$1" -ef ` + Bin + `/kubectl-etcd ]; then echo "%x  $1"; else exec /usr/bin/sha256sum "$@"; fi
 `
 
 const kubectlScript = `#!/bin/sh
@@ -93,7 +94,7 @@ func New(p Programs) (*Lab, error) {
 	if err := mountShared(sources); err != nil {
 		return nil, err
 	}
-	l := &Lab{authorities: newAuthorities()}
+	l := &Lab{authorities: newAuthorities(), sum: p.Sum}
 	client := l.authorities.etcd.issue(subject{name: "operator"}, valid)
 	err := errors.Join(
 		write(Laptop+"/bin/ssh", []byte(sshScript), 0o755), write(Bin+"/systemctl", []byte(systemctlScript), 0o755),

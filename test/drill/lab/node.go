@@ -15,8 +15,8 @@ import (
 	"syscall"
 )
 
-// Installed is where kubectl-etcd keeps its copy on a node.
-const Installed = "/var/lib/kubectl-etcd/kubectl-etcd"
+// Copies is where kubectl-etcd keeps its copies on a node.
+const Copies = "/var/lib/kubectl-etcd"
 
 // Node is a machine. Its files stay while it is switched off.
 type Node struct {
@@ -50,10 +50,17 @@ func (l *Lab) NewNode(index int) (*Node, error) {
 		write(n.Path("/etc/hosts"), []byte("127.0.0.1 localhost\n"), 0o644),
 		write(n.Path("/etc/passwd"), []byte("root:x:0:0:root:/root:/bin/sh\n"), 0o644),
 		write(n.Path("/var/lib/kubelet/config.yaml"), []byte(kubeletConfig), 0o644),
-		// As if an earlier command had copied the program. That would cost more than all the rest of a drill.
-		os.MkdirAll(filepath.Dir(n.Path(Installed)), 0o700), os.Symlink(Bin+"/kubectl-etcd", n.Path(Installed)),
-		l.authorities.save(n.Path(pki)), n.Certify(),
+		n.Install(), l.authorities.save(n.Path(pki)), n.Certify(),
 	)
+}
+
+// Install gives the node the program, as if earlier commands had copied it. That would cost more than all the rest of a drill.
+func (n *Node) Install() (err error) {
+	for _, dir := range []string{n.Path(Copies), n.Path(fmt.Sprintf("%s/%x", Copies, n.lab.sum))} {
+		link := filepath.Join(dir, "link")
+		err = errors.Join(err, os.MkdirAll(dir, 0o700), os.Symlink(Bin+"/kubectl-etcd", link), os.Rename(link, filepath.Join(dir, "kubectl-etcd")))
+	}
+	return err
 }
 
 const kubeletConfig = `apiVersion: kubelet.config.k8s.io/v1beta1
