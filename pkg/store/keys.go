@@ -145,20 +145,28 @@ var errNotFile = errors.New("that is the secret key itself: save it in a file, a
 // ErrKeys.
 func ReadIdentities(paths []string, passphrase func(file string) (string, error)) (list []age.Identity, err error) {
 	for _, path := range paths {
-		if secret.In(path) {
-			return nil, fmt.Errorf("%w %s: %w", ErrIdentity, secret.Hidden, errNotFile)
+		more, _, err := ReadKeyFile(path, passphrase)
+		if err != nil {
+			return nil, err
 		}
-		content, err := input.Read(path)
-		if err == nil {
-			var more []age.Identity
-			if more, err = parseIdentities(content, func() (string, error) { return ask(passphrase, path) }); err == nil {
-				list = append(list, more...)
-				continue
-			}
-		}
-		return nil, fmt.Errorf("%w %s: %w", ErrIdentity, path, err)
+		list = append(list, more...)
 	}
 	return list, nil
+}
+
+// ReadKeyFile is ReadIdentities for one file. It also returns the file's decrypted text, for its comments.
+func ReadKeyFile(path string, passphrase func(file string) (string, error)) (list []age.Identity, text []byte, err error) {
+	if secret.In(path) {
+		return nil, nil, fmt.Errorf("%w %s: %w", ErrIdentity, secret.Hidden, errNotFile)
+	}
+	content, err := input.Read(path)
+	if err == nil {
+		list, text, err = parseKeyFile(content, func() (string, error) { return ask(passphrase, path) })
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("%w %s: %w", ErrIdentity, path, err)
+	}
+	return list, text, nil
 }
 
 func ask(passphrase func(string) (string, error), path string) (string, error) {
@@ -168,21 +176,20 @@ func ask(passphrase func(string) (string, error), path string) (string, error) {
 	return passphrase(path)
 }
 
-func parseIdentities(content []byte, passphrase func() (string, error)) ([]age.Identity, error) {
-	switch text := input.Lines(content); {
+func parseKeyFile(content []byte, passphrase func() (string, error)) (list []age.Identity, text []byte, err error) {
+	switch text = input.Lines(content); {
 	case bytes.HasPrefix(content, []byte("age-encryption.org/")): // not a text
-		return openIdentities(bytes.NewReader(content), passphrase)
+		text, err = decryptKeyFile(bytes.NewReader(content), passphrase)
 	case bytes.HasPrefix(text, []byte(armor.Header)):
-		return openIdentities(armor.NewReader(bytes.NewReader(text)), passphrase)
+		text, err = decryptKeyFile(armor.NewReader(bytes.NewReader(text)), passphrase)
 	case bytes.Contains(text, []byte("PRIVATE KEY-----")):
 		one, err := parseSSHIdentity(text, passphrase)
-		if err != nil {
-			return nil, err
-		}
-		return []age.Identity{one}, nil
-	default:
-		return parseLines(string(text), parseAgeIdentity)
+		return []age.Identity{one}, text, err
 	}
+	if err == nil {
+		list, err = parseLines(string(text), parseAgeIdentity)
+	}
+	return list, text, err
 }
 
 // parseAgeIdentity has its own errors, because age's can show a part of the line.
@@ -225,7 +232,7 @@ func parseSSHIdentity(text []byte, passphrase func() (string, error)) (age.Ident
 	return nil, errors.New("it is neither an ed25519 nor an RSA key")
 }
 
-func openIdentities(r io.Reader, passphrase func() (string, error)) ([]age.Identity, error) {
+func decryptKeyFile(r io.Reader, passphrase func() (string, error)) ([]byte, error) {
 	word, err := passphrase()
 	if err != nil {
 		return nil, err
@@ -239,8 +246,5 @@ func openIdentities(r io.Reader, passphrase func() (string, error)) ([]age.Ident
 		return nil, err
 	}
 	content, err := io.ReadAll(plain) // no larger than its file
-	if err != nil {
-		return nil, err
-	}
-	return parseLines(string(input.Lines(content)), parseAgeIdentity)
+	return input.Lines(content), err
 }

@@ -115,6 +115,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err := o.respectClusterAPI(site, request.Options); err != nil {
 		return err
 	}
+	o.describeArchive(ctx, site, request.Options)
 	plan, err := site.Plan(ctx, request, site.installed)
 	if err != nil {
 		return err

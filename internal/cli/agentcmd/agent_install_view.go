@@ -23,6 +23,9 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	views.Fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
 	views.Fact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
 	views.Fact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
+	if files := o.key.changes(); len(files) > 0 {
+		views.Fact(s, "", "adds the archive's location to %s, as a comment", strings.Join(files, ", "))
+	}
 	if len(replaced) > 0 {
 		views.Fact(s, "no longer", "%s", strings.Join(replaced, ", "))
 	}

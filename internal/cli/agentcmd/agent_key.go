@@ -2,18 +2,23 @@ package agentcmd
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -25,6 +30,16 @@ type archiveKey struct {
 	file       string
 	identities []age.Identity      // none if the user has only given a public key
 	fresh      *age.X25519Identity // the new key, until it is saved
+
+	opening []keyFile       // the files with a key for the archive
+	archive keyfile.Archive // for their comments
+}
+
+// keyFile is a file of --identity.
+type keyFile struct {
+	path       string
+	identities []age.Identity
+	text       []byte
 }
 
 // chooseKey finds or makes the archive's key. Without a recipient, it becomes the recipient.
@@ -46,11 +61,16 @@ func (o *installOptions) chooseKey() (err error) {
 		return nil
 	}
 	needed := named || len(o.Recipients) == 0 // otherwise the file is only used if it happens to fit
-	if o.key.identities, err = store.ReadIdentities(files, o.AskPassphrase); err != nil && needed {
-		return err
+	var read []keyFile
+	for _, path := range files {
+		identities, text, err := store.ReadKeyFile(path, o.AskPassphrase)
+		if err != nil && needed {
+			return err
+		}
+		read, o.key.identities = append(read, keyFile{path, identities, text}), append(o.key.identities, identities...)
 	}
 	if len(o.Recipients) == 0 {
-		if o.Recipients = recipientsOf(o.key.identities); len(o.Recipients) == 0 {
+		if o.Recipients = keyfile.Recipients(o.key.identities); len(o.Recipients) == 0 {
 			return cli.Usagef("%s is an SSH key: name its public key too", o.key.file).Hint("run this: %s", rerun.Set("--recipient", rerun.Key))
 		}
 	}
@@ -62,26 +82,37 @@ func (o *installOptions) chooseKey() (err error) {
 	case err != nil:
 		return cli.BadRecipient(fmt.Errorf("%w: %w", store.ErrKeys, err))
 	case !opens && needed:
-		public := append(rerun.Each(recipientsOf(o.key.identities)), rerun.Key)[0]
+		public := append(rerun.Each(keyfile.Recipients(o.key.identities)), rerun.Key)[0]
 		return cli.Usagef("%s is not the private key of any recipient", o.key.file).Hint(
 			"to encrypt with that key from now on, name its public key: %s", rerun.Set("--recipient", public))
 	case !opens:
 		o.key.identities = nil
 	}
+	o.key.opening = slices.DeleteFunc(read, func(f keyFile) bool {
+		opens, _ := opensFor(f.identities, recipients) // it has just worked with these recipients
+		return !opens
+	})
 	return nil
 }
 
-// recipientsOf returns the public keys of age's own kinds of private keys.
-func recipientsOf(identities []age.Identity) (recipients []string) {
-	for _, identity := range identities {
-		switch key := identity.(type) {
-		case *age.X25519Identity:
-			recipients = append(recipients, key.Recipient().String())
-		case *age.HybridIdentity:
-			recipients = append(recipients, key.Recipient().String())
+// describeArchive sets what the key files are to say about the archive. Call it when o.place is complete.
+func (o *installOptions) describeArchive(ctx context.Context, site *agentSite, options agent.Options) {
+	pod := agent.DaemonSet(options).Spec.Template.Spec
+	uid, _ := site.k.UID(ctx) // without it, the archive's name identifies the cluster
+	o.key.archive = keyfile.Archive{
+		Location: o.place.String(), Cluster: uid, CA: []byte(options.StoreCA),
+		ID: store.ArchiveID{Name: agent.Flag(pod, "--archive-name"), Etcd: agent.Flag(pod, "--archive-etcd")},
+	}
+}
+
+// lacking returns the user's key files that don't name the archive yet.
+func (k archiveKey) lacking() (paths []string) {
+	for _, f := range k.opening {
+		if !k.archive.In(f.text) {
+			paths = append(paths, f.path)
 		}
 	}
-	return recipients
+	return paths
 }
 
 // opensFor reports whether one of the identities decrypts what is encrypted for the recipients.
@@ -98,16 +129,29 @@ func opensFor(identities []age.Identity, recipients []age.Recipient) (bool, erro
 	return err == nil, nil
 }
 
-// save writes a new key to its file.
+// save writes a new key to its file, and the archive's location to each key file. The backup works without the location,
+// so only a key that is not saved is an error.
 func (k archiveKey) save(s *cli.Session) error {
+	for _, path := range k.lacking() {
+		if err := keyfile.Append(path, k.archive); err != nil {
+			s.Noticef("note: the archive's location was not added to %s: %v; keep this with the key: --archive %s", path, err, command.Quote(k.archive.Location))
+		} else {
+			s.Noticef("added the archive's location to %s; update your copies of that file", path)
+		}
+	}
 	if k.fresh == nil {
 		return nil
 	}
-	if err := backupcmd.WriteKey(k.file, backupcmd.KeyFileText(k.fresh, time.Now())); err != nil {
+	if err := backupcmd.WriteKey(k.file, append(backupcmd.KeyFileText(k.fresh, time.Now()), k.archive.Comment()...)); err != nil {
 		return cli.WithHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", rerun.Set("--identity", rerun.File))
 	}
 	s.Noticef("saved the private key in %s", k.file)
 	return nil
+}
+
+// changes returns the existing files to which save adds a comment.
+func (k archiveKey) changes() []string {
+	return slices.DeleteFunc(k.lacking(), func(path string) bool { return keyfile.Writable(path) != nil })
 }
 
 // text describes the key in a plan.

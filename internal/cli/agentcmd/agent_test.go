@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 	appsv1 "k8s.io/api/apps/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -139,6 +140,7 @@ func TestInstallChoosesTheKey(t *testing.T) {
 	if _, there := os.Stat(defaultKeyFile); err != nil || first.key.fresh == nil || there == nil || strings.Join(first.Keep.Args(), " ") != "--keep-daily 14 --keep-within 48h" {
 		t.Fatalf("before the question, the key must be only in memory: %v, %v", err, first.Keep.Args())
 	}
+	first.key.archive = keyfile.Archive{Location: "s3://bucket/etcd"}
 	if err := first.key.save(first.Session); err != nil {
 		t.Fatal(err)
 	}
@@ -170,5 +172,33 @@ func TestInstallUsage(t *testing.T) {
 	} {
 		_, err := settled(t, flags, nil)
 		clitest.CheckUsage(t, flags, err, want)
+	}
+}
+
+// The location goes into each file that opens the archive, once.
+func TestInstallAddsTheLocation(t *testing.T) {
+	t.Chdir(t.TempDir())
+	fits := newIdentity(t)
+	for file, key := range map[string]*age.X25519Identity{"fits": fits, "other": newIdentity(t)} {
+		if err := os.WriteFile(file, []byte(key.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, step := range []struct {
+		location string
+		changes  []string
+		entries  int
+	}{{"s3://a", []string{"fits"}, 1}, {"s3://a", nil, 1}, {"s3://b", []string{"fits"}, 2}} {
+		o, err := settled(t, "--identity other --identity fits --recipient "+fits.Recipient().String()+" --archive "+step.location, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.key.archive = keyfile.Archive{Location: step.location}
+		planned := o.key.changes()
+		err = o.key.save(o.Session)
+		text, _ := os.ReadFile("fits")
+		if err != nil || !slices.Equal(planned, step.changes) || len(keyfile.Archives(text)) != step.entries || !o.key.archive.In(text) {
+			t.Errorf("%+v: planned %q, %v:\n%s", step, planned, err, text)
+		}
 	}
 }
