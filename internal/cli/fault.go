@@ -43,7 +43,7 @@ func (s *Session) Explain(err error, path string) Fault {
 	if f.Code == exitUnreachable || errors.Is(err, connect.ErrSearch) {
 		f.Message = requestURL.ReplaceAllString(f.Message, ": ")
 	}
-	hints := s.leadOut(hintRules.Hints(Failure{errors.Join(err, kubernetesCause(err)), path, s.HintFlags}))
+	hints := s.leadOut(hintRules.Hints(Failure{Err: errors.Join(err, kubernetesCause(err)), path: path, flags: s.HintFlags, archiveFound: s.archiveFound}))
 	for _, hint := range append(hints, explainPlaceholders(hints, s.HintFlags)...) {
 		f.Hints = append(f.Hints, hint.With(s.HintFlags).String())
 	}
@@ -83,6 +83,8 @@ type Failure struct {
 	Err   error
 	path  string // the command that ran
 	flags command.Flags
+
+	archiveFound bool // as in Session
 }
 
 // is reports whether the error is one of these.

@@ -51,6 +51,8 @@ type Session struct {
 	// not an error.
 	Endless bool
 
+	archiveFound bool // the user has not named the archive that is read
+
 	running *cobra.Command // nil until its line is accepted: before that, HintFlags.Typed may differ from it
 	flags   *pflag.FlagSet // of the command that runs
 

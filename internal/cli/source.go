@@ -63,14 +63,9 @@ func ArchiveArgs(a source.Archive) (argv []string) {
 func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Source) {
 	spec.Etcd = &source.Etcd{Source: live}
 	if OwnEtcd(c) {
-		spec.Etcd.Agent = &source.Agent{Client: c.Kubernetes.Client.CoreV1(), Etcd: c.Name, Getenv: s.Getenv, Timeout: connect.APITimeout, Log: s.Log}
+		spec.Agent = s.agentIn(c.Kubernetes.Client.CoreV1(), c.Kubernetes.Apps)
 	}
-	spec.OnFallback = func(a source.Archive) {
-		if a.Location != spec.Archive.Location { // the agent's
-			s.HintFlags.Archive = ArchiveArgs(source.Archive{Location: a.Location, Name: a.Name, CAFile: a.CAFile})
-		}
-		spec.Archive = a
-	}
+	spec.OnFallback = func(a source.Archive) { s.take(spec, a) }
 }
 
 // MomentFlag parses the value of a flag that takes a moment, and says how it has read a time that has several readings.

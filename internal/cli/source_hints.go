@@ -46,7 +46,26 @@ var sourceRules = rules{
 		return append(Texts("see what changed between these revisions: %s", command.New(command.Nothing, changed...)),
 			command.Textf("then choose one of them: %s", toRevision))
 	}),
-	ofType[*source.AgentFolderError]("copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir)),
+	ofType[*source.AgentFolderError]("copy or mount that folder here, then run this: %s", rerun.Set("--archive", rerun.Dir)).and(
+		command.Textf("or copy this program and the key file to that node, and run the command there as root")),
+	as(func(err *source.SeveralFoundError) (hints []command.Text) {
+		named := map[string]int{}
+		for _, c := range err.Choices {
+			named[c.ID.Name]++
+		}
+		for _, c := range err.Choices {
+			choose := rerun.Set("--archive-name", rerun.From(&c.ID.Name))
+			if c.ID.Name == "" || named[c.ID.Name] > 1 {
+				choose = rerun.Set("--archive", rerun.From(&c.Location))
+			}
+			hints = append(hints, command.Textf("to read the one from %s: %s", c.From, choose))
+		}
+		return hints
+	}),
+	when(func(f Failure) bool { return has[*source.NotFoundError](f.Err) && !f.given("--identity") },
+		"pass the key file, if it names the archive: %s", rerun.Set("--identity", rerun.File)).and(
+		command.Textf("or name the archive: %s", rerun.Set("--archive", rerun.Location))),
+	foundNothing,
 	is(source.ErrNoScratch, "choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)),
 	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
 	is(source.ErrNoTimes, "run this: %s", toRevision),
@@ -83,6 +102,21 @@ var sourceRules = rules{
 	}),
 }
 
+// NoBackupYet is for an archive that was found, and has no backup.
+var NoBackupYet = []command.Text{
+	command.Textf("see whether the agent writes: %s", SeeAgents), command.Textf("or name another archive: %s", rerun.Set("--archive", rerun.Location)),
+}
+
+// foundNothing replaces the hints that take a backup: that command doesn't look for its archive.
+func foundNothing(f Failure) []command.Text {
+	noArchive, _ := errors.AsType[*source.NoArchiveError](f.Err)
+	noBase, _ := errors.AsType[*source.NoBaseError](f.Err)
+	if f.archiveFound && (noArchive != nil && len(noArchive.Others) == 0 || noBase != nil && noBase.Damage == nil) {
+		return NoBackupYet
+	}
+	return nil
+}
+
 func badNameToRead(f Failure) []command.Text {
 	if !has[*source.NameError](f.Err) {
 		return nil
@@ -93,5 +127,5 @@ func badNameToRead(f Failure) []command.Text {
 // unclearSource reports whether an error of package source is a usage error.
 func unclearSource(f Failure) bool {
 	return f.is(source.ErrNoLocation, source.ErrNoTimes, source.ErrSigned) || has[*source.MomentError](f.Err) || has[*source.WriterError](f.Err) ||
-		has[*past.SeveralPrefixesError](f.Err) || has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
+		has[*past.SeveralPrefixesError](f.Err) || has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralFoundError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
 }

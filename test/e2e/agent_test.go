@@ -69,6 +69,36 @@ func TestAgentJourney(t *testing.T) {
 	o.run("agent uninstall --yes").wantStdout(t, "ok: the agent is removed")
 	wantNoAgent(t)
 	o.run("verify --archive s3://bucket/etcd --identity archive-key.txt").wantExit(t, 0)
+	// The key file has the location, the server and its CA.
+	alone := o.runIn(o.store.env()[:2], "verify --identity archive-key.txt")
+	alone.wantExit(t, 0)
+	alone.wantStderr(t, "archive-key.txt names")
+}
+
+// TestRecoverFromTheAgent goes back a minute right after the agent was installed, with only the key file.
+func TestRecoverFromTheAgent(t *testing.T) {
+	kubectl(t, "create", "configmap", "-n", "default", "before")
+	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
+	time.Sleep(time.Minute) // so that it is older than a minute
+	o := newOperator(t)
+	o.install("")
+	t.Cleanup(func() { // uninstall doesn't remove the program if the restored state has no agent
+		for _, n := range shared.Nodes() {
+			_, _ = n.Run(context.WithoutCancel(t.Context()), "cd /var/lib/kubectl-etcd && ls | grep -E '^[0-9a-f]{64}$' | xargs rm -rf")
+		}
+	})
+	o.runIn(nil, "backups").wantStdout(t, "can be restored up to revision")
+	kubectl(t, "delete", "configmap", "-n", "default", "before")
+	kubectl(t, "create", "configmap", "-n", "default", "after")
+
+	got := o.runIn(nil, "recover --to-time 1m --identity archive-key.txt --yes")
+	t.Logf("%s%s", got.stderr, got.stdout)
+	got.wantExit(t, 0)
+	got.wantStderr(t, "using the archive that the agent of", "using the keys for the store in Secret")
+	wantRecovered(t, got.stdout)
+	forgetRecoveries(t)
+	wantConfigMap(t, "before", true)
+	wantConfigMap(t, "after", false)
 }
 
 // wantNoAgent checks that nothing of an agent is in the cluster or on the nodes.
@@ -187,7 +217,7 @@ func TestAgentInAFolder(t *testing.T) {
 		t.Errorf("exit %d: %s%s", got.code, got.stdout, got.stderr)
 	}
 	o.awaitState(time.Minute, "ok")
-	o.run("verify --identity archive-key.txt --archive "+common).wantExit(t, 0)
+	o.run("verify --identity archive-key.txt").wantExit(t, 0)
 	o.run("agent uninstall --yes").wantExit(t, 0)
 	wantNoAgent(t)
 }

@@ -141,6 +141,9 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd agent status --prove":                               {exit: 3, says: "no agent backs up this etcd"},
 	"kubectl etcd agent uninstall --dry-run":                          {says: "nothing to remove"},
 	"kubectl etcd undelete namespace/shop --identity archive-key.txt": {exit: 1},
+	"kubectl etcd backups":                                            {exit: 2},
+	"kubectl etcd verify --identity archive-key.txt":                  {exit: 2},
+	"kubectl etcd recover --identity archive-key.txt --at 15m":        {exit: 2},
 	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d": {
 		says: "no change of deployment shop/web"},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {

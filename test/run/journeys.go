@@ -12,7 +12,7 @@ const (
 	mainOutages = "StatusNeedsNothing StatusThroughTheTunnel StatusWithOneNodeDown ReplaceMember OnNode QuickRecover"
 
 	// What CI runs if the code of a feature has changed.
-	recoverCore  = "RecoverSnapshot RecoverBySSH"
+	recoverCore  = "RecoverSnapshot RecoverBySSH RecoverFromTheAgent"
 	agentCore    = "AgentFailover"
 	undeleteCore = "UndeleteNamespace UndeleteSelected UndeleteCollector HistoryAndRevert AtShowsWhatTheServerShows"
 	maintainCore = "MemberRefusals MoveLeader Learner DefragByTheClock FullNeedsOnlyAKubeconfig"

@@ -20,15 +20,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const backupsExample = `  # Which times can be restored?
-  kubectl etcd backups --archive archive
+const backupsExample = `  # Which times can be restored from the agent's archive?
+  kubectl etcd backups
 
-  # List every full backup
+  # List every full backup of another archive
   kubectl etcd backups --archive archive -o wide`
 
 const backupsLong = `Shows which times can be restored from an archive, and where there are gaps.
 
-No private key is needed, because file names and metadata are not encrypted.`
+No private key is needed, because file names and metadata are not encrypted.
+
+` + cli.FindsArchive
 
 // backupsOptions are the options of "kubectl etcd backups".
 type backupsOptions struct {
@@ -49,6 +51,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.AddPlace(c.Flags())
+	c.Flags().StringArrayVar(&o.Identities, "identity", nil, "key `FILE` that names the archive, if no agent does (or "+cli.IdentityEnv+")")
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	return c
 }
@@ -90,7 +93,14 @@ type baseRow struct {
 
 func (o *backupsOptions) run(ctx context.Context) (err error) {
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
-	spec.Archive.Identities, spec.Archive.Trusted = nil, nil // it lists everything, and needs no key
+	spec.Archive.Trusted = nil // it lists everything
+	// It needs no key, so the variable's file must not get in the way.
+	if !o.Given("identity") && (spec.Archive.Location != "" || !readable(spec.Archive.Identities)) {
+		spec.Archive.Identities = nil
+	}
+	if err := o.FindArchive(ctx, &spec); err != nil {
+		return err
+	}
 	a, err := source.OpenArchive(ctx, spec)
 	if err != nil {
 		return err
@@ -109,10 +119,20 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		list = append(list, h)
 	}
 	if len(list) == 0 && damage == nil {
-		return cli.WithHint(fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound), "take a first backup: %s", cli.TakeBase)
+		empty := fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound)
+		if spec.Archive.Found() {
+			return cli.WithHints(empty, cli.NoBackupYet...)
+		}
+		return cli.WithHint(empty, "take a first backup: %s", cli.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
 	return errors.Join(o.Print(result, func(s *render.Screen) { views.Each(s, list, nil, o.view) }), damage)
+}
+
+// readable reports whether key files can be read without a passphrase.
+func readable(files []string) bool {
+	_, err := store.ReadIdentities(files, nil)
+	return err == nil
 }
 
 func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (history, error) {

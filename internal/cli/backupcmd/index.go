@@ -65,6 +65,9 @@ func (o *indexOptions) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := o.FindArchive(ctx, &spec); err != nil {
+		return err
+	}
 	list, err := source.Index(ctx, spec, writer, o.repair)
 	if errors.Is(err, source.ErrNoSigner) {
 		return cli.RunThis(cli.Usagef("%w: add --sign-key FILE", err), rerun.Set("--sign-key", rerun.File))

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -71,6 +72,10 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 
 func (o *pruneOptions) run(ctx context.Context) (err error) {
 	opened, err := o.OpenListing(ctx, o.ArchiveFlags, o.etcd)
+	if errors.Is(err, source.ErrNoLocation) { // the current context must not decide whose backups are deleted
+		return cli.WithHints(err, command.Textf("prune deletes only from an archive that you name: %s", rerun.Set("--archive", rerun.Location)),
+			command.Textf("an agent prunes by itself; change its rules with the --keep flags of agent install"))
+	}
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ const tailExample = `  # Show changes as they happen
   kubectl etcd tail --into archive --recipient age1… --cacert ca.crt --cert client.crt --key client.key`
 
 const tailLong = `Shows changes in etcd, live or from an archive: revision, time, operation, object, and the revision just
-before. Values are not shown.
+before. Values are not shown. If etcd has forgotten the time of --since, the agent's archive is read.
 
 To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
 
@@ -148,9 +148,25 @@ func (o *tailOptions) run(ctx context.Context) error {
 	case o.into != "":
 		return o.capture(ctx)
 	case o.spec.NamesArchive():
-		return source.Changes(ctx, o.spec, o.first, o.last, func(c segment.Change) error { return o.print(c) })
+		return o.archived(ctx)
 	}
-	return o.withMembers(ctx, o.live)
+	connected := false
+	err := o.withMembers(ctx, func(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+		connected = true
+		return o.live(ctx, c, sources)
+	})
+	if connected || o.since+o.until == "" {
+		return err
+	}
+	if err := o.ArchiveInstead(ctx, &o.spec, err); err != nil {
+		return err
+	}
+	return o.archived(ctx)
+}
+
+// archived shows the changes in an archive.
+func (o *tailOptions) archived(ctx context.Context) error {
+	return source.Changes(ctx, o.spec, o.first, o.last, func(c segment.Change) error { return o.print(c) })
 }
 
 // noteUnmatched says if a filter has dropped changes of a cluster whose prefix was not known.
@@ -170,7 +186,7 @@ func (o *tailOptions) hintUndelete() {
 	}
 	var args []string
 	if o.spec.NamesArchive() {
-		args = cli.ArchiveArgs(o.spec.Archive)
+		args = cli.ArchiveArgs(o.spec.Archive.AsGiven())
 	}
 	if o.prefix != "" {
 		args = append(args, "--etcd-prefix", o.prefix)
@@ -220,6 +236,8 @@ func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []et
 	}
 	r, err := o.findReplay(ctx, c, head)
 	switch {
+	case err == nil && o.spec.NamesArchive():
+		return o.archived(ctx)
 	case err != nil || r.last > 0 && r.last <= r.after:
 		return err
 	case r.last == 0:

@@ -31,7 +31,7 @@ type replay struct {
 	renewed     time.Time
 }
 
-// findReplay finds --since and --until in the running etcd.
+// findReplay finds --since and --until in the running etcd. If that has forgotten them, it makes an archive the source.
 func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head segment.Revision) (*replay, error) {
 	r := &replay{after: head, head: head}
 	if o.first.IsZero() && o.last.IsZero() {
@@ -51,7 +51,10 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 		return nil, cli.BadOrder(err)
 	}
 	if errors.Is(err, past.ErrForgotten) {
-		return nil, cli.WithHints(err, command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location)))
+		o.spec.Prefix = spec.Prefix
+		o.AddEtcd(&o.spec, c, live)
+		_, err = o.spec.FallBack(ctx, cli.WithHints(err, command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))))
+		return nil, err
 	}
 	if err != nil {
 		return nil, err

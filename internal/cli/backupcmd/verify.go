@@ -21,8 +21,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const verifyExample = `  # Read, decrypt and check the whole archive
-  kubectl etcd verify --archive archive --identity archive-key.txt
+const verifyExample = `  # Read, decrypt and check the whole archive of the agent
+  kubectl etcd verify --identity archive-key.txt
 
   # Restore it as well, and compare it with the hashes that the cluster reported
   kubectl etcd verify --archive archive --identity archive-key.txt --deep
@@ -36,7 +36,9 @@ It also fails if there is no full backup to check, or if an index is damaged or 
 Without --identity only the encrypted files are checked, not their contents.
 
 --deep also restores the archive in --scratch-dir, and compares the result with every hash that the
-members of the cluster reported.`
+members of the cluster reported.
+
+` + cli.FindsArchive
 
 // verifyOptions are the options of "kubectl etcd verify".
 type verifyOptions struct {
@@ -67,6 +69,9 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 
 func (o *verifyOptions) run(ctx context.Context) (err error) {
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	if err := o.FindArchive(ctx, &spec); err != nil {
+		return err
+	}
 	a, err := source.OpenArchive(ctx, spec)
 	if err != nil {
 		return err

@@ -109,10 +109,12 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	if !o.spec.NamesBackup() {
 		var c *connect.Cluster
 		if c, err = o.ConnectToRead(searching, "main"); err != nil {
-			return err
+			err = o.ArchiveInstead(searching, &o.spec, err)
+		} else {
+			defer func() { err = errors.Join(err, c.Close()) }()
+			err = o.readFrom(searching, c)
 		}
-		defer func() { err = errors.Join(err, c.Close()) }()
-		if err := o.readFrom(searching, c); err != nil {
+		if err != nil {
 			return err
 		}
 	}

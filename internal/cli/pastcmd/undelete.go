@@ -287,6 +287,8 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 		was = "were not"
 	}
 	switch {
+	case errors.Is(err, past.ErrNotDeleted) && o.spec.Archive.Found(): // without a time, tail would follow the running etcd
+		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes", "--since", "2d"))
 	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):

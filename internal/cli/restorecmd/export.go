@@ -27,7 +27,9 @@ const exportExample = `  # Write the newest captured state as a plain snapshot
 const exportLong = `Writes any captured state from an archive to a plain etcd snapshot, which etcdutl accepts.
 
 The report says how far the result was proven to be identical to the cluster. The file contains every
-Secret unencrypted. It appears only when it is complete.`
+Secret unencrypted. It appears only when it is complete.
+
+` + cli.FindsArchive
 
 // exportOptions are the options of "kubectl etcd export".
 type exportOptions struct {
@@ -73,7 +75,11 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 	if _, err := os.Lstat(o.file); err == nil {
 		return fmt.Errorf("%s: %w", o.file, os.ErrExist)
 	}
-	plan, err := source.PlanArchive(ctx, o.SourceSpec(o.ArchiveFlags, o.etcd), moment)
+	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	if err := o.FindArchive(ctx, &spec); err != nil {
+		return err
+	}
+	plan, err := source.PlanArchive(ctx, spec, moment)
 	if err != nil {
 		return err
 	}

@@ -21,9 +21,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an archive, with only a kubeconfig
+const recoverExample = `  # Go back to a snapshot, or to an earlier moment of the agent's archive, with only a kubeconfig
   kubectl etcd recover snapshot.db
-  kubectl etcd recover --archive archive --identity archive-key.txt --at 15m
+  kubectl etcd recover --identity archive-key.txt --at 15m
 
   # Kubernetes is down: see what is left on the nodes, and start from the newest data
   kubectl etcd recover --ssh root@node0,root@node1,root@node2
@@ -33,6 +33,8 @@ const recoverExample = `  # Go back to a snapshot, or to an earlier moment of an
 
 const recoverLong = `Restores a control plane that kubeadm has set up, on all its nodes, with one command.
 To make data directories that you put in place yourself, use kubectl etcd restore instead.
+
+With a moment and no backup, it reads the agent's archive, or the one that the file of --identity names.
 
 It reaches the nodes through pods, or by SSH if Kubernetes is down. It shows what would be lost, and asks.
 The old data is kept, and comes back by itself if Kubernetes doesn't start.
@@ -138,13 +140,19 @@ func (o *recoverOptions) run(ctx context.Context) error {
 			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, recover.Uncertain()), rerun.Set("--overrule", rerun.Choice))
 		}
 	}
-	switch {
-	case !o.onNode:
-		return o.onAllNodes(ctx, o.recoverAll)
-	case len(o.ssh) > 0:
+	if o.onNode && len(o.ssh) > 0 {
 		return cli.AgainWithout(cli.Usagef("--ssh and --on-node can't be combined: leave out --on-node"), "--on-node")
 	}
-	return o.recoverHere(ctx)
+	if err := o.source.findSource(ctx); err != nil {
+		return err
+	}
+	if len(o.source.Identities) > 0 && !o.source.hasSource() && !o.Survivor {
+		o.Noticef("%s", command.Textf("note: without a moment, no archive is read; to restore its newest state: %s", rerun.Add("--latest").Without("--yes")).With(o.HintFlags))
+	}
+	if o.onNode {
+		return o.recoverHere(ctx)
+	}
+	return o.onAllNodes(ctx, o.recoverAll)
 }
 
 // ownersWay adds to an error the restore procedure of the tool that manages this

@@ -64,6 +64,7 @@ No existing file is overwritten. Snapshots are verified first, and a state from 
 with the newest hash that the members reported, if there is one.
 
 A snapshot may be compressed or packed (gzip, zstd, xz, bzip2, zip, tar), or come from a pipe.
+With a moment and no backup, it reads the agent's archive, or the one that the file of --identity names.
 
 To bring back a single object or namespace, use kubectl etcd undelete.
 
@@ -147,6 +148,9 @@ func (o *restoreOptions) complete(args []string) (err error) {
 		return err
 	}
 	if !o.hasSource() {
+		if len(o.Identities) > 0 {
+			return noMoment()
+		}
 		if o.dataDir != "" || o.outDir != "" || o.member != "" || o.dryRun {
 			return cli.RunThis(cli.Usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), rerun.Set("--from-file", rerun.File))
 		}
@@ -165,7 +169,7 @@ func (o *restoreOptions) complete(args []string) (err error) {
 	case o.targetVersion != "" && !minorVersion.MatchString(o.targetVersion):
 		return cli.RunThis(cli.Usagef("--target-version %q is not a minor version such as 3.6", o.targetVersion), rerun.Set("--target-version", rerun.Version))
 	}
-	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || !o.spec.NamesArchive()) {
+	if o.targetFlag != "" && !o.live && (o.targetFlag != "etcd" || o.fromFile+o.fromDataDir != "") {
 		return cli.AgainWithout(cli.Usagef("leave out --%s: restore contacts no running cluster without --live", o.targetFlag), "--"+o.targetFlag)
 	}
 	if o.live {
@@ -219,6 +223,9 @@ func parseInitialCluster(text string) ([]restore.Target, error) {
 func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if !o.hasSource() {
 		return o.list(ctx)
+	}
+	if err := o.findSource(ctx); err != nil {
+		return err
 	}
 	began := time.Now()
 	from, err := o.open(ctx)
@@ -334,7 +341,7 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running, space room) []
 // inPlace returns the command that restores the same state on the control plane nodes, without data
 // directories and steps.
 func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
-	way, args := o.KubeFlags(), o.sourceArgs(from, func(path string) string { return path })
+	way, args := o.KubeFlags(), o.sourceArgs(from, o.spec.Archive.AsGiven(), func(path string) string { return path })
 	if o.fromFile != "" {
 		args = args[1:] // the file is recover's argument
 		if info, err := os.Stat(o.fromFile); o.fromFile == "-" || err == nil && info.Mode().Type() == os.ModeNamedPipe {

@@ -73,5 +73,5 @@ func TestCommandForAnotherMemberHoldsValuesAsWords(t *testing.T) {
 }
 
 func fromFile(plan restore.Plan) []string {
-	return (&restoreOptions{clearAlarms: true, fromFile: plan.Snapshot.Path}).sourceArgs(&source.Restorable{}, absolute)
+	return (&restoreOptions{clearAlarms: true, fromFile: plan.Snapshot.Path}).sourceArgs(&source.Restorable{}, source.Archive{}, absolute)
 }

@@ -2,6 +2,7 @@ package restorecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -27,7 +28,20 @@ func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
 	o.addMoment(flags)
 }
 
-func (o *restoreOptions) hasSource() bool { return o.spec.NamesBackup() }
+// hasSource reports whether a backup is restored. A moment alone means an archive that has to be found.
+func (o *restoreOptions) hasSource() bool { return o.spec.NamesBackup() || !o.moment.IsZero() }
+
+// findSource looks for the archive if the user has given only a moment.
+func (o *restoreOptions) findSource(ctx context.Context) error {
+	if o.spec.NamesBackup() || o.moment.IsZero() {
+		return nil
+	}
+	err := o.FindArchive(ctx, &o.spec)
+	if missing, ok := errors.AsType[*source.NotFoundError](err); ok {
+		return cli.RunThis(cli.Usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE\n%s", missing.Why), rerun.Set("--archive", rerun.Location))
+	}
+	return err
+}
 
 // completeSource checks the flags and the argument that choose the source.
 func (o *restoreOptions) completeSource(args []string) (err error) {
@@ -54,8 +68,6 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	switch o.spec = o.spec.For(o.moment); {
 	case o.fromLogDir != "" && !o.spec.NamesDataDir():
 		return cli.AgainWithout(cli.Usagef("leave out --from-wal-dir: it works only with a data directory"), "--from-wal-dir")
-	case !o.hasSource() && !o.moment.IsZero():
-		return cli.RunThis(cli.Usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE"), rerun.Set("--archive", rerun.Location))
 	case o.spec.NamesArchive() && o.moment.IsZero():
 		return noMoment()
 	}
@@ -72,7 +84,7 @@ func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
 }
 
 // sourceArgs returns the flags that make another command restore the same state. place may change each path.
-func (o *restoreOptions) sourceArgs(from *source.Restorable, place func(string) string) (argv []string) {
+func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Archive, place func(string) string) (argv []string) {
 	switch {
 	case o.fromFile == "-":
 		argv = []string{"--from-file", "-"}
@@ -81,7 +93,7 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, place func(string) 
 	case o.fromDataDir != "":
 		argv = []string{"--from-data-dir", place(o.fromDataDir)}
 	default:
-		argv = cli.ArchiveArgs(o.spec.Archive)
+		argv = cli.ArchiveArgs(archive)
 	}
 	if o.fromLogDir != "" {
 		argv = append(argv, "--from-wal-dir", place(o.fromLogDir))
@@ -97,7 +109,7 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, place func(string) 
 
 // sourceArgsElsewhere is sourceArgs for another machine, which has neither this folder nor this environment.
 func (o *restoreOptions) sourceArgsElsewhere(from *source.Restorable) []string {
-	argv := o.sourceArgs(from, absolute)
+	argv := o.sourceArgs(from, o.spec.Archive, absolute)
 	if at := slices.Index(argv, "--archive"); at >= 0 && from.Plan != nil {
 		argv[at+1] = from.Plan.Location()
 	}

@@ -207,12 +207,15 @@ func (f *pastFixture) run(t *testing.T, c pastCommand, from pastSource, args []s
 // revision of that. The command itself would look at this machine's /etc/kubernetes.
 func (f *pastFixture) recoverOnNode(t *testing.T, s *cli.Session, args []string) int {
 	out := s.Out
-	s.Out = io.Discard
+	s.Out, *s.Kube.KubeConfig = io.Discard, f.kubeconfig
 	o := &recoverOptions{Session: s, onNode: true, source: restoreOptions{Target: cli.NewTarget(s), now: time.Now}}
 	o.Node, o.source.outDir = &recover.Node{DataDir: f.dir}, filepath.Join(f.dir, "restored")
 	flags := pflag.NewFlagSet("recover", pflag.ContinueOnError)
 	o.source.addSource(flags)
 	err := errors.Join(flags.Parse(args), o.complete(nil))
+	if err == nil {
+		err = o.source.findSource(t.Context())
+	}
 	if err == nil && o.Snapshot == "" && o.source.hasSource() {
 		err = o.fetch(t.Context(), filepath.Join(f.dir, "fetched.db"))
 	}

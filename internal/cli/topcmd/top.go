@@ -33,7 +33,7 @@ const topLong = `Shows what fills etcd: the largest cause with its remedy, how m
 and free pages, and a table by resource, namespace, object or client.
 
 It reads the running etcd, a snapshot FILE, a data directory or an archive. For an archive, it shows what
-grew between --since and --until.
+grew between --since and --until. With one of them and no --archive, it reads the agent's archive.
 
 Writes are counted in the history that etcd already has. A client is the field manager of an object.
 Keys that are not Kubernetes' objects are listed by their prefix. Encrypted values count by their size.
@@ -70,8 +70,8 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.by, "by", string(top.ByResource), "one row for each `KIND`: resource, namespace, object or client")
 	flags.StringVar(&o.file, "from-file", "", "snapshot `FILE` or data directory to read; the same as the argument")
 	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
-	flags.StringVar(&o.since, "since", "", "with --archive: start at this `TIME` or revision, such as 12h (default the last full backup)")
-	flags.StringVar(&o.until, "until", "", "with --archive: end at this `TIME` or revision (default the archive's end)")
+	flags.StringVar(&o.since, "since", "", "read an archive from this `TIME` or revision, such as 12h (default the last full backup)")
+	flags.StringVar(&o.until, "until", "", "read an archive up to this `TIME` or revision (default the archive's end)")
 	cli.AddSpelling(flags, "since", "from")
 	cli.AddSpelling(flags, "until", "to")
 	o.AddReader(flags)
@@ -109,12 +109,10 @@ func (o *options) complete(args []string) (err error) {
 		return cli.AgainWithout(cli.Usagef("both %s and --archive are given: leave out one", o.file), "--archive")
 	case o.file != "" && o.since+o.until != "":
 		return cli.AgainWithout(cli.Usagef("--since and --until work only with --archive: leave them out"), "--since", "--until")
-	case o.spec.NamesBackup() && *o.Kube.Namespace != "":
+	case (o.spec.NamesBackup() || o.since+o.until != "") && *o.Kube.Namespace != "":
 		return cli.RunThis(cli.Usagef("top counts all namespaces: leave out -n"), rerun.Without("--namespace"))
 	case o.spec.NamesBackup():
 		return nil
-	case o.since+o.until != "":
-		return cli.RunThis(cli.Usagef("--since and --until work only with --archive: add --archive LOCATION, or leave them out"), rerun.Set("--archive", rerun.Location))
 	}
 	return o.Complete(args)
 }
@@ -150,7 +148,10 @@ func (o *options) run(ctx context.Context) (err error) {
 			r.Report, err = top.File(ctx, db, rows)
 			return err
 		})
-	case o.spec.NamesArchive():
+	case o.spec.NamesArchive() || o.since+o.until != "":
+		if err := o.FindArchive(ctx, &o.spec); err != nil {
+			return err
+		}
 		err = source.ReadPeriod(ctx, o.spec, o.first, o.last, func(p *source.Period) (err error) {
 			r.Source = p.Location
 			r.Report, err = top.Growth(ctx, p, rows)

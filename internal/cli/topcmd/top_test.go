@@ -377,6 +377,7 @@ func TestArchive(t *testing.T) {
 }
 
 func TestWrongFlags(t *testing.T) {
+	t.Setenv("KUBECONFIG", "/nonexistent")
 	for line, want := range map[string]string{
 		"--by kind":                "--by CHOICE",
 		"--limit -1":               "--limit NUMBER",

@@ -3,75 +3,177 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Agent is the way to the backup agent of an etcd, if one is installed.
 type Agent struct {
 	Client  coreclient.CoreV1Interface
-	Etcd    string              // the name of the etcd: "main"
-	Getenv  func(string) string // shows whether the user has a login of their own for the store
-	Timeout time.Duration
-	Log     *slog.Logger
+	Apps    appsclient.DaemonSetsGetter
+	Context string // of the kubeconfig; may be empty
+	// Unrelated means that the command reaches its nodes without the kubeconfig, so they may be another cluster's.
+	Unrelated bool
+	Getenv    func(string) string // shows whether the user has a login of their own for the store
+	Timeout   time.Duration
+	Log       *slog.Logger
 }
 
-// agentArchive returns the archive that the agent writes, with the user's keys. It has no location if there is none. It
-// looks only in kube-system: otherwise anyone who can create a pod could choose what undelete writes to etcd.
-func (s Spec) agentArchive(ctx context.Context) (Archive, error) {
-	a, to := s.Archive, s.Etcd.Agent
+// installed is an agent's pod, or the template of its DaemonSet.
+type installed struct {
+	meta metav1.ObjectMeta
+	pod  corev1.PodSpec
+}
+
+// agentArchive returns the archive that the agent writes, or why none was found.
+func (s Spec) agentArchive(ctx context.Context) (Candidate, error) {
+	to := s.Agent
 	if to == nil {
-		return a, nil
+		return Candidate{}, errors.New("an agent is looked for only with a kubeconfig, and without --endpoints")
 	}
-	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
-	defer cancel()
-	pods, err := to.Client.Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: agent.Selector})
+	where := "this cluster"
+	if to.Context != "" {
+		where = fmt.Sprintf("context %q", to.Context)
+	}
+	found, err := to.find(ctx, s.Archive.etcdName())
 	if err != nil {
 		to.Log.Info("can't look for the backup agent", "because", err)
-		return a, nil
+		return Candidate{}, fmt.Errorf("%s can't be asked for its agent: %s", where, etcd.Shorten(err))
 	}
-	for _, pod := range pods.Items {
-		location := agent.Flag(pod.Spec, "--archive")
-		// Each kubelet can create mirror pods in kube-system.
-		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || location == "" || agent.Flag(pod.Spec, "--archive-etcd") != to.Etcd {
-			continue
-		}
-		// A folder of the same name on this machine may belong to anyone.
-		if l, err := store.ParseLocation(location); err == nil && l.Scheme() == "" {
-			return a, &AgentFolderError{Folder: location, Node: pod.Spec.NodeName}
-		}
-		a.Location, a.Name, a.Etcd = location, cmp.Or(a.Name, agent.Flag(pod.Spec, "--archive-name")), to.Etcd
-		a.access = s.agentAccess(ctx, agent.OptionsOf(pod.ObjectMeta, pod.Spec))
-		a.signed = agent.Flag(pod.Spec, "--sign-key") != ""
-		break
+	if found == nil {
+		return Candidate{}, fmt.Errorf("%s has no agent for etcd %q in kube-system", where, s.Archive.etcdName())
 	}
-	return a, nil
+	return Candidate{From: "the agent of " + where, agent: found, Archive: keyfile.Archive{
+		Location: agent.Flag(found.pod, "--archive"),
+		ID:       store.ArchiveID{Name: agent.Flag(found.pod, "--archive-name"), Etcd: s.Archive.etcdName()},
+		CA:       []byte(agent.OptionsOf(found.meta, found.pod).StoreCA),
+	}}, nil
 }
 
-// ownLogin lists the variables with which users choose their own access to a store.
-var ownLogin = []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT"}
+// find returns the agent of an etcd, or nil. It looks only in kube-system: otherwise anyone who can create a pod could
+// choose what undelete and recover write to etcd.
+func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) {
+	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
+	defer cancel()
+	labeled := metav1.ListOptions{LabelSelector: agent.Selector}
+	fits := func(pod corev1.PodSpec) bool {
+		return agent.Flag(pod, "--archive") != "" && agent.Flag(pod, "--archive-etcd") == etcdName
+	}
+	pods, err := to.Client.Pods(metav1.NamespaceSystem).List(ctx, labeled)
+	if err != nil {
+		return nil, err
+	}
+	// While the agents are changed, their locations may differ. The newest one that works counts.
+	slices.SortStableFunc(pods.Items, func(a, b corev1.Pod) int {
+		return cmp.Or(cmp.Compare(trouble(a), trouble(b)), b.CreationTimestamp.Compare(a.CreationTimestamp.Time))
+	})
+	for _, pod := range pods.Items {
+		// Each kubelet can create mirror pods in kube-system.
+		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; !mirror && fits(pod.Spec) {
+			return &installed{pod.ObjectMeta, pod.Spec}, nil
+		}
+	}
+	sets, err := to.Apps.DaemonSets(metav1.NamespaceSystem).List(ctx, labeled)
+	if err != nil { // the rights for etcd don't include this
+		to.Log.Info("can't look for the backup agent's DaemonSet", "because", err)
+		return nil, nil
+	}
+	for _, set := range sets.Items {
+		if template := set.Spec.Template; fits(template.Spec) {
+			template.Namespace = set.Namespace
+			return &installed{template.ObjectMeta, template.Spec}, nil
+		}
+	}
+	return nil, nil
+}
 
-// agentAccess returns an agent's way to its store: its CA and, unless the user has chosen a login, its keys.
-func (s Spec) agentAccess(ctx context.Context, o agent.Options) store.Access {
-	to, access := s.Etcd.Agent, store.Access{CA: []byte(o.StoreCA)}
-	if o.EnvFrom == "" || slices.ContainsFunc(ownLogin, func(name string) bool { return to.Getenv(name) != "" }) {
-		return access
+// trouble ranks a pod: 0 if it is ready, 1 if not, and 2 if it is terminating.
+func trouble(pod corev1.Pod) int {
+	switch {
+	case pod.DeletionTimestamp != nil:
+		return 2
+	case slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	}):
+		return 0
+	}
+	return 1
+}
+
+// clusterUID returns the UID of the namespace kube-system, or "" if it doesn't show which cluster the user means.
+func (to *Agent) clusterUID(ctx context.Context) string {
+	if to == nil || to.Unrelated {
+		return ""
+	}
+	system, err := to.Client.Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
+	if err != nil {
+		return ""
+	}
+	return string(system.UID)
+}
+
+// encryptsFor reports whether one of the keys may open what the agent writes.
+func (i *installed) encryptsFor(keys store.Keys) bool {
+	public := keyfile.Recipients(keys.Identities)
+	return len(public) < len(keys.Identities) || // an SSH key doesn't show its public key
+		slices.ContainsFunc(agent.Flags(i.pod, "--recipient"), func(recipient string) bool { return slices.Contains(public, recipient) })
+}
+
+// ownServer lists the variables with which users choose their own login for a store, and perhaps another way to it.
+var ownServer = []string{"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT"}
+
+// withAgentAccess adds what an agent knows about its archive: whether it is signed and, unless the user has chosen a
+// login, the store's keys.
+func (s Spec) withAgentAccess(ctx context.Context, a Archive, found *installed) Archive {
+	to, o := s.Agent, agent.OptionsOf(found.meta, found.pod)
+	a.signed = agent.Flag(found.pod, "--sign-key") != ""
+	if o.EnvFrom == "" {
+		return a
+	}
+	if i := slices.IndexFunc(ownServer, func(name string) bool { return to.Getenv(name) != "" }); i >= 0 {
+		s.notice("using your own login for the store, because %s is set", ownServer[i])
+		return a
 	}
 	env, err := agent.SecretEnv(ctx, to.Client, o.Namespace, o.EnvFrom)
 	if err != nil {
 		to.Log.Info("can't use the agent's keys for the store", "because", err)
+		s.notice("using your own login for the store, because Secret %s/%s can't be read", o.Namespace, o.EnvFrom)
+		return a.withNotedServer()
 	}
-	if env["AWS_ACCESS_KEY_ID"]+env["AZURE_STORAGE_KEY"]+env["AZURE_STORAGE_SAS_TOKEN"]+env["AZURE_STORAGE_CONNECTION_STRING"] != "" {
+	if l, err := store.ParseLocation(a.Location); err == nil {
+		a.Location = l.With(env).Text()
+	}
+	if to.Getenv("AWS_ACCESS_KEY_ID") != "" {
+		s.notice("using your own login for the store, because AWS_ACCESS_KEY_ID is set")
+	} else if env["AWS_ACCESS_KEY_ID"]+env["AZURE_STORAGE_KEY"]+env["AZURE_STORAGE_SAS_TOKEN"]+env["AZURE_STORAGE_CONNECTION_STRING"]+
+		env["AZURE_CLIENT_SECRET"]+env["GOOGLE_APPLICATION_CREDENTIALS_JSON"] != "" {
 		s.notice("using the keys for the store in Secret %s/%s", o.Namespace, o.EnvFrom)
-		access.Env = env
+		a.access.Env = env
 	}
-	return access
+	return a
+}
+
+// withNotedServer adds the server that a key file has for an agent's location, if that has none.
+func (a Archive) withNotedServer() Archive {
+	l, err := store.ParseLocation(a.Location)
+	for _, c := range slices.Backward(a.keyFiles.archives) {
+		if noted, _ := store.ParseLocation(c.Location); err == nil && l.Endpoint() == "" && c.ID.Name == a.Name && samePath(c.Location, a.Location) {
+			a.Location = noted.Text()
+			break
+		}
+	}
+	return a
 }

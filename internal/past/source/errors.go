@@ -61,11 +61,14 @@ type ClocksError struct {
 func (e *ClocksError) Error() string { return e.Err.Error() }
 func (e *ClocksError) Unwrap() error { return e.Err }
 
-// AgentFolderError means that the running etcd has forgotten a moment, and that the agent's archive is on a node.
+// AgentFolderError means that the archive is a folder of the nodes, and not of this machine. Node may be empty.
 type AgentFolderError struct{ Folder, Node string }
 
 func (e *AgentFolderError) Error() string {
-	return fmt.Sprintf("this is not in etcd's recent history, and the agent's archive is in the folder %s on node %s", e.Folder, e.Node)
+	if e.Node == "" {
+		return fmt.Sprintf("the agent's archive is in the folder %s on a control plane node", e.Folder)
+	}
+	return fmt.Sprintf("the agent's archive is in the folder %s on node %s", e.Folder, e.Node)
 }
 
 // WriterError means that one of Archive.Trusted is not a public key.

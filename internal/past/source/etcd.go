@@ -12,7 +12,6 @@ import (
 // Etcd is the running etcd. Its values are read as Source gives them, without Spec.Keys.
 type Etcd struct {
 	Source past.Source
-	Agent  *Agent // nil if no agent's archive may be read in its place
 }
 
 // running is the running etcd as a source.

@@ -1,9 +1,9 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
@@ -19,19 +19,28 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 	if !again || !s.Etcd.forgot(ctx, m, err) {
 		return err
 	}
-	if s.Archive.Location == "" {
-		var agentErr error
-		if s.Archive, agentErr = s.agentArchive(ctx); s.Archive.Location == "" {
-			return cmp.Or(agentErr, err)
-		}
+	if s, err = s.FallBack(ctx, err); err != nil {
+		return err
 	}
-	s.Archive.Default = false
+	_, err = try(archive{s})
+	return err
+}
+
+// FallBack returns s with the archive to read in place of the running etcd, which has forgotten a moment. If there is
+// none, it returns forgotten.
+func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error) {
+	s.Archive, err = FindArchive(ctx, s)
+	switch {
+	case errors.Is(err, ErrNoLocation):
+		return s, forgotten
+	case err != nil:
+		return s, fmt.Errorf("this is not in etcd's recent history: %w", err)
+	}
 	if s.OnFallback != nil {
 		s.OnFallback(s.Archive)
 	}
 	s.notice("etcd no longer remembers that time, so it is read from the archive")
-	_, err = try(archive{s})
-	return err
+	return s, nil
 }
 
 // forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that

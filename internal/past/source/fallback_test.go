@@ -3,13 +3,10 @@ package source
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -36,9 +33,7 @@ func TestFallbackArchive(t *testing.T) {
 		var announced, read Archive
 		spec := Spec{
 			Archive: Archive{Location: test.byDefault, Default: true}, OnFallback: func(a Archive) { announced = a },
-			Etcd: &Etcd{Agent: &Agent{
-				Client: fake.NewClientset(pod).CoreV1(), Etcd: "main", Getenv: func(string) string { return "" }, Timeout: time.Minute, Log: slog.New(slog.DiscardHandler),
-			}},
+			Etcd: &Etcd{}, Agent: agentWith(pod),
 		}
 		err := spec.withFallback(t.Context(), AtRevision(1), func(r reader) (bool, error) {
 			if a, ok := r.(archive); ok { // it is not opened

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -30,8 +31,27 @@ type Archive struct {
 	// Passphrase asks for the passphrase of one of Identities.
 	Passphrase func(file string) (string, error)
 
-	access store.Access // of the agent that writes it
-	signed bool         // its agent signs, whatever the archive contains now
+	access   store.Access // of the agent that writes it
+	signed   bool         // its agent signs, whatever the archive contains now
+	keyFiles *keyFiles    // nil until Identities are read
+	given    *Archive     // what the user has said; nil unless [FindArchive] has found the location
+}
+
+// keyFiles is the content of Archive.Identities. They are read once, because they may be pipes or need a passphrase.
+type keyFiles struct {
+	keys     store.Keys // only Identities
+	archives []Candidate
+}
+
+// Found reports whether the location is from an agent or a key file.
+func (a Archive) Found() bool { return a.given != nil }
+
+// AsGiven returns a without what [FindArchive] has added.
+func (a Archive) AsGiven() Archive {
+	if a.given == nil {
+		return a
+	}
+	return *a.given
 }
 
 // Opened is an archive that is open for reading.
@@ -46,9 +66,18 @@ func (o *Opened) Close() error { return o.bucket.Close() }
 
 // OpenArchive opens s.Archive: the one that it names, or the only one in its location.
 func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
-	keys, err := s.Archive.keys()
+	trusted, err := store.ParseWriters(s.Archive.Trusted)
 	if err != nil {
+		return nil, &WriterError{err}
+	}
+	if s.Archive, err = s.Archive.withKeys(); err != nil {
 		return nil, err
+	}
+	keys := store.Keys{Trusted: trusted, Identities: s.Archive.keyFiles.keys.Identities}
+	for _, c := range s.Archive.keyFiles.archives {
+		if !s.Archive.Found() && samePath(c.Location, s.Archive.Location) {
+			s.Archive.access.CA = c.CA
+		}
 	}
 	typed := s.Archive.Location
 	s.Archive = s.Archive.outside(ctx)
@@ -87,12 +116,24 @@ func CreateBucket(ctx context.Context, s Spec) (*store.Bucket, error) {
 	return s.Archive.openBucket(ctx, true)
 }
 
-func (a Archive) keys() (keys store.Keys, err error) {
-	if keys.Trusted, err = store.ParseWriters(a.Trusted); err != nil {
-		return keys, &WriterError{err}
+// withKeys returns a with the content of its key files.
+func (a Archive) withKeys() (Archive, error) {
+	if a.keyFiles != nil {
+		return a, nil
 	}
-	keys.Identities, err = store.ReadIdentities(a.Identities, a.Passphrase)
-	return keys, err
+	read := &keyFiles{}
+	for _, file := range a.Identities {
+		identities, text, err := store.ReadKeyFile(file, a.Passphrase)
+		if err != nil {
+			return a, err
+		}
+		read.keys.Identities = append(read.keys.Identities, identities...)
+		for _, noted := range keyfile.Archives(text) {
+			read.archives = append(read.archives, Candidate{Archive: noted, From: file})
+		}
+	}
+	a.keyFiles = read
+	return a, nil
 }
 
 func (a Archive) openBucket(ctx context.Context, create bool) (*store.Bucket, error) {

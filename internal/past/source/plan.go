@@ -37,7 +37,7 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
 	if err = a.checkNewest(t.contents, m); err == nil {
-		p.ArchivePlan, err = restore.PlanArchive(ctx, t.Archive, t.contents, m.when())
+		p.ArchivePlan, err = a.planIn(ctx, t, m)
 	}
 	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {
 		if len(t.all) > 1 {

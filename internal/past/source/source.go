@@ -5,7 +5,7 @@
 // a snapshot to restore. [History] and [Changes] give what changed after it.
 //
 // Each kind of source has one file: file.go, datadir.go, archive.go and etcd.go. Spec.backup chooses among them. The
-// forms of a time are in time.go.
+// forms of a time are in time.go. find.go looks for an archive that the user has not named.
 //
 // The package prints nothing. Its errors are in errors.go, and notices go to Spec.Notice.
 package source
@@ -39,6 +39,7 @@ type Spec struct {
 	// Etcd is the running etcd, or nil if the caller has no connection. If a backup is read, its clock is compared with
 	// this machine's.
 	Etcd   *Etcd
+	Agent  *Agent // nil if no agent's archive may be read
 	Prefix string // of all keys, with the last slash; if it is empty, it is looked for
 	// ClusterUID returns the UID of the user's namespace kube-system. It is called only if a source has several clusters,
 	// and may be nil.
