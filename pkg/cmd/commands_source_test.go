@@ -237,7 +237,7 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && !c.Flags().Lookup("yes").Hidden && c.Flags().Lookup("dry-run") != nil && c.Name() != "backup" && (c.Name() != "tune" || slices.Contains(args, "--apply")) {
 		args = append(args, "--dry-run")
 	}
-	if c, _, _ := root.Find(args); c.Hidden && c.Name() != "index" { // that one is for users, who need it only after a hint
+	if c, _, _ := root.Find(args); c.Hidden {
 		t.Errorf("%s\nis an internal command", line)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

@@ -67,7 +67,7 @@ func TestHelpGroups(t *testing.T) {
 		got += " " + match[1] + match[2]
 	}
 	want := "Check: status health top Undo: undelete history diff revert at tail Back up: agent backup backups verify prune " +
-		"Restore: recover restore export Maintain: defrag compact alarm member tune More: completion keygen options version"
+		"Restore: recover restore export Maintain: defrag compact alarm member tune More: completion index keygen options version"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

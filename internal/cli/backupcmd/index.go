@@ -40,8 +40,8 @@ type indexOptions struct {
 func NewIndexCommand(s *cli.Session) *cobra.Command {
 	o := &indexOptions{Session: s}
 	c := &cobra.Command{
-		Use: "index", Short: "Speed up history and undelete in an older archive",
-		Long: indexLong, Example: indexExample, Hidden: true, Args: cobra.NoArgs,
+		Use: "index", Short: "Write or repair an archive's index, which speeds up searches",
+		Long: indexLong, Example: indexExample, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}
 	o.AddReader(c.Flags())
