@@ -12,7 +12,10 @@ import (
 // there: a cluster that is rebuilt at the same addresses has the same cluster ID, and its notes would hold off the real
 // writer. Other errors are left to look.
 func (a *Agent) admit(ctx context.Context) error {
-	if a.admitted && !errors.Is(a.ended, store.ErrOtherCluster) {
+	a.mu.Lock()
+	ended := a.ended // the backup clears it
+	a.mu.Unlock()
+	if a.admitted && !errors.Is(ended, store.ErrOtherCluster) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(a.ticks(storeLimit), a.options.Timeout))
