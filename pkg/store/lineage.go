@@ -79,7 +79,8 @@ func sideBySide(all []*Contents) map[TimelineID]bool {
 		for j, older := range all[:i] {
 			switch other := first[older.Timeline.Identity.Cluster]; {
 			case copies[older.Timeline.ID]:
-				copies[id] = copies[id] || other == own && copies[all[own].Timeline.ID]
+				goesOn := c.Timeline.Reason == Gap && c.Timeline.Parent == older.Timeline.ID // a copy may have its original's ID
+				copies[id] = copies[id] || other == own && (goesOn || copies[all[own].Timeline.ID])
 			case !older.wentOn(c, ends[j]):
 			case own < other && c.resumes(all[:j], ends):
 				copies[older.Timeline.ID] = true

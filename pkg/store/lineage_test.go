@@ -36,6 +36,9 @@ func TestCopies(t *testing.T) {
 		"an idle original":         {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20, func(c *Contents) { c.Timeline.After = 120 })}, []TimelineID{"b"}, "a"},
 		"in a copied archive":      {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20, func(c *Contents) { c.openedAt = at(99) })}, []TimelineID{"b"}, "a"},
 		"the copy's next timeline": {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 21), line("c", "b", "2", 22, 30)}, []TimelineID{"b", "c"}, "a"},
+		"a gap in a copy with the same ID": {
+			[]*Contents{line("a", "", "1", 0, 30), line("b", "a", "1", 10, 15), line("c", "b", "1", 20, 30, func(c *Contents) { c.Timeline.Reason = Gap })}, []TimelineID{"b", "c"}, "a",
+		},
 		"the original continues the copy's timeline": {
 			[]*Contents{line("a", "", "1", 0, 9), line("b", "a", "2", 10, 30), line("c", "b", "1", 11, 30)}, []TimelineID{"b"}, "c",
 		},
