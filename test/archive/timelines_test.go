@@ -316,17 +316,21 @@ func TestAnotherClusterAsAFork(t *testing.T) {
 	revision := lost.set("web", "lost")
 	lost.stop()
 	_, list := a.timelines()
-	other := newArchived(t, t.TempDir())
-	other.identity = a.identity
-	other.live(newKubernetes(t, "00000000-0000-0000-0000-000000000002")).stop()
-	_, empty := other.timelines()
-	fork := empty[0].Timeline
-	fork.Reason, fork.Parent, fork.Identity.KubeSystemUID = store.Fork, list[0].Timeline.ID, clusterUID
-	dir := filepath.Join("test/main", string(fork.ID))
-	if err := errors.Join(os.Remove(filepath.Join(other.location, dir, "timeline.json")),
-		os.CopyFS(filepath.Join(a.location, dir), os.DirFS(filepath.Join(other.location, dir))), a.writer().OpenTimeline(t.Context(), fork)); err != nil {
-		t.Fatal(err)
+	parent, rebuilt := list[0].Timeline, newKubernetes(t, "00000000-0000-0000-0000-000000000002")
+	for _, reason := range []store.Reason{store.Fork, store.Gap} {
+		other := newArchived(t, t.TempDir())
+		other.identity = a.identity
+		other.live(rebuilt).stop()
+		_, empty := other.timelines()
+		next := empty[0].Timeline
+		next.Reason, next.Parent, next.Identity.KubeSystemUID, next.Identity.Cluster = reason, parent.ID, clusterUID, parent.Identity.Cluster
+		dir := filepath.Join("test/main", string(next.ID))
+		if err := errors.Join(os.Remove(filepath.Join(other.location, dir, "timeline.json")),
+			os.CopyFS(filepath.Join(a.location, dir), os.DirFS(filepath.Join(other.location, dir))), a.writer().OpenTimeline(t.Context(), next)); err != nil {
+			t.Fatal(err)
+		}
+		a.wantChoice("the newest state after a "+string(reason), source.Latest(), "    another cluster")
+		a.wantValue("a revision of the lost one", "web", source.AtRevision(revision), "lost")
+		parent = next
 	}
-	a.wantChoice("the newest state", source.Latest(), "    another cluster")
-	a.wantValue("a revision of the lost one", "web", source.AtRevision(revision), "lost")
 }

@@ -19,7 +19,10 @@ import (
 // examine reads from a timeline what its documents don't show: whether it continues the cluster's history, which ends
 // with last so far.
 func (l *lineage) examine(ctx context.Context, last, c *store.Contents) (why aside, err error) {
-	if !restored(last, c) {
+	stranger := func(parent *store.Contents) bool { // a cluster that is rebuilt at the same addresses has the same ID
+		return parent.Timeline.ID == c.Timeline.Parent && (l.aside[parent] == foreign || l.aside[parent] == unchecked)
+	}
+	if !restored(last, c) && !slices.ContainsFunc(l.all, stranger) {
 		return "", nil
 	}
 	if c.Bases[0].Info.Floor >= restore.DefaultBump { // a new cluster has no such revision
