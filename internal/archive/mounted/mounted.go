@@ -45,8 +45,8 @@ func (f Folder) Check() error {
 		return nil
 	}
 	if !f.InPod {
-		now, expected := f.points("proc/self/mounts"), append(f.points("etc/fstab"), string(before))
-		i := slices.IndexFunc(expected, func(point string) bool { return point != "" && !slices.Contains(now, point) })
+		expected := append(f.points("etc/fstab"), string(before))
+		i := slices.IndexFunc(expected, func(point string) bool { return point != "" && f.unmounted(point) })
 		if i < 0 {
 			return nil
 		}
@@ -56,6 +56,17 @@ func (f Folder) Check() error {
 		return missing
 	}
 	return nil
+}
+
+// unmounted reports whether nothing is mounted at a point above the archive. The kernel lists it without symbolic links,
+// such as CoreOS's /mnt.
+func (f Folder) unmounted(point string) bool {
+	if _, err := fs.Stat(f.Root, "proc/self/mounts"); err != nil || slices.Contains(f.points("proc/self/mounts"), point) {
+		return false // macOS may have an fstab, and has no such list
+	}
+	target, err := filepath.EvalSymlinks(point)
+	f.Archive = target + "/"
+	return err != nil || !slices.Contains(f.points("proc/self/mounts"), target)
 }
 
 // Remember notes for the next Check where the archive is now.

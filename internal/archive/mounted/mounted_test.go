@@ -47,3 +47,23 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestMountPointIsALink(t *testing.T) {
+	needs.Unix(t, "a table of mounts")
+	link := filepath.Join(t.TempDir(), "mnt")
+	share, err := filepath.EvalSymlinks(t.TempDir())
+	if err := errors.Join(err, os.Symlink(share, link)); err != nil {
+		t.Fatal(err)
+	}
+	root := fstest.MapFS{"etc/fstab": {Data: []byte("nas:/b " + link + " nfs rw 0 0\n")}}
+	f := mounted.Folder{Archive: filepath.Join(link, "c", "main"), Scratch: t.TempDir(), Root: root}
+	if err := f.Check(); err != nil {
+		t.Errorf("without a list of mounts: %v", err)
+	}
+	for point, refused := range map[string]bool{share: false, "/other": true} {
+		root["proc/self/mounts"] = &fstest.MapFile{Data: []byte("nas:/b " + point + " nfs rw 0 0\n")}
+		if err := f.Check(); (err != nil) != refused {
+			t.Errorf("mounted at %s: %v", point, err)
+		}
+	}
+}
