@@ -105,7 +105,7 @@ type line struct {
 	first, limit int
 	ended        time.Duration // how long ago it was last written to, at least
 	active       bool          // its newest base and the changes after it always stay
-	// isCopy means that it is of a restored copy, and copied that one began from it. apart is the copy's cluster ID, if its
+	// isCopy means that it is of a restored copy, and copied that one began beside it. apart is the copy's cluster ID, if its
 	// backups are counted by themselves.
 	isCopy, copied bool
 	apart          string

@@ -17,7 +17,7 @@ func separateCopies(lines []*line, now time.Time) {
 			end = later(end, l.counted.end(now))
 		}
 	}
-	for _, l := range lines {
+	for i, l := range lines {
 		t := l.counted.Timeline
 		if !copies[t.ID] {
 			continue
@@ -29,8 +29,10 @@ func separateCopies(lines []*line, now time.Time) {
 		if l.isCopy = true; end.Sub(l.counted.end(now)) < spared {
 			l.apart = t.Identity.Cluster
 		}
-		for _, other := range lines { // without it, nothing would show which of the two is the copy
-			other.copied = other.copied || other.plan.Timeline == t.Parent && !copies[t.Parent]
+		for j, other := range lines { // without it, nothing would show which of the two is the copy
+			_, until := other.counted.Latest()
+			shows := other.plan.Timeline == t.Parent || j < i && other.counted.wentOn(l.counted, Mark{Time: until})
+			other.copied = other.copied || shows && !copies[other.plan.Timeline]
 		}
 	}
 }

@@ -101,6 +101,11 @@ func TestRetentionOverTimelines(t *testing.T) {
 
 		{"a copy's don't count", [][]int{{0, 1, 2, 3, 4, 5}, {2, 3, 4, 5}}, beside, Keep{Last: 3}, 6, "3+3 3+3"},
 		{"nor after the original has stopped", [][]int{{0, 1, 2, 3}, {2, 3, 4, 5, 6, 7, 8}}, beside, Keep{Last: 3}, 9, "3+3 3+3"},
+		{"what shows the copy stays, although its parent is gone", [][]int{{0, 1, 2, 3}, {2, 7, 8, 9}, {4, 7, 8, 9}}, func(all []*Contents) {
+			beside(all)
+			all[1].Timeline.Parent, all[2].Timeline.Parent, all[2].Timeline.Identity = "pruned", all[0].Timeline.ID, all[0].Timeline.Identity
+			all[0].writtenAt, all[1].openedAt = at(3*minutesPerDay), at(2*minutesPerDay)
+		}, Keep{Last: 3}, 10, "1+1 3+3 3+3"},
 		{"a copy that has ended", [][]int{{0, 1, 2, 3, 4, 5, 6}, {1, 2}}, beside, Keep{Last: 3}, 7, "3+3 gone"},
 		{"but not before its time", [][]int{{0, 1, 2, 3, 4, 5, 6}, {3, 4}}, beside, Keep{Within: 4 * day}, 7, "5+5 2+2"},
 		{"a successor after a short overlap", [][]int{{0, 1, 2}, {2, 3, 4, 5, 6}}, func(all []*Contents) {
