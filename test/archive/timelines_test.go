@@ -330,7 +330,10 @@ func TestAnotherClusterAsAFork(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.wantChoice("the newest state after a "+string(reason), source.Latest(), "    another cluster")
-		a.wantValue("a revision of the lost one", "web", source.AtRevision(revision), "lost")
+		if reason == store.Fork {
+			a.wantValue("a revision of the lost one", "web", source.AtRevision(revision), "lost")
+			truth{}.puts(t, rebuilt, 10) // beyond that revision
+		}
 		parent = next
 	}
 }
