@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"io"
@@ -23,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -173,19 +173,19 @@ func logOf(ctx context.Context, client connect.Client, namespace, pod string, op
 	return string(text)
 }
 
-const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
-
 // refusedByEtcd matches gRPC's line about a failed handshake in an API server's log.
 var refusedByEtcd = regexp.MustCompile(`createTransport failed.*?((?:tls|x509): [^"\\]+)`)
 
 // controlPlane returns the control plane's nodes, from the API server's cache.
 func controlPlane(ctx context.Context, client connect.Client) (all []diagnosis.ControlNode) {
-	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: controlPlaneLabel, ResourceVersion: "0"})
-	if err != nil {
-		return nil
-	}
-	for _, node := range nodes.Items {
-		all = append(all, controlNode(node))
+	for _, label := range role.Labels() {
+		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: label, ResourceVersion: "0"})
+		if err != nil {
+			return nil
+		}
+		if all = controlNodes(nodes.Items); all != nil {
+			break
+		}
 	}
 	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "component=kube-apiserver", ResourceVersion: "0"})
 	if err != nil {
@@ -271,17 +271,15 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 	if f.Node.Live {
 		api.Connect(ctx, timeout)
 	}
+	var nodes []corev1.Node
 	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, func(kv etcd.KeyValue) bool {
-		if !bytes.Contains(kv.Value, []byte(controlPlaneLabel)) { // decoding takes longer
-			return true
-		}
 		var node corev1.Node
-		if decode(kv.Value, &node) && metav1.HasLabel(node.ObjectMeta, controlPlaneLabel) {
-			f.ControlPlane = append(f.ControlPlane, controlNode(node))
+		if role.Mentioned(kv.Value) && decode(kv.Value, &node) {
+			nodes = append(nodes, node)
 		}
 		return true
 	})
-	if err != nil {
+	if f.ControlPlane = append(f.ControlPlane, controlNodes(nodes)...); err != nil {
 		return
 	}
 	outsiders := f.Outsiders()
@@ -300,6 +298,13 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 		}
 		return n
 	})
+}
+
+func controlNodes(nodes []corev1.Node) (all []diagnosis.ControlNode) {
+	for _, node := range role.ControlPlane(nodes) {
+		all = append(all, controlNode(node))
+	}
+	return all
 }
 
 func controlNode(node corev1.Node) diagnosis.ControlNode {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -38,7 +39,7 @@ func OfNodes(ctx context.Context, source Source, db *snapshot.Database, prefix, 
 	stored := map[string][]byte{}
 	err := db.Records(ctx, 0, db.Revision, func(r snapshot.Record, _ []byte) error {
 		if name, ok := bytes.CutPrefix(r.Key, []byte(prefix)); ok {
-			if delete(stored, string(name)); bytes.Contains(r.Value, []byte(controlPlaneLabel)) {
+			if delete(stored, string(name)); role.Mentioned(r.Value) {
 				stored[string(name)] = bytes.Clone(r.Value)
 			}
 		}
@@ -50,12 +51,15 @@ func OfNodes(ctx context.Context, source Source, db *snapshot.Database, prefix, 
 		return l
 	}
 	port := peer.Port()
+	var nodes []corev1.Node
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
-		n, ok := controlPlaneNode(stored[name])
-		if !ok {
-			continue
+		if n, ok := decodeNode(stored[name]); ok {
+			n.Name = name
+			nodes = append(nodes, n)
 		}
-		m := Member{Name: name}
+	}
+	for _, n := range role.ControlPlane(nodes) {
+		m := Member{Name: n.Name}
 		for _, address := range n.Status.Addresses {
 			if address.Type == corev1.NodeInternalIP && port != "" {
 				peer.Host = net.JoinHostPort(address.Address, port)
@@ -67,14 +71,9 @@ func OfNodes(ctx context.Context, source Source, db *snapshot.Database, prefix, 
 	return l
 }
 
-const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
-
-func controlPlaneNode(value []byte) (n corev1.Node, ok bool) {
+func decodeNode(value []byte) (n corev1.Node, ok bool) {
 	object, err := registry.Decode(value)
-	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &n) != nil {
-		return n, false
-	}
-	_, ok = n.Labels[controlPlaneLabel]
+	ok = err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &n) == nil
 	return n, ok
 }
 

@@ -1,0 +1,36 @@
+// Package role tells which Nodes are those of a control plane that kubeadm has set up.
+package role
+
+import (
+	"bytes"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Labels returns the labels of such a Node, the usual one first. A cluster has only the other one if its nodes were never
+// given the new name. Where both are in use, a Node with only the old one may be anything.
+func Labels() []string {
+	return []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"}
+}
+
+// Mentioned reports whether a stored Node is worth decoding.
+func Mentioned(stored []byte) bool {
+	return slices.ContainsFunc(Labels(), func(label string) bool { return bytes.Contains(stored, []byte(label)) })
+}
+
+// ControlPlane returns the Nodes with the first of [Labels] that any has.
+func ControlPlane(nodes []corev1.Node) (found []corev1.Node) {
+	for _, label := range Labels() {
+		for _, n := range nodes {
+			if metav1.HasLabel(n.ObjectMeta, label) {
+				found = append(found, n)
+			}
+		}
+		if found != nil {
+			break
+		}
+	}
+	return found
+}
