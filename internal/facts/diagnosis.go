@@ -109,8 +109,7 @@ func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overvie
 // stackedAndEmpty reports whether etcd has no namespace, although it has the flags of kubeadm's etcd on a control plane node.
 func stackedAndEmpty(ctx context.Context, c *connect.Cluster, f diagnosis.Facts, timeout time.Duration) bool {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
-		flags := f.Flags[m.Source]
-		return m.Healthy && m.Leads() && flags["cert-file"] == "/etc/kubernetes/pki/etcd/server.crt" && strings.Contains(flags["listen-client-urls"]+",", "//127.0.0.1:2379,")
+		return m.Healthy && m.Leads() && isStacked(f.Flags[m.Source])
 	})
 	if at < 0 {
 		return false
@@ -119,6 +118,12 @@ func stackedAndEmpty(ctx context.Context, c *connect.Cluster, f diagnosis.Facts,
 	defer cancel()
 	client := memberOf(c, f.Members[at]).Client
 	return lacks(ctx, client, "/registry/namespaces/") && lacks(ctx, client, keyPrefix(ctx, c, client)+"/namespaces/")
+}
+
+// isStacked reports whether a member has the flags of kubeadm's etcd, with IPv4 or IPv6.
+func isStacked(flags map[string]string) bool {
+	urls := flags["listen-client-urls"] + ","
+	return flags["cert-file"] == "/etc/kubernetes/pki/etcd/server.crt" && (strings.Contains(urls, "//127.0.0.1:2379,") || strings.Contains(urls, "//[::1]:2379,"))
 }
 
 // lacks reports whether etcd is seen to have no key with a prefix.

@@ -90,3 +90,27 @@ func TestStartedAnew(t *testing.T) {
 		}
 	}
 }
+
+func TestIsStacked(t *testing.T) {
+	for urls, want := range map[string]bool{
+		"https://127.0.0.1:2379,https://10.0.0.1:2379": true,
+		"https://[fd00::1]:2379,https://[::1]:2379":    true,
+		"https://[::1]:23790":                          false,
+		"https://10.0.0.1:2379":                        false,
+	} {
+		if got := isStacked(map[string]string{"cert-file": "/etc/kubernetes/pki/etcd/server.crt", "listen-client-urls": urls}); got != want {
+			t.Errorf("%s: got %t, want %t", urls, got, want)
+		}
+	}
+}
+
+func TestLayoutHasTheMembersLoopback(t *testing.T) {
+	for urls, want := range map[string]string{
+		"http://127.0.0.1:2381": "127.0.0.1:2381", "http://[::1]:2381": "[::1]:2381", "http://[::]:2381": "127.0.0.1:2381",
+	} {
+		pod := discover.Pod{Manifest: "etcd", DataDir: "/data", MetricsPort: 2381, Settings: discover.Settings{"listen-metrics-urls": {Value: urls}}}
+		if got := Layout(discover.Cluster{Pods: []discover.Pod{pod}}).HealthAddr; got != want {
+			t.Errorf("%s: got %s, want %s", urls, got, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -19,7 +20,7 @@ func Layout(c discover.Cluster) *restore.StepOptions {
 		}
 		at := restore.StepOptions{
 			Manifest: pod.Manifest, DataDir: pod.DataDir, DataDirFlag: dir.Value, LogDir: pod.LogDir,
-			HealthAddr: net.JoinHostPort("127.0.0.1", strconv.Itoa(pod.MetricsPort)),
+			HealthAddr: healthAddr(pod),
 		}
 		if at.Manifest == "" || at.DataDir == "" || pod.MetricsPort == 0 || layout != nil && *layout != at {
 			return nil
@@ -27,6 +28,15 @@ func Layout(c discover.Cluster) *restore.StepOptions {
 		layout = &at
 	}
 	return layout
+}
+
+// healthAddr returns the loopback address of a member's metrics. With IPv6, kubeadm's etcd listens only on ::1.
+func healthAddr(pod discover.Pod) string {
+	port := strconv.Itoa(pod.MetricsPort)
+	if addr := net.JoinHostPort("::1", port); slices.Contains(strings.Split(pod.Settings["listen-metrics-urls"].Value, ","), "http://"+addr) {
+		return addr
+	}
+	return net.JoinHostPort("127.0.0.1", port)
 }
 
 // LogsApart reports whether a member's write-ahead log is outside its data directory.

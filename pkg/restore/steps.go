@@ -2,9 +2,11 @@ package restore
 
 import (
 	"fmt"
+	"net"
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -72,6 +74,10 @@ func (o StepOptions) withDefaults() StepOptions {
 func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
 	if !plan.Complete() {
 		return nil
+	}
+	ipv6 := func(t Target) bool { return len(t.PeerURLs) > 0 && strings.Contains(t.PeerURLs[0], "//[") }
+	if options.HealthAddr == "" && slices.ContainsFunc(plan.Members, ipv6) {
+		options.HealthAddr = "[::1]:2381" // kubeadm's with IPv6
 	}
 	o := options.withDefaults()
 	w := stepBuilder{
@@ -236,7 +242,8 @@ func (w stepBuilder) startEtcd() runbook.Step {
 }
 
 func (w stepBuilder) serving() runbook.Step {
-	ask := fmt.Sprintf(`(exec 3<>/dev/tcp/%s && printf "GET /health HTTP/1.0\r\n\r\n" >&3 && timeout 5 grep -q "\"health\":\"true\"" <&3) 2>/dev/null`, strings.Replace(w.HealthAddr, ":", "/", 1))
+	host, port, _ := net.SplitHostPort(w.HealthAddr) // then the step fails
+	ask := fmt.Sprintf(`(exec 3<>/dev/tcp/%s && printf "GET /health HTTP/1.0\r\n\r\n" >&3 && timeout 5 grep -q "\"health\":\"true\"" <&3) 2>/dev/null`, host+"/"+port)
 	return w.everywhere(runbook.Step{
 		ID: "serving", Title: "Wait until etcd serves",
 		Commands: []string{"timeout 300 bash -c " + command.Quote("until "+ask+"; do sleep 1; done")},

@@ -320,3 +320,13 @@ func TestQuotaStepEditsTheManifest(t *testing.T) {
 		t.Errorf("the manifest is now:\n%s", got)
 	}
 }
+
+func TestNextStepsWithIPv6(t *testing.T) {
+	p := kubeadmPlan(t)
+	p.Members[0].PeerURLs = []string{"https://[fd00::1]:2380"}
+	steps := NextSteps(p, StepOptions{})
+	at := slices.IndexFunc(steps, func(s runbook.Step) bool { return s.ID == "serving" })
+	if ask := steps[at].Commands[0]; !strings.Contains(ask, "/dev/tcp/::1/2381 ") {
+		t.Error(ask)
+	}
+}
