@@ -83,7 +83,7 @@ func byEtcdServers(servers []APIServer) *NotFoundError {
 		return external(servers[0], strings.Join(slices.Compact(remote), ","))
 	}
 	if len(local) > 0 {
-		return onNodes("the API servers use an etcd on their own nodes at " + local[0] + " that runs as a system service, not in a pod")
+		return onNodes("the API servers use an etcd on their own nodes at "+local[0]+" that runs as a system service, not in a pod", local[0])
 	}
 	return nil
 }
@@ -101,10 +101,10 @@ func external(server APIServer, urls string) *NotFoundError {
 	return reason
 }
 
-func onNodes(reason string) *NotFoundError {
+func onNodes(reason, url string) *NotFoundError {
 	return &NotFoundError{
 		Reason:  reason,
-		Instead: command.Textf("log in to a control plane node, and run there as root: %s", directly("https://127.0.0.1:2379", clientFiles{"FILE", "FILE", "FILE"})),
+		Instead: command.Textf("log in to a control plane node, and run there as root: %s", directly(url, clientFiles{"FILE", "FILE", "FILE"})),
 	}
 }
 
@@ -203,9 +203,17 @@ func managedMarkers() []marker {
 func byControlPlane(nodes []corev1.Node) *NotFoundError {
 	for i := range nodes {
 		if isControlPlane(&nodes[i]) {
-			return onNodes("etcd and the API servers run on the control plane nodes (" + nodes[i].Name +
-				", …) as system services, not in pods, as kubespray's and hand-made ones do")
+			return onNodes("etcd and the API servers run on the control plane nodes ("+nodes[i].Name+
+				", …) as system services, not in pods, as kubespray's and hand-made ones do", loopbackOf(&nodes[i]))
 		}
 	}
 	return nil
+}
+
+// loopbackOf returns etcd's usual URL on a node, in the IP family of the node's first address.
+func loopbackOf(node *corev1.Node) string {
+	if all := node.Status.Addresses; len(all) > 0 && strings.Contains(all[0].Address, ":") {
+		return "https://[::1]:2379"
+	}
+	return "https://127.0.0.1:2379"
 }

@@ -95,3 +95,11 @@ func TestNotFoundNeedsRights(t *testing.T) {
 		t.Errorf("error: %v", err)
 	}
 }
+
+func TestSystemServiceWithIPv6(t *testing.T) {
+	node := someNode("v1.35.1", "Ubuntu", controlPlaneLabel)
+	node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "fd00::1"}}
+	if hint := byControlPlane([]corev1.Node{*node}).Instead.String(); !strings.Contains(hint, "[::1]:2379") {
+		t.Error(hint)
+	}
+}

@@ -194,7 +194,7 @@ func TestNotOnNode(t *testing.T) {
 			" --cert " + onNode + "external/etc/kubernetes/pki/apiserver-etcd-client.crt --key ",
 		}},
 		{"k3s", []string{"k3s", "/var/lib/rancher/k3s/server/tls/etcd"}, []string{
-			"--endpoints https://127.0.0.1:2379", "tls/etcd/server-ca.crt", "tls/etcd/client.crt", "tls/etcd/client.key",
+			"--endpoints https://localhost:2379", "tls/etcd/server-ca.crt", "tls/etcd/client.crt", "tls/etcd/client.key",
 		}},
 		{"kubespray", []string{"system service", "/etc/etcd.env"}, []string{
 			"--endpoints https://127.0.0.1:2379", "/etc/ssl/etcd/ssl/ca.pem", "ssl/admin-node0.pem", "ssl/admin-node0-key.pem",

@@ -22,7 +22,7 @@ func (d disk) notOnNode(manifests []manifest, servers []APIServer, looked, notes
 	if len(notes) > 0 {
 		return &NotFoundError{
 			Reason:  "no static pod in " + places + " runs etcd; " + strings.Join(notes, "; "),
-			Instead: command.Textf("fix that manifest; or connect to etcd directly: %s", directly("https://127.0.0.1:2379", clientFiles{"FILE", "FILE", "FILE"})),
+			Instead: command.Textf("fix that manifest; or connect to etcd directly: %s", directly("https://localhost:2379", clientFiles{"FILE", "FILE", "FILE"})),
 		}
 	}
 	if len(manifests) > 0 {
@@ -67,7 +67,7 @@ func (d disk) k3s() *NotFoundError {
 	return &NotFoundError{
 		Reason:  "k3s runs etcd inside its own process, not as a static pod: " + d.at(dir),
 		Restore: k3sRestore,
-		Instead: command.Textf("%s", directly("https://127.0.0.1:2379", clientFiles{
+		Instead: command.Textf("%s", directly("https://localhost:2379", clientFiles{
 			ca: d.at(dir + "server-ca.crt"), cert: d.at(dir + "client.crt"), key: d.at(dir + "client.key"),
 		})),
 	}
