@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -41,6 +42,9 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 		flag, _, _ := strings.Cut(worst.text, ": ")
 		o.fix("on the node of %s, remove %s from /etc/kubernetes/manifests/etcd.yaml (kubeadm); then remove it from etcd.local.extraArgs, so that no upgrade brings it back: kubectl edit configmap kubeadm-config -n kube-system",
 			strings.Join(worst.of, ", "), flag)
+		if name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "="); f.canUnset(name, newest) {
+			o.fix("remove it from all members; with kubeadm: %s", command.New(command.Kubernetes, "tune", "--apply", "--unset", name))
+		}
 	}
 	if len(found) == 0 {
 		showSnapshotCount(members, o)
@@ -51,6 +55,13 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 	case len(members) > 0:
 		o.ok("no flag that this etcd refuses")
 	}
+}
+
+// canUnset reports whether tune --apply can remove a flag. It restarts the members, so all must answer. If etcd 3.7 runs
+// with an experimental setting, that is not on its command line.
+func (f *Facts) canUnset(flag string, minor int64) bool {
+	return f.canApply() && flag != "force-new-cluster" && (minor < 7 || !strings.HasPrefix(flag, "experimental-")) &&
+		!slices.ContainsFunc(f.Members, func(m Member) bool { return m.silent() != "" })
 }
 
 // showSnapshotCount says that a flag which kubeadm sets is no problem, though etcd calls it deprecated.
