@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -48,6 +51,15 @@ func TestCompare(t *testing.T) {
 	moved := install("kubectl-etcd", "/new", "--archive", "s3://c/p", "--every", "1h")
 	helm := install("Helm", "", "--archive", "s3://c/p")
 	pasted := install("kubectl-etcd", "/new", "--archive", "s3://id:third-key@c/p")
+	secret, err := json.Marshal(corev1.Secret{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+		Data:     map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte("https://minio.example"), "AWS_SECRET_ACCESS_KEY": []byte("fourth-key")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	etcdtest.Put(t, client.Raw(), secretKey, string(secret))
+	atMinIO := read()
 	etcdtest.Put(t, client.Raw(), setKey, "k8s:enc:kms:v2:x:")
 	encrypted := read()
 	pruned := slices.Clone(first)
@@ -71,6 +83,8 @@ func TestCompare(t *testing.T) {
 		"program is gone":   {States{pruned, nil}, "no longer on node0", ""},
 		"chart":             {States{none, helm}, "Helm chart", ""},
 		"key in the URL":    {States{none, pasted}, "no backup agents", "s3://c/p --archive-name prod --recipient age1a"},
+		"server in Secret":  {States{none, atMinIO}, "no backup agents", "https://minio.example/c/p --archive-name prod --recipient age1a"},
+		"keys for a server": {States{pasted, atMinIO}, "older keys", "https://minio.example/c/p --copy-credentials"},
 		"encrypted, there":  {States{encrypted, moved}, "", ""},
 		"encrypted, absent": {States{none, encrypted}, "no backup agents", "LOCATION"},
 		"only logs":         {States{none, FromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},

@@ -1,6 +1,7 @@
 package agents
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -44,11 +45,7 @@ var defaults = []string{
 }
 
 func missing(a Agent) Gap {
-	location := a.Location
-	if location == "" {
-		location = rerun.Location.String()
-	}
-	args, needs := []string{location}, []string(nil)
+	args, needs := []string{cmp.Or(a.Place, a.Location, rerun.Location.String())}, []string(nil)
 	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
 		if !slices.Contains(defaults, strings.Join(a.Settings[name], " ")) {
 			args = append(args, a.Settings[name]...)
@@ -72,7 +69,7 @@ func older(restored, latest Agent) Gap {
 		latest = restored
 	}
 	if latest.Location != restored.Location && latest.Location != "" {
-		problems, args = append(problems, "another archive"), append(args, latest.Location)
+		problems, args = append(problems, "another archive"), append(args, cmp.Or(latest.Place, latest.Location))
 	}
 	given := len(args)
 	for _, name := range slices.Sorted(maps.Keys(latest.Settings)) {
@@ -93,6 +90,9 @@ func older(restored, latest Agent) Gap {
 		secret := "Secret " + latest.Namespace + "/" + name
 		problems, needs = append(problems, "older keys in "+secret), append(needs, latest.needsSecret(name, "put the current keys into "+secret))
 		if name == latest.ownSecret() && latest.Installed {
+			if given == 0 && latest.Place != "" && latest.Place != latest.Location { // the new Secret may lack the server
+				args = slices.Insert(args, 0, latest.Place)
+			}
 			args = append(args, "--copy-credentials")
 		}
 	}

@@ -1,8 +1,8 @@
 // Package agents finds what a restore does to the backup agents. Their DaemonSet and their Secrets are in etcd, so an
 // older state has older agents, or none.
 //
-// [Read] finds the agents in a state, and [Compare] says what a restored state lacks, and how to get it back. Neither
-// looks into a Secret.
+// [Read] finds the agents in a state, and [Compare] says what a restored state lacks, and how to get it back. Of a
+// Secret, they keep only the store's address.
 package agents
 
 import (
@@ -46,6 +46,8 @@ type Agent struct {
 	Generation int64 `json:"generation,omitempty"`
 
 	Location string `json:"location,omitempty"`
+	// Place is Location with the server, the region or the account in its Secret. It is empty if that can't be read.
+	Place string `json:"place,omitempty"`
 	// Settings are the flags that give agent install the same settings, by the name of the first flag of each group.
 	Settings map[string][]string `json:"settings,omitempty"`
 	Program  string              `json:"program,omitempty"` // the copy that it runs; empty if that is in its image
@@ -55,6 +57,8 @@ type Agent struct {
 	Secrets map[string]int64 `json:"secrets,omitempty"`
 	// LacksProgram is a node that doesn't have Program.
 	LacksProgram string `json:"programMissingOn,omitempty"`
+
+	envFrom string
 }
 
 // States are the agents in a backup, and in the newest state that is known.
@@ -81,8 +85,8 @@ func Read(ctx context.Context, state past.Source, prefix string) (found []Agent,
 			}
 		}
 	}
-	for _, a := range found {
-		if err := a.readOthers(ctx, state, prefix); err != nil {
+	for i := range found {
+		if err := found[i].readOthers(ctx, state, prefix); err != nil {
 			return nil, err
 		}
 	}
@@ -107,6 +111,7 @@ func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 	if place, err := store.ParseLocation(agent.Flag(pod, "--archive")); err == nil { // it drops keys in a URL
 		a.Location = place.Text()
 	}
+	a.envFrom = options.EnvFrom
 	for _, secret := range []string{options.EnvFrom, options.SignKey} {
 		if secret != "" {
 			a.Secrets[secret] = 0
@@ -150,8 +155,8 @@ func settingsOf(a Agent, pod corev1.PodSpec, o agent.Options) map[string][]strin
 	return settings
 }
 
-// readOthers adds what the agent's Secrets and its CronJob say to its maps.
-func (a Agent) readOthers(ctx context.Context, state past.Source, prefix string) error {
+// readOthers adds what the agent's Secrets and its CronJob say.
+func (a *Agent) readOthers(ctx context.Context, state past.Source, prefix string) error {
 	for name := range a.Secrets {
 		secret, err := past.Get(ctx, state, prefix+"secrets/"+a.Namespace+"/"+name, 0)
 		if err != nil {
@@ -159,6 +164,9 @@ func (a Agent) readOthers(ctx context.Context, state past.Source, prefix string)
 		}
 		if secret != nil {
 			a.Secrets[name] = secret.ModRevision
+		}
+		if secret != nil && name == a.envFrom {
+			a.Place = placeOf(a.Location, secret.Value)
 		}
 	}
 	job, err := past.Get(ctx, state, prefix+"cronjobs/"+a.Namespace+"/"+a.Name+"-defrag", 0)
@@ -170,6 +178,21 @@ func (a Agent) readOthers(ctx context.Context, state past.Source, prefix string)
 		a.Settings["--defrag"] = []string{"--defrag", "--schedule", schedule}
 	}
 	return nil
+}
+
+// placeOf returns a location together with what a stored Secret says about it, or "".
+func placeOf(location string, stored []byte) string {
+	var secret corev1.Secret
+	place, err := store.ParseLocation(location)
+	object, decodeErr := registry.Decode(stored)
+	if err != nil || decodeErr != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &secret) != nil {
+		return ""
+	}
+	env := map[string]string{}
+	for name, value := range secret.Data {
+		env[name] = string(value)
+	}
+	return place.With(env).String()
 }
 
 // LookForPrograms records in each agent whether this machine, the node with a name, lacks its copy of the program.
