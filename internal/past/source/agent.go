@@ -32,6 +32,9 @@ type Agent struct {
 	Log       *slog.Logger
 }
 
+// cached is the resource version that an API server answers from its cache. That also works while etcd has no quorum.
+const cached = "0"
+
 // installed is an agent's pod, or the template of its DaemonSet.
 type installed struct {
 	meta metav1.ObjectMeta
@@ -68,7 +71,7 @@ func (s Spec) agentArchive(ctx context.Context) (Candidate, error) {
 func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) {
 	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
 	defer cancel()
-	labeled := metav1.ListOptions{LabelSelector: agent.Selector}
+	labeled := metav1.ListOptions{LabelSelector: agent.Selector, ResourceVersion: cached}
 	fits := func(pod corev1.PodSpec) bool {
 		return agent.Flag(pod, "--archive") != "" && agent.Flag(pod, "--archive-etcd") == etcdName
 	}
@@ -118,7 +121,7 @@ func (to *Agent) clusterUID(ctx context.Context) string {
 	if to == nil || to.Unrelated {
 		return ""
 	}
-	system, err := to.Client.Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
+	system, err := to.Client.Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{ResourceVersion: cached})
 	if err != nil {
 		return ""
 	}
@@ -132,38 +135,62 @@ func (i *installed) encryptsFor(keys store.Keys) bool {
 		slices.ContainsFunc(agent.Flags(i.pod, "--recipient"), func(recipient string) bool { return slices.Contains(public, recipient) })
 }
 
-// ownServer lists the variables with which users choose their own login for a store, and perhaps another way to it.
-var ownServer = []string{"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT"}
+// ownServer lists the variables with which users choose their own login for a kind of store, and perhaps another way to it.
+var ownServer = map[string][]string{"s3": {"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"}, "azblob": {"AZURE_STORAGE_ACCOUNT"}}
 
-// withAgentAccess adds what an agent knows about its archive: whether it is signed and, unless the user has chosen a
+// withAgentAccess adds what an agent knows about its archive at l: whether it is signed and, unless the user has chosen a
 // login, the store's keys.
-func (s Spec) withAgentAccess(ctx context.Context, a Archive, found *installed) Archive {
+func (s Spec) withAgentAccess(ctx context.Context, a Archive, l store.Location, found *installed) Archive {
 	to, o := s.Agent, agent.OptionsOf(found.meta, found.pod)
 	a.signed = agent.Flag(found.pod, "--sign-key") != ""
-	if o.EnvFrom == "" {
+	if o.EnvFrom == "" || l.Scheme() == "" {
 		return a
 	}
-	if i := slices.IndexFunc(ownServer, func(name string) bool { return to.Getenv(name) != "" }); i >= 0 {
-		s.notice("using your own login for the store, because %s is set", ownServer[i])
+	own := ownServer[l.Scheme()]
+	if i := slices.IndexFunc(own, func(name string) bool { return to.Getenv(name) != "" }); i >= 0 {
+		s.notice("using your own login for the store, because %s is set", own[i])
 		return a
 	}
-	env, err := agent.SecretEnv(ctx, to.Client, o.Namespace, o.EnvFrom)
+	env, err := to.secretEnv(ctx, o.Namespace, o.EnvFrom)
 	if err != nil {
 		to.Log.Info("can't use the agent's keys for the store", "because", err)
 		s.notice("using your own login for the store, because Secret %s/%s can't be read", o.Namespace, o.EnvFrom)
 		return a.withNotedServer()
 	}
-	if l, err := store.ParseLocation(a.Location); err == nil {
-		a.Location = l.With(env).Text()
-	}
-	if to.Getenv("AWS_ACCESS_KEY_ID") != "" {
+	a.Location = l.With(env).Text()
+	if l.Scheme() == "s3" && to.Getenv("AWS_ACCESS_KEY_ID") != "" {
 		s.notice("using your own login for the store, because AWS_ACCESS_KEY_ID is set")
-	} else if env["AWS_ACCESS_KEY_ID"]+env["AZURE_STORAGE_KEY"]+env["AZURE_STORAGE_SAS_TOKEN"]+env["AZURE_STORAGE_CONNECTION_STRING"]+
-		env["AZURE_CLIENT_SECRET"]+env["GOOGLE_APPLICATION_CREDENTIALS_JSON"] != "" {
+	} else if hasLogin(ctx, a.Location, env) {
 		s.notice("using the keys for the store in Secret %s/%s", o.Namespace, o.EnvFrom)
 		a.access.Env = env
 	}
 	return a
+}
+
+// secretEnv returns the variables that a pod gets from a Secret.
+func (to *Agent) secretEnv(ctx context.Context, namespace, name string) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
+	defer cancel()
+	secret, err := to.Client.Secrets(namespace).Get(ctx, name, metav1.GetOptions{ResourceVersion: cached})
+	if err != nil {
+		return nil, err
+	}
+	env := map[string]string{}
+	for key, value := range secret.Data {
+		env[key] = string(value)
+	}
+	return env, nil
+}
+
+// hasLogin reports whether variables have keys for a store, in any form that its client takes. It sends no request.
+func hasLogin(ctx context.Context, location string, env map[string]string) bool {
+	bucket, err := store.OpenBucketWith(ctx, location, false, store.Access{Env: env})
+	if err != nil {
+		return false
+	}
+	defer bucket.Close() //nolint:errcheck // it was not used
+	_, err = bucket.Login(ctx)
+	return err == nil
 }
 
 // withNotedServer adds the server that a key file has for an agent's location, if that has none.

@@ -80,7 +80,7 @@ func FindArchive(ctx context.Context, s Spec) (a Archive, err error) {
 	s.noteOtherLocations(c)
 	a.access.CA = c.CA
 	if c.agent != nil {
-		a = s.withAgentAccess(ctx, a, c.agent)
+		a = s.withAgentAccess(ctx, a, l, c.agent)
 	}
 	return a, nil
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -112,15 +113,61 @@ func TestFindArchive(t *testing.T) {
 }
 
 func TestFindUsesTheAgentsLogin(t *testing.T) {
-	set := agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", EnvFrom: "keys", StoreCA: "CA", Args: []string{"--archive", "s3://a", "--archive-etcd", "main"}})
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "keys"}, Data: map[string][]byte{"AWS_ACCESS_KEY_ID": []byte("id")}}
-	for own, want := range map[string]string{"": "id", "AWS_PROFILE": ""} {
-		to := agentWith(set, secret)
-		to.Getenv = func(name string) string { return map[string]string{own: "mine"}[name] }
-		a, err := FindArchive(t.Context(), Spec{Agent: to})
-		if err != nil || a.access.Env["AWS_ACCESS_KEY_ID"] != want || string(a.access.CA) != "CA" {
-			t.Errorf("with %q: %+v, %v", own, a.access, err)
+	const s3Keys, azure = "AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=key", "azblob://c?storage_account=x"
+	for _, test := range []struct {
+		location, secret, own string
+		used                  bool
+	}{
+		{"s3://a", s3Keys, "", true},
+		{"s3://a", s3Keys, "AWS_PROFILE", false},
+		{"s3://a", s3Keys, "AWS_ACCESS_KEY_ID", false},
+		{"s3://a", s3Keys, "AZURE_STORAGE_ACCOUNT", true},
+		{"s3://a", "HTTPS_PROXY=http://proxy.example", "", false},
+		{azure, "AZURE_STORAGE_KEY=a2V5", "AWS_PROFILE", true},
+		{azure, "AZURE_STORAGE_KEY=a2V5", "AZURE_STORAGE_ACCOUNT", false},
+		{azure, "AZURE_TENANT_ID=t AZURE_CLIENT_ID=c AZURE_CLIENT_SECRET=s", "AWS_ACCESS_KEY_ID", true},
+		{azure, "AZURE_CLIENT_ID=c", "", false},
+		{"gs://a", `GOOGLE_APPLICATION_CREDENTIALS={"type":"service_account","client_email":"a@b","private_key":"k"}`, "AWS_PROFILE", true},
+		{"gs://a", `GOOGLE_APPLICATION_CREDENTIALS_JSON={"type":"external_account"}`, "", false},
+	} {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "keys"}, Data: map[string][]byte{}}
+		for variable := range strings.FieldsSeq(test.secret) {
+			name, value, _ := strings.Cut(variable, "=")
+			secret.Data[name] = []byte(value)
 		}
+		to := agentWith(secret, agent.DaemonSet(agent.Options{
+			Namespace: "kube-system", Name: "agent", EnvFrom: "keys", StoreCA: "CA", Args: []string{"--archive", test.location, "--archive-etcd", "main"},
+		}))
+		to.Getenv = func(name string) string { return map[string]string{test.own: "mine"}[name] }
+		a, err := FindArchive(t.Context(), Spec{Agent: to})
+		if err != nil || (a.access.Env != nil) != test.used || string(a.access.CA) != "CA" {
+			t.Errorf("%+v: %+v, %v", test, a.access, err)
+		}
+	}
+}
+
+// Without a quorum, an API server answers only from its cache.
+func TestFindWithoutQuorum(t *testing.T) {
+	client := fake.NewClientset(
+		agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", EnvFrom: "keys", Args: []string{"--archive", "s3://a", "--archive-etcd", "main"}}),
+		&corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "keys"},
+			Data:       map[string][]byte{"AWS_ACCESS_KEY_ID": []byte("id"), "AWS_SECRET_ACCESS_KEY": []byte("key")},
+		})
+	client.PrependReactor("*", "*", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		version := ""
+		switch action := action.(type) {
+		case clienttesting.ListActionImpl:
+			version = action.ListOptions.ResourceVersion
+		case clienttesting.GetActionImpl:
+			version = action.GetOptions.ResourceVersion
+		}
+		return version != "0", nil, errors.New("etcdserver: request timed out")
+	})
+	to := agentWith()
+	to.Client, to.Apps = client.CoreV1(), client.AppsV1()
+	if a, err := FindArchive(t.Context(), Spec{Agent: to}); err != nil || a.access.Env == nil {
+		t.Errorf("%q, %+v, %v", a.Location, a.access, err)
 	}
 }
 
