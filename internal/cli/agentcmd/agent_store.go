@@ -35,10 +35,17 @@ func (o *installOptions) ownsSecret(installed agent.Installed) bool {
 }
 
 // completePlace writes the server, the region or the account that this machine's settings name into a new location. With
-// a service account, no Secret would take them to the agents.
+// a service account, no Secret would take them to the agents. A location that stays gets them from the Secret that goes.
 func (o *installOptions) completePlace(ctx context.Context, installed agent.Installed) error {
 	template := installed.Template()
 	kept := template != nil && agent.Flag(template.Spec, "--archive") == o.Location
+	if kept && o.serviceAccount != "" && o.envFrom == "" && installed.Secret != nil {
+		env := map[string]string{}
+		for name, value := range installed.Secret.Data {
+			env[name] = string(value)
+		}
+		o.place = o.place.With(env)
+	}
 	if scheme := o.place.Scheme(); o.serviceAccount == "" || kept || !o.ownsSecret(installed) || scheme == "" || scheme == "gs" {
 		return nil
 	}

@@ -78,3 +78,17 @@ func TestPodsLocation(t *testing.T) {
 		}
 	}
 }
+
+func TestAServiceAccountKeepsTheServer(t *testing.T) {
+	o, err := settled(t, "--archive s3://bucket --no-encryption --service-account me", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = o.completePlace(t.Context(), agent.Installed{
+		DaemonSet: agent.DaemonSet(agent.Options{Args: []string{"--archive", "s3://bucket"}}),
+		Secret:    &corev1.Secret{Data: map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte("https://s3.test")}},
+	})
+	if err != nil || o.place.Endpoint() != "https://s3.test" {
+		t.Errorf("%s, %v", o.place, err)
+	}
+}
