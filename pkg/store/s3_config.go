@@ -103,14 +103,14 @@ func s3FromProcess(ctx context.Context, options url.Values, access Access) (s s3
 	return s, nil
 }
 
-func s3FromEnv(options url.Values, env func(string) string) (s3Settings, error) {
+func s3FromEnv(options url.Values, getenv func(string) string) (s3Settings, error) {
 	if options.Has("profile") {
 		return s3Settings{}, errors.New("a Secret has no AWS profiles: leave out the option profile")
 	}
-	keys := aws.Credentials{AccessKeyID: env("AWS_ACCESS_KEY_ID"), SecretAccessKey: env("AWS_SECRET_ACCESS_KEY"), SessionToken: env("AWS_SESSION_TOKEN")}
-	return s3Settings{stsEndpoint: cmp.Or(env("AWS_ENDPOINT_URL_STS"), env("AWS_ENDPOINT_URL")), Config: aws.Config{
-		Region:                     cmp.Or(options.Get("region"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
-		BaseEndpoint:               aws.String(cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))),
+	keys := aws.Credentials{AccessKeyID: getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: getenv("AWS_SESSION_TOKEN")}
+	return s3Settings{stsEndpoint: cmp.Or(getenv("AWS_ENDPOINT_URL_STS"), getenv("AWS_ENDPOINT_URL")), Config: aws.Config{
+		Region:                     cmp.Or(options.Get("region"), getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
+		BaseEndpoint:               aws.String(cmp.Or(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"))),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenSupported,
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			if !keys.HasKeys() {
