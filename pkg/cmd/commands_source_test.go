@@ -169,7 +169,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["previous"] = []string{"1"}
 	values["step.ID.String()"], values["raise"] = []string{member.ID().String()}, []string{"tune", "--apply", "--set", "quota-backend-bytes=4GiB", "--dry-run"}
 	values["setting"] = []string{"quota-backend-bytes=8GiB"}
-	values["o.Flag"], values["install"] = []string{"enable-v2"}, []string{"agent", "install", "--archive-name", "test", "--copy-credentials"}
+	values["o.Flag"], values["reinstall"] = []string{"enable-v2"}, []string{"agent", "install", "--archive-name", "test", "--copy-credentials"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}

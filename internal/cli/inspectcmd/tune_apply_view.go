@@ -76,7 +76,7 @@ func viewAtUpgrade(s *render.Screen, plan applied, flags command.Flags) {
 	}
 	for _, name := range plan.Flags.Removed() {
 		if rollout.KubeadmWrites(strings.TrimPrefix(name, "--")) {
-			s.Text(0, "note: kubeadm sets "+name+" by itself, so an upgrade may bring it back with kubeadm's value", render.Plain)
+			s.Text(0, "note: "+name+" is one of kubeadm's own flags, so an upgrade may bring it back", render.Plain)
 		}
 	}
 }
@@ -102,11 +102,11 @@ func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
 		s.Text(0, fmt.Sprintf("next: on %s, run as root: %s", plan.Remaining[0], render.Whole(cli.SameAgain.With(flags))), render.Strong)
 	case plan.NotKept != "":
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: have, Tone: render.Strong})
-		harm, fix := "lose the values", "add them to"
+		harm, fix := "kubeadm upgrade would lose the values", "add them to"
 		if len(plan.Flags.Removed()) > 0 {
-			harm, fix = "undo this", "make the same change in"
+			harm, fix = "kubeadm upgrade would undo this", "make the same change in"
 		}
-		s.Item("kubeadm upgrade would "+harm+": "+plan.NotKept, render.Plain)
+		s.Item(harm+": "+plan.NotKept, render.Plain)
 		s.Text(0, "note: before an upgrade, "+fix+" etcd.local.extraArgs: "+render.Whole("kubectl edit configmap -n kube-system kubeadm-config"), render.Plain)
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: have, Tone: render.Strong})

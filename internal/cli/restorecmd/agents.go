@@ -103,7 +103,7 @@ func viewAgents(s *render.Screen, gaps []agents.Gap, way []string) {
 			continue
 		}
 		s.Text(2, gap.Fix+":", render.Plain)
-		install := slices.Concat([]string{"agent", "install"}, gap.Install, way)
-		s.Line(render.Cell{Text: "  " + command.New(command.Nothing, install...).String()})
+		reinstall := slices.Concat([]string{"agent", "install"}, gap.Install, way)
+		s.Line(render.Cell{Text: "  " + command.New(command.Nothing, reinstall...).String()})
 	}
 }
