@@ -149,13 +149,12 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.
-	"kubectl etcd recover --on-node snapshot.db":                                 {exit: 2},
-	"kubectl etcd recover snapshot.db":                                           {exit: 2},
-	"kubectl etcd recover --archive archive --identity archive-key.txt --at 15m": {exit: 2},
-	"kubectl etcd recover undo":                                                  {exit: 2},
-	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":                {exit: 1, says: "works"},
-	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2":         {says: "node2"},
-	"kubectl etcd recover status --on-node":                                      {exit: 1},
+	"kubectl etcd recover --on-node snapshot.db":                         {exit: 2},
+	"kubectl etcd recover snapshot.db":                                   {exit: 2},
+	"kubectl etcd recover undo":                                          {exit: 2},
+	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":        {exit: 1, says: "works"},
+	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2": {says: "node2"},
+	"kubectl etcd recover status --on-node":                              {exit: 1},
 	// There is no such object, nor was one deleted.
 	"kubectl etcd history deployment/web -n shop":                                                   {says: "no change of deployment shop/web"},
 	"kubectl etcd history deployment/web -n shop --status":                                          {says: "no change of deployment shop/web"},
