@@ -112,7 +112,7 @@ func TestTuneApply(t *testing.T) {
 	tuneWith(t, "--apply --yes --set no-such-flag=1", 1).wantStderr(t, "flag provided but not defined: -no-such-flag")
 	tuneWith(t, "--apply --yes --set quota-backend-bytes=8GiB --dry-run", 0).wantStdout(t, "+ --quota-backend-bytes=8589934592", "(leader)", "ClusterConfiguration")
 	tuneWith(t, "--apply --yes --set tls-min-version=TLS9", 1).wantStderr(t, "TLS9", "nothing was changed")
-	tuneWith(t, "--apply --yes --unset snapshot-count --dry-run", 0).wantStdout(t, "- --snapshot-count=10000", "kubeadm sets --snapshot-count by itself")
+	tuneWith(t, "--apply --yes --unset snapshot-count --dry-run", 0).wantStdout(t, "- --snapshot-count=10000", "--snapshot-count is one of kubeadm's own flags")
 	tuneWith(t, "--apply --yes --set log-outputs=/no/such/etcd.log --give-up-after 40s", 1).wantStderr(t, "did not start", "/no/such/etcd.log", "it has its old manifest again")
 	if strings.Join(manifests(t), "") != before {
 		t.Fatal("the manifests were changed")
