@@ -121,9 +121,13 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	plan.Warnings = slices.Concat(plan.Warnings, site.warnings)
+	replaced := replacedSettings(site.installed, request.Options)
+	if o.keepsPlace(site.installed) { // it may only be spelled out
+		replaced = slices.DeleteFunc(replaced, func(flag string) bool { return strings.HasPrefix(flag, "--archive ") })
+	}
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
-		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replacedSettings(site.installed, request.Options)) },
+		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replaced) },
 		Question: fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()),
 	}); !agreed {
 		return err
@@ -143,7 +147,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 
 // request tries the store, and returns what to install. The caller closes its bucket, also after an error.
 func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.Request, err error) {
-	if err := o.completePlace(ctx, site.installed); err != nil {
+	if err := o.completePlace(ctx, site.Client.CoreV1(), site.installed); err != nil {
 		return r, err
 	}
 	options, id, err := o.options(ctx, site.cluster, site.k)

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -34,17 +38,52 @@ func (o *installOptions) ownsSecret(installed agent.Installed) bool {
 	return o.envFrom == "" || installed.Secret != nil && installed.Secret.Name == o.envFrom
 }
 
+// keepsPlace reports whether the location is the installed agent's.
+func (o *installOptions) keepsPlace(installed agent.Installed) bool {
+	template := installed.Template()
+	return template != nil && agent.Flag(template.Spec, "--archive") == o.Location
+}
+
+// serverVariables name the server of a kind of store.
+var serverVariables = map[string][]string{
+	"s3": {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "azblob": {"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_CONNECTION_STRING"},
+}
+
+// keepServer completes a location that stays from the Secret that goes, unless the new login names a server itself.
+func (o *installOptions) keepServer(ctx context.Context, secrets coreclient.SecretsGetter, old string) error {
+	names := serverVariables[o.place.Scheme()]
+	if old == "" || old == o.envFrom || names == nil {
+		return nil
+	}
+	getenv := o.Getenv
+	if o.envFrom != "" || o.serviceAccount != "" {
+		var next map[string]string
+		if o.envFrom != "" {
+			next, _ = agent.SecretEnv(ctx, secrets, o.space, o.envFrom) // the test of the store reports it
+		}
+		getenv = func(name string) string { return next[name] }
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return getenv(name) != "" }) {
+		return nil
+	}
+	env, err := agent.SecretEnv(ctx, secrets, o.space, old)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return err
+	}
+	if whole := o.place.With(env); whole.String() != o.place.String() {
+		o.place = whole
+	}
+	return nil
+}
+
 // completePlace writes the server, the region or the account that this machine's settings name into a new location. With
 // a service account, no Secret would take them to the agents. A location that stays gets them from the Secret that goes.
-func (o *installOptions) completePlace(ctx context.Context, installed agent.Installed) error {
-	template := installed.Template()
-	kept := template != nil && agent.Flag(template.Spec, "--archive") == o.Location
-	if kept && o.serviceAccount != "" && o.envFrom == "" && installed.Secret != nil {
-		env := map[string]string{}
-		for name, value := range installed.Secret.Data {
-			env[name] = string(value)
+func (o *installOptions) completePlace(ctx context.Context, secrets coreclient.SecretsGetter, installed agent.Installed) error {
+	kept := o.keepsPlace(installed)
+	if kept {
+		if err := o.keepServer(ctx, secrets, installed.Options().EnvFrom); err != nil {
+			return err
 		}
-		o.place = o.place.With(env)
 	}
 	if scheme := o.place.Scheme(); o.serviceAccount == "" || kept || !o.ownsSecret(installed) || scheme == "" || scheme == "gs" {
 		return nil

@@ -71,7 +71,7 @@ func TestPodsLocation(t *testing.T) {
 	for flags, want := range map[string]string{"": "s3://bucket", "--service-account me": "s3://bucket?endpoint=http://127.0.0.1:1&region=eu"} {
 		o, err := settled(t, "--archive s3://bucket?profile=lab --no-encryption "+flags, nil)
 		if err == nil {
-			err = o.completePlace(t.Context(), agent.Installed{})
+			err = o.completePlace(t.Context(), nil, agent.Installed{})
 		}
 		if args := fmt.Sprint(o.args(discover.Cluster{}, "prod", "main", "")); err != nil || !strings.Contains(args, "--archive "+want+" ") {
 			t.Errorf("%q: %s, %v", flags, args, err)
@@ -79,16 +79,28 @@ func TestPodsLocation(t *testing.T) {
 	}
 }
 
-func TestAServiceAccountKeepsTheServer(t *testing.T) {
-	o, err := settled(t, "--archive s3://bucket --no-encryption --service-account me", nil)
-	if err != nil {
-		t.Fatal(err)
+func TestANewLoginKeepsTheServer(t *testing.T) {
+	secret := func(name, server string) *corev1.Secret {
+		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: name}, Data: map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte(server)}}
 	}
-	err = o.completePlace(t.Context(), agent.Installed{
-		DaemonSet: agent.DaemonSet(agent.Options{Args: []string{"--archive", "s3://bucket"}}),
-		Secret:    &corev1.Secret{Data: map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte("https://s3.test")}},
-	})
-	if err != nil || o.place.Endpoint() != "https://s3.test" {
-		t.Errorf("%s, %v", o.place, err)
+	secrets := fake.NewClientset(secret("old", "https://s3.test"), secret("bare", ""), secret("moved", "https://new.test")).CoreV1()
+	for _, test := range []struct{ old, flags, mine, want string }{
+		{"old", "--service-account me", "", "https://s3.test"},
+		{"old", "--copy-credentials", "", "https://s3.test"},
+		{"old", "--env-from bare", "https://new.test", "https://s3.test"},
+		{"old", "--copy-credentials", "https://new.test", ""},
+		{"old", "--env-from moved", "", ""},
+		{"old", "--env-from old", "", ""},
+		{"gone", "--copy-credentials", "", ""},
+	} {
+		o, err := settled(t, "--archive s3://bucket --no-encryption "+test.flags, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Getenv = func(name string) string { return map[string]string{"AWS_ENDPOINT_URL": test.mine}[name] }
+		err = o.completePlace(t.Context(), secrets, agent.Installed{DaemonSet: agent.DaemonSet(agent.Options{EnvFrom: test.old, Args: []string{"--archive", "s3://bucket"}})})
+		if err != nil || o.place.Endpoint() != test.want {
+			t.Errorf("%+v: %s, %v", test, o.place, err)
+		}
 	}
 }

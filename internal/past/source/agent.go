@@ -135,32 +135,35 @@ func (i *installed) encryptsFor(keys store.Keys) bool {
 		slices.ContainsFunc(agent.Flags(i.pod, "--recipient"), func(recipient string) bool { return slices.Contains(public, recipient) })
 }
 
-// ownServer lists the variables with which users choose their own login for a kind of store, and perhaps another way to it.
-var ownServer = map[string][]string{"s3": {"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"}, "azblob": {"AZURE_STORAGE_ACCOUNT"}}
+// ownLogin lists the variables with which users choose their own login for a kind of store.
+var ownLogin = map[string][]string{"s3": {"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_ACCESS_KEY_ID"}, "azblob": {"AZURE_STORAGE_ACCOUNT"}}
 
-// withAgentAccess adds what an agent knows about its archive at l: whether it is signed and, unless the user has chosen a
-// login, the store's keys.
+// withAgentAccess adds what an agent knows about its archive at l: whether it is signed, its server and, unless the user
+// has chosen a login, the store's keys.
 func (s Spec) withAgentAccess(ctx context.Context, a Archive, l store.Location, found *installed) Archive {
 	to, o := s.Agent, agent.OptionsOf(found.meta, found.pod)
 	a.signed = agent.Flag(found.pod, "--sign-key") != ""
 	if o.EnvFrom == "" || l.Scheme() == "" {
 		return a
 	}
-	own := ownServer[l.Scheme()]
-	if i := slices.IndexFunc(own, func(name string) bool { return to.Getenv(name) != "" }); i >= 0 {
-		s.notice("using your own login for the store, because %s is set", own[i])
-		return a
+	own := ownLogin[l.Scheme()]
+	chosen := slices.IndexFunc(own, func(name string) bool { return to.Getenv(name) != "" })
+	if chosen >= 0 {
+		s.notice("using your own login for the store, because %s is set", own[chosen])
+	}
+	if l.Scheme() == "s3" && cmp.Or(to.Getenv("AWS_ENDPOINT_URL_S3"), to.Getenv("AWS_ENDPOINT_URL")) != "" {
+		return a // the user's own way to the server, such as a forwarded port
 	}
 	env, err := to.secretEnv(ctx, o.Namespace, o.EnvFrom)
 	if err != nil {
 		to.Log.Info("can't use the agent's keys for the store", "because", err)
-		s.notice("using your own login for the store, because Secret %s/%s can't be read", o.Namespace, o.EnvFrom)
+		if chosen < 0 {
+			s.notice("using your own login for the store, because Secret %s/%s can't be read", o.Namespace, o.EnvFrom)
+		}
 		return a.withNotedServer()
 	}
 	a.Location = l.With(env).Text()
-	if l.Scheme() == "s3" && to.Getenv("AWS_ACCESS_KEY_ID") != "" {
-		s.notice("using your own login for the store, because AWS_ACCESS_KEY_ID is set")
-	} else if hasLogin(ctx, a.Location, env) {
+	if chosen < 0 && hasLogin(ctx, a.Location, env) {
 		s.notice("using the keys for the store in Secret %s/%s", o.Namespace, o.EnvFrom)
 		a.access.Env = env
 	}

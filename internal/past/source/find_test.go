@@ -146,6 +146,19 @@ func TestFindUsesTheAgentsLogin(t *testing.T) {
 	}
 }
 
+func TestFindTakesTheServerFromTheSecret(t *testing.T) {
+	const there = "s3://a?endpoint=https://s3.test"
+	for own, want := range map[string]string{"": there, "AWS_PROFILE": there, "AWS_ACCESS_KEY_ID": there, "AWS_ENDPOINT_URL": "s3://a"} {
+		to := agentWith(
+			agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", EnvFrom: "keys", Args: []string{"--archive", "s3://a", "--archive-etcd", "main"}}),
+			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "keys"}, Data: map[string][]byte{"AWS_ENDPOINT_URL": []byte("https://s3.test")}})
+		to.Getenv = func(name string) string { return map[string]string{own: "mine"}[name] }
+		if a, err := FindArchive(t.Context(), Spec{Agent: to}); err != nil || a.Location != want {
+			t.Errorf("with %q: %s, %v", own, a.Location, err)
+		}
+	}
+}
+
 // Without a quorum, an API server answers only from its cache.
 func TestFindWithoutQuorum(t *testing.T) {
 	client := fake.NewClientset(
