@@ -142,6 +142,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 		}
 		return site.explain(err)
 	}
+	o.key.addLocation(o.Session)
 	return o.print(result)
 }
 

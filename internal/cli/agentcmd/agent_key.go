@@ -129,9 +129,9 @@ func opensFor(identities []age.Identity, recipients []age.Recipient) (bool, erro
 	return err == nil, nil
 }
 
-// save writes a new key to its file, and the archive's location to each key file. The backup works without the location,
-// so only a key that is not saved is an error.
-func (k archiveKey) save(s *cli.Session) error {
+// addLocation adds the archive's location to the key files that existed. Call it once the archive has a backup, because
+// readers take the newest comment. The backup works without it, so a failure is only a note.
+func (k archiveKey) addLocation(s *cli.Session) {
 	for _, path := range k.lacking() {
 		if err := keyfile.Append(path, k.archive); err != nil {
 			s.Noticef("note: the archive's location was not added to %s: %v; keep this with the key: --archive %s", path, err, command.Quote(k.archive.Location))
@@ -139,6 +139,10 @@ func (k archiveKey) save(s *cli.Session) error {
 			s.Noticef("added the archive's location to %s; update your copies of that file", path)
 		}
 	}
+}
+
+// save writes a new key to its file, with the archive's location.
+func (k archiveKey) save(s *cli.Session) error {
 	if k.fresh == nil {
 		return nil
 	}
@@ -149,7 +153,7 @@ func (k archiveKey) save(s *cli.Session) error {
 	return nil
 }
 
-// changes returns the existing files to which save adds a comment.
+// changes returns the existing files to which addLocation adds a comment.
 func (k archiveKey) changes() []string {
 	return slices.DeleteFunc(k.lacking(), func(path string) bool { return keyfile.Writable(path) != nil })
 }

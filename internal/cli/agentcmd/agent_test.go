@@ -196,6 +196,10 @@ func TestInstallAddsTheLocation(t *testing.T) {
 		o.key.archive = keyfile.Archive{Location: step.location}
 		planned := o.key.changes()
 		err = o.key.save(o.Session)
+		if early, _ := os.ReadFile("fits"); step.changes != nil && o.key.archive.In(early) {
+			t.Errorf("%s is in the key file before it has a backup", step.location)
+		}
+		o.key.addLocation(o.Session)
 		text, _ := os.ReadFile("fits")
 		if err != nil || !slices.Equal(planned, step.changes) || len(keyfile.Archives(text)) != step.entries || !o.key.archive.In(text) {
 			t.Errorf("%+v: planned %q, %v:\n%s", step, planned, err, text)
