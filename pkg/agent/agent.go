@@ -175,9 +175,10 @@ func container(o Options, name string, command ...string) corev1.Container {
 func backup(o Options, command ...string) corev1.Container {
 	c := container(o, "backup", append(command, "--scratch-dir", Scratch)...)
 	if o.Folder != "" {
-		// A share that is mounted later reaches the container, and the folder may belong to any user.
-		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder, MountPropagation: new(corev1.MountPropagationHostToContainer)})
-		c.SecurityContext.Capabilities.Add = []corev1.Capability{"DAC_OVERRIDE"}
+		// No propagation: containerd and CRI-O refuse it unless the node's mount is shared or a slave. An agent that
+		// misses its archive at the start ends, and the next container gets the folder anew.
+		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder})
+		c.SecurityContext.Capabilities.Add = []corev1.Capability{"DAC_OVERRIDE"} // the folder may belong to any user
 	}
 	if o.SignKey != "" {
 		c.Args = append(c.Args, "--sign-key", path.Join(KeyDir, "sign-key"))

@@ -44,6 +44,9 @@ func TestObjects(t *testing.T) {
 	mounted := map[string]bool{}
 	for _, m := range c.VolumeMounts {
 		mounted[m.MountPath] = m.ReadOnly
+		if m.MountPropagation != nil {
+			t.Errorf("%s can't be mounted on a node whose mounts are private", m.MountPath)
+		}
 	}
 	args := strings.Join(c.Args, " ")
 	for _, name := range []string{"ca.crt", "client.crt", "client.key"} {

@@ -79,7 +79,7 @@ spec:
           volumeMounts:
             {{- include "agent.mounts" . | nindent 12 }}
             {{- if $folder }}
-            - {name: archive, mountPath: {{ quote $v.archive }}, mountPropagation: HostToContainer}
+            - {name: archive, mountPath: {{ quote $v.archive }}}
             {{- end }}
             {{- if $v.signKeySecret }}
             - {name: sign-key, mountPath: /writer-key, readOnly: true}
