@@ -47,8 +47,9 @@ type installOptions struct {
 	yes, copyCredentials, untried bool
 	copyProxy                     bool
 
-	key archiveKey
-	way storeWay
+	key      archiveKey
+	way      storeWay
+	fallback string // for the plan; empty if nothing replaces the image
 }
 
 func newAgentInstallCommand(s *cli.Session) *cobra.Command {
@@ -121,6 +122,9 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	plan.Warnings = slices.Concat(plan.Warnings, site.warnings)
+	if plan.Program == "" && request.CopyIfNotPulled {
+		o.fallback = fallback(ctx, o.Builds(), o.NodeProgram(o.Program), podsOn(site.cluster, request.Options.Node))
+	}
 	replaced := replacedSettings(site.installed, request.Options)
 	if o.keepsPlace(site.installed) { // it may only be spelled out
 		replaced = slices.DeleteFunc(replaced, func(flag string) bool { return strings.HasPrefix(flag, "--archive ") })

@@ -50,10 +50,10 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	switch {
 	case p.Program != "":
 		views.Fact(s, "program", "temporary privileged pods copy it to %s on each node", path.Dir(path.Dir(p.Program)))
-	case !o.mayCopy(site):
+	case o.fallback == "":
 		views.Fact(s, "image", "%s", p.Image)
 	default:
-		views.Fact(s, "image", "%s; if the nodes can't pull it, privileged pods copy this program to them", p.Image)
+		views.Fact(s, "image", "%s; %s", p.Image, o.fallback)
 	}
 	if p.Replaces {
 		views.Fact(s, "replaces", "Deployment %s, once the new agents write", p.Name)

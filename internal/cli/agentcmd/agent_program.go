@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -10,12 +11,34 @@ import (
 
 // programFor returns the func that loads the program for the nodes of an etcd, or for the only one if that is not empty.
 func (o *installOptions) programFor(c discover.Cluster, only string) func(context.Context) (*nodeprogram.Program, error) {
-	pods := slices.DeleteFunc(slices.Clone(c.Pods), func(pod discover.Pod) bool { return only != "" && pod.Node != only })
+	pods := podsOn(c, only)
 	return func(ctx context.Context) (*nodeprogram.Program, error) {
 		program, err := o.Builds().LoadForPod(ctx, o.NodeProgram(o.Program), pods)
 		if err == nil && c.Owner.Kind == "minikube" {
 			program.Home = nodeprogram.MinikubeHome
 		}
 		return program, err
+	}
+}
+
+func podsOn(c discover.Cluster, only string) []discover.Pod {
+	return slices.DeleteFunc(slices.Clone(c.Pods), func(pod discover.Pod) bool { return only != "" && pod.Node != only })
+}
+
+// fallback says what happens if the nodes can't pull the image. It asks nothing, and builds nothing.
+func fallback(ctx context.Context, builds nodeprogram.Finder, file string, pods []discover.Pod) string {
+	offered := false
+	builds.Notice, builds.Agree = nil, func(context.Context, string) (bool, error) {
+		offered = true
+		return false, nil
+	}
+	switch _, err := builds.LoadForPod(ctx, file, pods); {
+	case err == nil:
+		return "if the nodes can't pull it, privileged pods copy this program to them"
+	case offered:
+		return "if the nodes can't pull it, this program has to be built for them with Go, and privileged pods copy it"
+	default:
+		why, _, _ := strings.Cut(err.Error(), "\n")
+		return "the nodes must be able to pull it, because there is no build to fall back on (" + why + ")"
 	}
 }
