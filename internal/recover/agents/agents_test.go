@@ -51,15 +51,18 @@ func TestCompare(t *testing.T) {
 	moved := install("kubectl-etcd", "/new", "--archive", "s3://c/p", "--every", "1h")
 	helm := install("Helm", "", "--archive", "s3://c/p")
 	pasted := install("kubectl-etcd", "/new", "--archive", "s3://id:third-key@c/p")
-	secret, err := json.Marshal(corev1.Secret{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
-		Data:     map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte("https://minio.example"), "AWS_SECRET_ACCESS_KEY": []byte("fourth-key")},
-	})
-	if err != nil {
-		t.Fatal(err)
+	putSecret := func(key, note string) []Agent {
+		secret, err := json.Marshal(corev1.Secret{
+			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"note": note}},
+			Data: map[string][]byte{"AWS_ENDPOINT_URL_S3": []byte("https://minio.example"), "AWS_SECRET_ACCESS_KEY": []byte(key)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		etcdtest.Put(t, client.Raw(), secretKey, string(secret))
+		return read()
 	}
-	etcdtest.Put(t, client.Raw(), secretKey, string(secret))
-	atMinIO := read()
+	atMinIO, annotated, renewed := putSecret("fourth-key", ""), putSecret("fourth-key", "new"), putSecret("fifth-key", "new")
 	etcdtest.Put(t, client.Raw(), setKey, "k8s:enc:kms:v2:x:")
 	encrypted := read()
 	pruned := slices.Clone(first)
@@ -78,13 +81,15 @@ func TestCompare(t *testing.T) {
 		"no old data":       {States{first, nil}, "", ""},
 		"older old data":    {States{moved, first}, "", ""},
 		"before install":    {States{none, first}, "backup stops; once Kubernetes works, set the store's keys", "s3://b/p?region=eu-west-1 --archive-name prod --recipient age1a"},
-		"older keys":        {States{first, rotated}, "older keys in Secret", "--copy-credentials"},
+		"unreadable Secret": {States{first, rotated}, "its values can't be compared", "--copy-credentials"},
+		"an annotation":     {States{atMinIO, annotated}, "", ""},
+		"older keys":        {States{atMinIO, renewed}, "older values in Secret", "https://minio.example/c/p --copy-credentials"},
 		"older settings":    {States{rotated, moved}, "another archive and older settings and an older program", "s3://c/p --every 1h"},
 		"program is gone":   {States{pruned, nil}, "no longer on node0", ""},
 		"chart":             {States{none, helm}, "Helm chart", ""},
 		"key in the URL":    {States{none, pasted}, "no backup agents", "s3://c/p --archive-name prod --recipient age1a"},
 		"server in Secret":  {States{none, atMinIO}, "no backup agents", "https://minio.example/c/p --archive-name prod --recipient age1a"},
-		"keys for a server": {States{pasted, atMinIO}, "older keys", "https://minio.example/c/p --copy-credentials"},
+		"keys for a server": {States{pasted, atMinIO}, "an earlier version of Secret", "https://minio.example/c/p --copy-credentials"},
 		"encrypted, there":  {States{encrypted, moved}, "", ""},
 		"encrypted, absent": {States{none, encrypted}, "no backup agents", "LOCATION"},
 		"only logs":         {States{none, FromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},

@@ -84,11 +84,11 @@ func older(restored, latest Agent) Gap {
 		problems = append(problems, "older settings")
 	}
 	for _, name := range slices.Sorted(maps.Keys(latest.Secrets)) {
-		if latest.Secrets[name] <= restored.Secrets[name] {
+		problem := olderSecret(restored, latest, name)
+		if problem == "" {
 			continue
 		}
-		secret := "Secret " + latest.Namespace + "/" + name
-		problems, needs = append(problems, "older keys in "+secret), append(needs, latest.needsSecret(name, "put the current keys into "+secret))
+		problems, needs = append(problems, problem), append(needs, latest.needsSecret(name, "put the current keys into Secret "+latest.Namespace+"/"+name))
 		if name == latest.ownSecret() && latest.Installed {
 			if given == 0 && latest.Place != "" && latest.Place != latest.Location { // the new Secret may lack the server
 				args = slices.Insert(args, 0, latest.Place)
@@ -106,6 +106,24 @@ func older(restored, latest Agent) Gap {
 		return Gap{}
 	}
 	return latest.gap("has backup agents"+latest.label()+" with "+strings.Join(problems, " and ")+", so the continuous backup may not work as before", needs, args)
+}
+
+// olderSecret says what was seen of a Secret that was written after the restored state; "" if its values are the same.
+func olderSecret(restored, latest Agent, name string) string {
+	secret := "Secret " + latest.Namespace + "/" + name
+	was, wasRead := restored.Checksums[name]
+	is, isRead := latest.Checksums[name]
+	switch _, used := restored.Secrets[name]; {
+	case latest.Secrets[name] <= restored.Secrets[name], wasRead && isRead && was == is:
+		return ""
+	case !used:
+		return "no use of " + secret
+	case restored.Secrets[name] == 0:
+		return "no " + secret
+	case wasRead && isRead:
+		return "older values in " + secret
+	}
+	return "an earlier version of " + secret + " (its values can't be compared)"
 }
 
 // needsSecret returns what a user has to do for a Secret before the agents are installed.

@@ -2,13 +2,16 @@
 // older state has older agents, or none.
 //
 // [Read] finds the agents in a state, and [Compare] says what a restored state lacks, and how to get it back. Of a
-// Secret, they keep only the store's address.
+// Secret, they keep only the store's address and a short checksum.
 package agents
 
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -55,6 +58,8 @@ type Agent struct {
 	StoreCA  bool                `json:"storeCA,omitempty"`
 	// Secrets has the revision of the last change to each Secret that it uses, or 0 if that doesn't exist.
 	Secrets map[string]int64 `json:"secrets,omitempty"`
+	// Checksums are of the values in those Secrets that can be read. They are too short to give the values away.
+	Checksums map[string]uint32 `json:"checksums,omitempty"`
 	// LacksProgram is a node that doesn't have Program.
 	LacksProgram string `json:"programMissingOn,omitempty"`
 
@@ -111,7 +116,7 @@ func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 	if place, err := store.ParseLocation(agent.Flag(pod, "--archive")); err == nil { // it drops keys in a URL
 		a.Location = place.Text()
 	}
-	a.envFrom = options.EnvFrom
+	a.envFrom, a.Checksums = options.EnvFrom, map[string]uint32{}
 	for _, secret := range []string{options.EnvFrom, options.SignKey} {
 		if secret != "" {
 			a.Secrets[secret] = 0
@@ -163,10 +168,7 @@ func (a *Agent) readOthers(ctx context.Context, state past.Source, prefix string
 			return err
 		}
 		if secret != nil {
-			a.Secrets[name] = secret.ModRevision
-		}
-		if secret != nil && name == a.envFrom {
-			a.Place = placeOf(a.Location, secret.Value)
+			a.noteSecret(name, *secret)
 		}
 	}
 	job, err := past.Get(ctx, state, prefix+"cronjobs/"+a.Namespace+"/"+a.Name+"-defrag", 0)
@@ -180,19 +182,23 @@ func (a *Agent) readOthers(ctx context.Context, state past.Source, prefix string
 	return nil
 }
 
-// placeOf returns a location together with what a stored Secret says about it, or "".
-func placeOf(location string, stored []byte) string {
+// noteSecret adds what a stored Secret says.
+func (a *Agent) noteSecret(name string, stored past.KeyValue) {
+	a.Secrets[name] = stored.ModRevision
 	var secret corev1.Secret
-	place, err := store.ParseLocation(location)
-	object, decodeErr := registry.Decode(stored)
-	if err != nil || decodeErr != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &secret) != nil {
-		return ""
+	object, err := registry.Decode(stored.Value)
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &secret) != nil {
+		return
 	}
 	env := map[string]string{}
-	for name, value := range secret.Data {
-		env[name] = string(value)
+	for key, value := range secret.Data {
+		env[key] = string(value)
 	}
-	return place.With(env).String()
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", env)) // fmt sorts the keys
+	a.Checksums[name] = binary.BigEndian.Uint32(sum[:])
+	if place, err := store.ParseLocation(a.Location); err == nil && name == a.envFrom {
+		a.Place = place.With(env).String()
+	}
 }
 
 // LookForPrograms records in each agent whether this machine, the node with a name, lacks its copy of the program.
