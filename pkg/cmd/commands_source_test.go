@@ -170,6 +170,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["step.ID.String()"], values["raise"] = []string{member.ID().String()}, []string{"tune", "--apply", "--set", "quota-backend-bytes=4GiB", "--dry-run"}
 	values["setting"] = []string{"quota-backend-bytes=8GiB"}
 	values["o.Flag"], values["reinstall"] = []string{"enable-v2"}, []string{"agent", "install", "--archive-name", "test", "--copy-credentials"}
+	values["reads"], values["readsThere"] = []string{"verify", "--etcd", "main"}, slices.Concat([]string{"backups"}, flags.Archive)
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
@@ -219,7 +220,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 }
 
 func needsOf(e ast.Expr) (needs command.Needs) {
-	for name, need := range map[string]command.Needs{"Cluster": command.Cluster, "Archive": command.Archive, "Kubernetes": command.Kubernetes} {
+	for name, need := range map[string]command.Needs{"Cluster": command.Cluster, "Archive": command.Archive, "Kubernetes": command.Kubernetes, "FoundArchive": command.FoundArchive} {
 		if strings.Contains(types.ExprString(e), "command."+name) {
 			needs |= need
 		}

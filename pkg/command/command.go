@@ -31,6 +31,8 @@ const (
 	Archive
 	// Kubernetes is Cluster for a command that can't connect to etcd directly, or from a node.
 	Kubernetes
+	// FoundArchive is Archive for a command that finds the agent's archive by itself, if the user has named none.
+	FoundArchive
 )
 
 // New returns a command, for example New(Cluster, "member", "remove", name).
@@ -64,12 +66,29 @@ func (c Command) With(flags Flags) string {
 	if c.Needs&Archive != 0 {
 		argv = append(argv, flags.Archive...)
 	}
+	if c.Needs&FoundArchive != 0 {
+		argv = append(argv, toFindArchive(flags)...)
+	}
 	return Join(argv)
 }
 
+// toFindArchive replaces the placeholder for the archive with the flags that lead to the agent, if the kubeconfig is
+// what has led to etcd.
+func toFindArchive(flags Flags) []string {
+	rest := flags.Archive
+	if len(rest) < 2 || rest[0] != "--archive" || rest[1] != "LOCATION" || slices.Contains(flags.Cluster, "--endpoints") || slices.Contains(flags.Cluster, "--on-node") {
+		return rest
+	}
+	return slices.Concat(rest[2:], only(flags.Cluster, "--kubeconfig", "--context", "--cluster", "--server"))
+}
+
 // throughKubernetes returns those of a cluster's flags that lead to it through the API server.
-func throughKubernetes(flags []string) (kept []string) {
-	names := []string{"--kubeconfig", "--context", "--cluster", "--server", "--namespace", "--etcd", "--program", "--helper-image"}
+func throughKubernetes(flags []string) []string {
+	return only(flags, "--kubeconfig", "--context", "--cluster", "--server", "--namespace", "--etcd", "--program", "--helper-image")
+}
+
+// only returns the flags with some names, and their values.
+func only(flags []string, names ...string) (kept []string) {
 	for i := 0; i+1 < len(flags); i++ {
 		if slices.Contains(names, flags[i]) {
 			kept = append(kept, flags[i], flags[i+1])

@@ -82,3 +82,16 @@ func TestThroughKubernetes(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestFoundArchive(t *testing.T) {
+	for _, test := range []struct{ cluster, archive, want string }{
+		{"--context prod --etcd kube-system/main", "--archive LOCATION --ca-file ca", "--ca-file ca --context prod"},
+		{"--context prod", "--archive s3://a", "--archive s3://a"},
+		{"--endpoints a", "--archive LOCATION", "--archive LOCATION"},
+	} {
+		got := command.New(command.FoundArchive, "backups").With(command.Flags{Cluster: strings.Fields(test.cluster), Archive: strings.Fields(test.archive)})
+		if got != "kubectl etcd backups "+test.want {
+			t.Errorf("%+v: %s", test, got)
+		}
+	}
+}

@@ -44,7 +44,7 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	}
 	if len(list.Accidents) == 0 {
 		if u.running {
-			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", cli.SeeBackups).With(u.HintFlags))
+			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", command.New(command.FoundArchive, "backups")).With(u.HintFlags))
 		}
 		return nil, nil
 	}

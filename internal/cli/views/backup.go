@@ -1,8 +1,10 @@
 package views
 
 import (
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
@@ -70,7 +72,7 @@ func BackupFix(b agent.Backup) command.Text {
 	case b.State == agent.None:
 		return command.Textf("start the continuous backup: %s", cli.InstallAgent)
 	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < agent.FailureShown && b.State != agent.Late:
-		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", command.New(command.Nothing, "verify", "--archive", "LOCATION"))
+		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", onArchive(b, "verify"))
 	case len(b.Agents) == 0 && b.Name != "":
 		return command.Textf("see why: kubectl describe daemonset -n %s %s", command.Quote(b.Namespace), command.Quote(b.Name))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
@@ -84,7 +86,7 @@ func BackupFix(b agent.Backup) command.Text {
 	}
 	a, writes := b.Writer()
 	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < agent.FailureShown {
-		return command.Textf("see which moments are missing: %s", command.New(command.Nothing, "backups", "--archive", "LOCATION"))
+		return command.Textf("see which moments are missing: %s", onArchive(b, "backups"))
 	}
 	if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Problem() != "" }); i >= 0 && (!writes || a.Problem() == "") {
 		a = b.Agents[i]
@@ -95,6 +97,21 @@ func BackupFix(b agent.Backup) command.Text {
 		return command.Textf("run the proof again: %s", command.New(command.Kubernetes, "agent", "status", "--prove"))
 	}
 	return command.Textf("read its log: kubectl logs -n %s %s", command.Quote(a.Namespace), command.Quote(a.Pod))
+}
+
+// onArchive returns a command that reads the archive of a backup.
+func onArchive(b agent.Backup, name string) command.Command {
+	reads := []string{name}
+	if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil }); i >= 0 {
+		if _, etcdName, _ := strings.Cut(b.Agents[i].Report.Name, "/"); etcdName != "" && etcdName != "main" {
+			reads = append(reads, "--etcd", etcdName)
+		}
+	}
+	if b.Namespace != "kube-system" { // readers look for agents only there
+		readsThere := slices.Concat(reads, []string{"--archive", cmp.Or(b.Archive, "LOCATION")})
+		return command.New(command.Nothing, readsThere...)
+	}
+	return command.New(command.FoundArchive, reads...)
 }
 
 // BackupLine shows the state of a backup in status.
