@@ -93,7 +93,7 @@ func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []keyindex.Fil
 			case errors.Is(err, ErrNotFound), errors.Is(err, ErrSealed) && len(a.keys.Identities) == 0: // the first is pruned
 				return nil, nil
 			case unusable(err), errors.Is(err, ErrSealed), errors.Is(err, ErrOtherCluster):
-				return nil, &keyindex.UnusableError{Err: err}
+				return nil, &keyindex.UnusableError{Err: err, OtherKey: errors.Is(err, ErrSealed)}
 			}
 			return plain, err
 		}})

@@ -94,6 +94,20 @@ func TestIndexNeedsThePrivateKey(t *testing.T) {
 	s.wantSearched("no key", Keys{}, threeSegments...)
 }
 
+func TestIndexForAnotherKeyIsNoDamage(t *testing.T) {
+	t.Parallel()
+	s := newSigning(t, nil)
+	s.putIndex(s.archive(Keys{Recipients: []age.Recipient{newIdentity(t).Recipient()}}), s.timeline, "a", "b", "c")
+	files, err := s.archive(Keys{Identities: []age.Identity{newIdentity(t)}}).Indexes(t.Context(), s.timeline)
+	if err != nil {
+		t.Fatal(err)
+	}
+	problems, err := keyindex.NewAudit(files).Finish(t.Context(), []keyindex.Part{{Writer: 1, First: 10, Last: 19}})
+	if err != nil || len(problems) == 0 || slices.ContainsFunc(problems, func(p keyindex.Problem) bool { return !p.Harmless }) {
+		t.Errorf("%+v, %v", problems, err)
+	}
+}
+
 func TestForgedIndexHidesNothing(t *testing.T) {
 	t.Parallel()
 	writer, public := newSigner(t)

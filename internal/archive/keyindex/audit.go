@@ -21,7 +21,11 @@ type File struct {
 }
 
 // UnusableError means that a search ignores an index.
-type UnusableError struct{ Err error }
+type UnusableError struct {
+	Err error
+	// OtherKey means that it is encrypted for somebody else, which is no damage.
+	OtherKey bool
+}
 
 func (e *UnusableError) Error() string { return e.Err.Error() }
 func (e *UnusableError) Unwrap() error { return e.Err }
@@ -30,7 +34,7 @@ func (e *UnusableError) Unwrap() error { return e.Err }
 type Problem struct {
 	Object string `json:"object"`
 	Error  string `json:"error"`
-	// Harmless means that no search needs it: other indexes cover its segments.
+	// Harmless means that no search needs it: other indexes cover its segments, or it is for another key.
 	Harmless bool `json:"harmless,omitempty"`
 }
 
@@ -49,6 +53,7 @@ type audited struct {
 	head         Head
 	entries      []byte // nil unless cached
 	unusable     error
+	otherKey     bool
 	hides        bool
 }
 
@@ -68,7 +73,7 @@ func (a *Audit) load(ctx context.Context, f *audited) ([]byte, error) {
 	}
 	index, err := f.Read(ctx)
 	if unusable, ok := errors.AsType[*UnusableError](err); ok {
-		f.read, f.unusable = true, unusable.Err
+		f.read, f.unusable, f.otherKey = true, unusable.Err, unusable.OtherKey
 		return nil, nil
 	}
 	if f.read, f.sealed = true, index == nil; err != nil || f.sealed {
@@ -162,7 +167,7 @@ func (a *Audit) Finish(ctx context.Context, segments []Part) (problems []Problem
 			problems = append(problems, Problem{Object: f.Name, Error: "it leaves out keys that have changed, so history and undelete miss changes"})
 		case f.unusable != nil:
 			needed := slices.ContainsFunc(segments, func(p Part) bool { return p.First <= f.Last && f.First <= p.Last && !a.indexed(p) })
-			problems = append(problems, Problem{Object: f.Name, Error: f.unusable.Error(), Harmless: !needed})
+			problems = append(problems, Problem{Object: f.Name, Error: f.unusable.Error(), Harmless: f.otherKey || !needed})
 		}
 	}
 	return problems, nil
