@@ -38,13 +38,17 @@ func (s *session) locate(ctx context.Context) error {
 		return fmt.Errorf("read through etcd: %w", err)
 	}
 	fresh := capture.Point{Revision: head, Cluster: cluster, Time: s.began}
+	forked, err := s.stillForked(ctx)
+	if err != nil {
+		return err
+	}
 	s.timeline, s.point = tip.timeline.ID, fresh
 	switch was := tip.point; {
 	case was.Revision == 0:
 		return s.openTimeline(ctx, store.First, "there was nothing before")
 	case was.Cluster != 0 && cluster != was.Cluster: // it was restored, even if the history is the same up to here
 		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd has the cluster ID %s, and had %s", cluster, was.Cluster))
-	case errors.Is(s.reason, capture.ErrFork):
+	case forked:
 		return s.openTimeline(ctx, store.Fork, s.reason.Error())
 	case head < was.Revision:
 		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd is at revision %d, and had been at %d", head, was.Revision))
@@ -62,6 +66,29 @@ func (s *session) locate(ctx context.Context) error {
 	s.setCompany(tip.all)
 	s.notifyTimeline(tip.timeline, false)
 	return nil
+}
+
+// stillForked reports whether the fork that ended the last capture holds for the tip. It doesn't if a recovery was given
+// up since, and the old etcd is back. The reason is then forgotten.
+func (s *session) stillForked(ctx context.Context) (bool, error) {
+	if !errors.Is(s.reason, capture.ErrFork) {
+		return false, nil
+	}
+	ofTip, was := s.timeline == s.tip.timeline.ID, s.tip.point
+	if was.Change.IsZero() { // nothing to compare
+		return ofTip, nil
+	}
+	switch err := s.continues(ctx, was); {
+	case err == nil:
+		s.reason = nil
+		return false, nil
+	case errors.Is(err, capture.ErrFork):
+		return true, nil
+	case errors.Is(err, capture.ErrCompacted), errors.Is(err, capture.ErrFarBehind):
+		return ofTip, nil // otherwise the next base decides
+	default:
+		return false, err
+	}
 }
 
 func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail string) error {
