@@ -152,7 +152,8 @@ func BadArchiveName(err error) error {
 func (s *Session) AskPassphrase(file string) (string, error) {
 	in, ok := s.In.(*os.File)
 	if !ok || !render.Detect(s.ErrOut, s.Getenv, s.Colors).TTY {
-		return "", errors.New("it is protected by a passphrase, and there is no terminal to ask for it")
+		return "", WithHints(errors.New("it is protected by a passphrase, and there is no terminal to ask for it"),
+			command.Textf("run this in a terminal, and don't redirect its standard error; a script needs a key without a passphrase"))
 	}
 	_, _ = fmt.Fprintf(s.ErrOut, "passphrase of %s: ", render.Clean(file))
 	word, err := term.ReadPassword(int(in.Fd()))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"filippo.io/age"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -89,6 +90,7 @@ var causeRules = rules{
 	as(missingBuildHints),
 	as(notStartedHints),
 	withoutPods,
+	when(wrongPassphrase, "run this again, and type the passphrase of that file: %s", SameAgain),
 	is(store.ErrIdentity, "a new key can't open an existing archive; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrTrustedWriter, "%s", SignPublicHint),
 	is(store.ErrSigner, "%s", signerHint),
@@ -322,6 +324,11 @@ func keyAsPath(f Failure) []command.Text {
 		return nil
 	}
 	return Texts("you gave a key in place of a file: save it in a file, and pass that file's name")
+}
+
+// wrongPassphrase reports whether a key file of age or SSH was not opened by its passphrase.
+func wrongPassphrase(f Failure) bool {
+	return f.is(store.ErrIdentity) && f.is(age.ErrIncorrectIdentity) || f.is(x509.IncorrectPasswordError)
 }
 
 func forbiddenByKubernetes(f Failure) []command.Text {
