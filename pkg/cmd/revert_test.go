@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,15 @@ func TestHistoryOfANamespace(t *testing.T) {
 	code := s.Execute(t.Context(), newRootCommand(s), slices.Concat([]string{"history", "ns/shop"}, reach))
 	if code != cli.ExitOK || !strings.Contains(out.String(), "created") || !strings.Contains(out.String(), ".metadata.labels.team  a → b") {
 		t.Errorf("code %d\n%s%s", code, out, errOut)
+	}
+	key := filepath.Join(t.TempDir(), "key.txt")
+	if code, _, stderr := upkeep(t.Context(), "keygen -f "+key, nil); code != cli.ExitOK {
+		t.Fatal(stderr)
+	}
+	for flags, noted := range map[string]bool{"": false, "--identity " + key: true, "--since 2 --identity " + key: false} {
+		if code, _, stderr := upkeep(t.Context(), "history ns/shop "+flags, reach); code != cli.ExitOK || strings.Contains(stderr, "only what etcd remembers") != noted {
+			t.Errorf("%q: code %d, %s", flags, code, stderr)
+		}
 	}
 	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing", "revert ns/shop --at x": "neither a revision", "history ns/shop --archive a --from x": "neither a revision"} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {

@@ -103,6 +103,9 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]source.Edit{}, edits.List...), Breaks: edits.Breaks}
 	return o.Print(render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found}, func(s *render.Screen) {
 		viewHistory(s, found)
+		if len(o.spec.Archive.Identities) > 0 && o.since+o.until == "" && !o.spec.NamesBackup() {
+			o.Noticef("note: this is only what etcd remembers; to read the archive, say how far to look back: %s", rerun.Set("--since", rerun.Moment).With(o.HintFlags))
+		}
 		if slices.ContainsFunc(found.Changes, func(edit source.Edit) bool { return edit.Encrypted }) && o.keys == nil {
 			o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
 		}
