@@ -173,6 +173,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["reads"], values["readsThere"] = []string{"verify", "--etcd", "main"}, slices.Concat([]string{"backups"}, flags.Archive)
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}
+	values["ARCHIVE-NAME"] = []string{"prod-2"}
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
 	values[`strings.Join(v.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}

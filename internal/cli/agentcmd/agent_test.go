@@ -38,14 +38,19 @@ func backupsInEveryState() [][]agent.Agent {
 	}
 	degraded := with(func(*agent.Report) {})
 	degraded[1].Report, degraded[1].Down, degraded[1].LacksProgram = nil, "it is starting, or its node lacks the program", true
+	twoWriters := with(func(r *agent.Report) { r.Since = time.Hour })
+	twoWriters[1].Report.Writes, twoWriters[1].Report.Since = true, time.Minute
 	return [][]agent.Agent{
-		with(func(*agent.Report) {}), degraded,
+		with(func(*agent.Report) {}), degraded, twoWriters,
 		with(func(r *agent.Report) { r.Proofs.Skipped = &agent.Proof{Reason: "the store doesn't answer"} }),
 		with(func(r *agent.Report) {
 			r.Stored.Age, r.Waiting, r.Problem = 4*time.Minute, 30, "the store doesn't answer"
 		}),
 		with(func(r *agent.Report) { r.Writes, r.Ready, r.Problem = false, false, "the store refuses the keys" }),
 		with(func(r *agent.Report) { r.Proofs.Failed = &agent.Proof{Age: time.Minute, Reason: "archive is damaged"} }),
+		with(func(r *agent.Report) {
+			r.Writes, r.Ready, r.OtherCluster, r.Problem = false, false, true, "the archive belongs to another cluster"
+		}),
 		nil,
 		{{Namespace: "kube-system", Name: agentName, Pod: agentName + "-5d9c-x", Node: "node0", Single: true, Silent: "it is of an older kind, which reports nothing"}},
 	}

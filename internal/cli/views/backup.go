@@ -78,7 +78,7 @@ func BackupFix(b agent.Backup) command.Text {
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Single || a.LacksProgram }):
 		return command.Textf("bring the agents up to date, without a gap: %s", command.New(command.Kubernetes, "agent", "install"))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherCluster }):
-		return command.Textf("give this cluster an archive of its own: %s", command.New(command.Kubernetes, "agent", "install", "--archive-name", "NAME"))
+		return command.Textf("give this cluster an archive of its own: %s", command.New(command.Kubernetes, "agent", "install", "--archive-name", "ARCHIVE-NAME"))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherWriter != "" }):
 		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; it takes up to 10 minutes until that shows")
 	case b.Name == "":
@@ -92,6 +92,8 @@ func BackupFix(b agent.Backup) command.Text {
 		a = b.Agents[i]
 	} else if !writes {
 		a = b.Agents[0]
+	} else if a.Problem() == "" {
+		a = lastWriter(a, b.Agents)
 	}
 	if b.State == agent.Degraded && b.Proofs.Skipped != nil && a.Problem() == "" {
 		return command.Textf("run the proof again: %s", command.New(command.Kubernetes, "agent", "status", "--prove"))
@@ -112,6 +114,16 @@ func onArchive(b agent.Backup, name string) command.Command {
 		return command.New(command.Nothing, readsThere...)
 	}
 	return command.New(command.FoundArchive, reads...)
+}
+
+// lastWriter returns the writer that began last. Of two, that is the one that has not seen the other's notes.
+func lastWriter(writer agent.Agent, agents []agent.Agent) agent.Agent {
+	for _, a := range agents {
+		if a.Report != nil && a.Report.Writes && a.Report.Since < writer.Report.Since {
+			writer = a
+		}
+	}
+	return writer
 }
 
 // BackupLine shows the state of a backup in status.
