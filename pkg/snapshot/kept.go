@@ -20,7 +20,7 @@ func (f *File) KeptSize(history bool) int64 {
 // compaction. For each bucket in order, it calls bucket for the func that gets the entries. Key and value are valid until
 // that returns. If the file has changed since it was verified, the error is ErrDamaged, and may come at the end.
 func (f *File) EachKept(ctx context.Context, history bool, bucket func(name string) func(key, value []byte) error) error {
-	r, size, done, err := f.reader()
+	r, size, done, err := f.Reader()
 	if err != nil {
 		return err
 	}

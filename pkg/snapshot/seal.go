@@ -84,7 +84,7 @@ func (f *File) Unseal() (*os.File, error) { return f.file, f.file.Truncate(f.Siz
 // CopyDatabase copies the database without the sha256, and checks that the file hasn't changed
 // since it was verified.
 func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
-	file, size, done, err := f.reader()
+	file, size, done, err := f.Reader()
 	if err != nil {
 		return err
 	}
@@ -105,8 +105,8 @@ func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// reader returns the bytes of the snapshot, and their number now. Call done at the end.
-func (f *File) reader() (_ io.ReaderAt, size int64, done func(), err error) {
+// Reader returns the bytes of the snapshot, and their number now. Path may not lead to them. Call done at the end.
+func (f *File) Reader() (_ io.ReaderAt, size int64, done func(), err error) {
 	switch {
 	case f.found != nil:
 		return f.found, f.Size, func() {}, nil

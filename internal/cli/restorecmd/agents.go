@@ -67,7 +67,12 @@ func (o *restoreOptions) compareAgents(ctx context.Context, from *source.Restora
 	if latest == nil || from.File.Contents.Partial {
 		return
 	}
-	data, err := past.OpenSnapshot(ctx, from.File.Path)
+	file, size, done, err := from.File.Reader()
+	if err != nil {
+		return
+	}
+	defer done()
+	data, err := past.OpenDatabase(ctx, file, size)
 	if err != nil {
 		return
 	}
