@@ -67,7 +67,7 @@ func (c *crashing) Latest(node.Part) node.Run {
 		c.end()
 		return node.Run{}
 	}
-	return node.Run{PID: c.looks}
+	return node.Run{PID: -c.looks} // no process of this machine
 }
 
 // An etcd that works counts, although it has just exited a few times, as on a disk that was full for a moment.
