@@ -169,7 +169,7 @@ func clientTLS(t *testing.T) *tls.Config {
 
 func statusOf(t *testing.T) statusList {
 	t.Helper()
-	got := run(t, "status", "-o", "json")
+	got := run(t, "status", "--timeout", execTimeout, "-o", "json")
 	got.wantExit(t, 0)
 	var list statusList
 	got.decode(t, &list)
@@ -179,7 +179,7 @@ func statusOf(t *testing.T) statusList {
 // tryStatus is like statusOf, for when etcd may still be starting: it returns any verdict.
 func tryStatus(t *testing.T) (statusList, error) {
 	t.Helper()
-	got := run(t, "status", "-o", "json")
+	got := run(t, "status", "--timeout", execTimeout, "-o", "json")
 	var list statusList
 	if err := json.Unmarshal([]byte(got.stdout), &list); err != nil || len(list.Items) == 0 {
 		return list, fmt.Errorf("exit %d: %s", got.code, got.stderr)

@@ -251,9 +251,9 @@ func kubeletsOpen(t *testing.T) {
 func wantWhole(t *testing.T) {
 	t.Helper()
 	n := len(shared.Nodes())
-	v := statusOf(t).Items[0].Verdict
-	if v.Level != "ok" || v.Healthy != n {
-		t.Fatalf("the steps went on to delete the old data, and the verdict is %+v, want ok, %d healthy", v, n)
+	status := statusOf(t).Items[0]
+	if v := status.Verdict; v.Level != "ok" || v.Healthy != n {
+		t.Fatalf("the steps went on to delete the old data, and the verdict is %+v, want ok, %d healthy: %+v", v, n, status.Members)
 	}
 }
 
