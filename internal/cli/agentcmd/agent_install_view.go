@@ -20,6 +20,9 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	}
 	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name), Tone: render.Strong})
 	views.Fact(s, "archive", "%s", command.Quote(o.place.String()))
+	if o.Given("archive-name") {
+		views.Fact(s, "name", "%s, for this cluster in the archive", o.ArchiveName)
+	}
 	views.Fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
 	views.Fact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
 	views.Fact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
