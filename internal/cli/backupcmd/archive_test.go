@@ -17,8 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// twoHistories is an archive with a first timeline and a fork of it, each with one base.
-func twoHistories(t *testing.T) (*store.Archive, []store.TimelineID) {
+func emptyArchive(t *testing.T) *store.Archive {
 	t.Helper()
 	bucket, err := store.OpenBucket(t.Context(), t.TempDir(), true)
 	if err != nil {
@@ -29,21 +28,52 @@ func twoHistories(t *testing.T) (*store.Archive, []store.TimelineID) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return a
+}
+
+// addTimeline stores a timeline with one base.
+func addTimeline(t *testing.T, a *store.Archive, timeline store.Timeline, taken time.Time) {
+	t.Helper()
+	mark := store.Mark{Revision: 10, Time: taken, Writer: 1}
+	size, sum, err := a.PutBase(t.Context(), timeline.ID, mark, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err })
+	err = errors.Join(err, a.OpenTimeline(t.Context(), timeline),
+		a.CommitBase(t.Context(), timeline.ID, mark, store.Info{Last: 10, Keys: 7, StoredSize: size, StoredSHA256: sum}))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// twoHistories is an archive with a first timeline and a fork of it, each with one base.
+func twoHistories(t *testing.T) (*store.Archive, []store.TimelineID) {
+	t.Helper()
+	a := emptyArchive(t)
 	var ids []store.TimelineID
 	at := time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC)
 	for i, reason := range []store.Reason{store.First, store.Fork} {
 		at = at.Add(time.Hour)
 		id := store.NewTimelineID(at, uint32(i))
-		mark := store.Mark{Revision: 10, Time: at, Writer: 1}
-		size, sum, err := a.PutBase(t.Context(), id, mark, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err })
-		err = errors.Join(err, a.OpenTimeline(t.Context(), store.Timeline{ID: id, Opened: at, Reason: reason}),
-			a.CommitBase(t.Context(), id, mark, store.Info{Last: 10, Keys: 7, StoredSize: size, StoredSHA256: sum}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		addTimeline(t, a, store.Timeline{ID: id, Opened: at, Reason: reason}, at)
 		ids = append(ids, id)
 	}
 	return a, ids
+}
+
+func TestBackupsMarksACopy(t *testing.T) {
+	at := time.Date(2026, 7, 25, 12, 0, 0, 0, time.UTC)
+	for ended, isCopy := range map[time.Duration]bool{time.Minute: false, 2 * time.Hour: true} {
+		a := emptyArchive(t)
+		original := store.Timeline{ID: store.NewTimelineID(at, 0), Opened: at, Reason: store.First, Identity: store.Identity{Cluster: "a", KubeSystemUID: "u"}}
+		fork := store.Timeline{
+			ID: store.NewTimelineID(at.Add(time.Hour), 1), Opened: at.Add(time.Hour), Reason: store.Fork, Parent: original.ID, After: 5,
+			Identity: store.Identity{Cluster: "b", KubeSystemUID: "u"},
+		}
+		addTimeline(t, a, original, at.Add(ended))
+		addTimeline(t, a, fork, fork.Opened)
+		list, err := readHistories(t.Context(), a, []store.Timeline{original, fork})
+		if err != nil || list[0].Copy || list[1].Copy != isCopy {
+			t.Errorf("the original ends after %s: %+v, %v", ended, list, err)
+		}
+	}
 }
 
 func TestKeepFlags(t *testing.T) {

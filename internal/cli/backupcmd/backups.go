@@ -59,6 +59,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 // history is one timeline of the archive, for -o json and for the view.
 type history struct {
 	store.Timeline
+	Copy         bool            `json:"copy,omitempty"` // its etcd ran beside the original
 	Spans        []store.Span    `json:"restorable"`
 	Gaps         []gap           `json:"gaps,omitempty"`
 	Bases        []baseRow       `json:"bases"`
@@ -110,13 +111,9 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var list []history
-	for _, t := range timelines {
-		h, err := readHistory(ctx, a.Archive, t)
-		if err != nil {
-			return err
-		}
-		list = append(list, h)
+	list, err := readHistories(ctx, a.Archive, timelines)
+	if err != nil {
+		return err
 	}
 	if len(list) == 0 && damage == nil {
 		empty := fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound)
@@ -135,12 +132,27 @@ func readable(files []string) bool {
 	return err == nil
 }
 
-func readHistory(ctx context.Context, a *store.Archive, t store.Timeline) (history, error) {
-	c, err := source.Trusted(ctx, a, t)
-	if err != nil {
-		return history{}, err
+func readHistories(ctx context.Context, a *store.Archive, timelines []store.Timeline) (list []history, err error) {
+	all := make([]*store.Contents, len(timelines))
+	for i, t := range timelines {
+		if all[i], err = source.Trusted(ctx, a, t); err != nil {
+			return nil, err
+		}
 	}
-	h := history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{}}
+	copies := store.Copies(all)
+	for i, t := range timelines {
+		h, err := readHistory(ctx, a, t, all[i])
+		if err != nil {
+			return nil, err
+		}
+		h.Copy = copies[t.ID]
+		list = append(list, h)
+	}
+	return list, nil
+}
+
+func readHistory(ctx context.Context, a *store.Archive, t store.Timeline, c *store.Contents) (h history, err error) {
+	h = history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{}}
 	h.Gaps = gapsOf(h.Spans, c.Pruned)
 	last, at := c.Latest()
 	h.Last, h.LastTime = int64(last), at
@@ -184,6 +196,8 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 		state = s.State("faults", render.Warn)
 	case store.Ahead(h.LastTime, o.now()):
 		state = s.State("wrong clock", render.Warn)
+	case h.Copy:
+		state = s.State("copy", render.Warn)
 	case len(h.Gaps) > 0:
 		state = s.State("gaps", render.Warn)
 	}
@@ -196,7 +210,10 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 	}
 	s.Say(2, state, render.Cell{Text: text, Tone: render.Strong})
 	views.Fact(s, "timeline", "%s, opened as %s", h.ID, h.Reason)
-	if h.Parent != "" {
+	switch {
+	case h.Copy:
+		views.Fact(s, "copy", "this etcd ran while the original went on, so --latest and times don't mean it; --timeline does")
+	case h.Parent != "":
 		views.Fact(s, "parent", "%s, which ends at revision %d: %s", h.Parent, h.After, h.Detail)
 	}
 	views.Fact(s, "holds", "%s, %s, %s", etcd.Count(len(h.Bases), "base"), etcd.Count(h.Segments, "segment"), render.Bytes(h.Bytes))
