@@ -3,6 +3,7 @@
 package rollout
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,6 +19,10 @@ func TestEveryVersionRejects(t *testing.T) {
 		`"--listen-client-urls=https://$(IP):2379", --experimental-initial-corrupt-check=true]}]}}`
 	for _, version := range []string{"3.5.12", "3.5.35", "3.6.16", binaries.EtcdVersion} {
 		dir, err := binaries.Etcd(t.Context(), os.Stderr, version)
+		if errors.Is(err, binaries.ErrNotServed) {
+			t.Run(version, func(t *testing.T) { t.Skip(err) })
+			continue
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
