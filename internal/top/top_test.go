@@ -285,8 +285,9 @@ func TestLongHistoryIsReadInPart(t *testing.T) {
 	if w := r.Window; w.Unread == 0 || w.Unread+w.To-w.From != 201 || r.Total.Writes != w.To-w.From || r.Total.HistoryBytes > 2*historyBytes || r.Total.Objects != 51 {
 		t.Errorf("%+v, %+v", w, r.Total)
 	}
-	if f := r.Findings[0]; f.Cause != Loop || f.Name != "state" || !strings.Contains(f.Summary, "takes about 10") {
-		t.Errorf("%+v", r.Findings)
+	// The estimate for 100 MiB rests on etcd's size in use, which is not exact.
+	if f := r.Findings[0]; f.Cause != Loop || f.Name != "state" || !strings.Contains(f.Summary, "takes about") || f.bytes < 80<<20 || f.bytes > 110<<20 {
+		t.Errorf("%s, with %+v and %+v", f.Summary, r.Window, r.Database)
 	}
 }
 
