@@ -155,7 +155,8 @@ func (c *Cluster) Fill(keys, size int) {
 	defer cancel()
 	client := c.Open(c.Leader()).Raw()
 	var puts errgroup.Group
-	puts.SetLimit(16) // concurrent writes share a round of consensus
+	// Concurrent writes share a round of consensus. But each waits for the others, and etcd gives it only six seconds.
+	puts.SetLimit(max(min(16, 1<<20/max(size, 1)), 1))
 	for i := range keys {
 		puts.Go(func() error {
 			value := make([]byte, size)
