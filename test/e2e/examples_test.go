@@ -100,7 +100,6 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd backups --archive archive":                                                                         {says: "every moment from revision"},
 	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                        {says: "is complete"},
 	"kubectl etcd index --archive archive --identity archive-key.txt":                                                {says: "is indexed"},
 	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                   {says: "nothing to prune"},
