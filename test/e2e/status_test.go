@@ -102,26 +102,29 @@ func TestStatusWithoutKubernetes(t *testing.T) {
 	}
 }
 
-// TestStatusWithOneNodeDown: the dead member shows in its row,
+// TestStatusWithOneNodeDown: the dead member shows in its row within --timeout,
 // and the other rows are complete, with either transport.
 func TestStatusWithOneNodeDown(t *testing.T) {
 	stop(t, cluster.Machine, node(t, "node2"))
 	settled(t)
 
 	for name, args := range map[string][]string{
-		"exec":    {"status", "--timeout", execTimeout, "-o", "json"},
+		"exec":    {"status", "--timeout", "4s", "-o", "json"},
 		"forward": append([]string{"status", "--timeout", "4s", "-o", "json"}, certFlags()...),
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := run(t, args...)
 			got.wantExit(t, 0)
+			if got.took > 15*time.Second {
+				t.Errorf("it took %s with a timeout of 4s a member", got.took)
+			}
 			var list statusList
 			got.decode(t, &list)
 			checkOneDead(t, list, "etcd-node2")
 		})
 	}
 
-	failOn := run(t, "status", "--timeout", execTimeout, "--fail-on", "warning")
+	failOn := run(t, "status", "--timeout", "4s", "--fail-on", "warning")
 	failOn.wantExit(t, 3)
 	failOn.wantStdout(t, "degraded", "is down; no further member may fail", "Fix: start etcd on", "kubectl etcd member replace")
 }
