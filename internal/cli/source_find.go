@@ -16,8 +16,8 @@ import (
 // FindsArchive is the help's paragraph for a command that calls FindArchive.
 const FindsArchive = "Without --archive, it reads the agent's archive, or the one that the file of --identity names."
 
-// FindArchive completes a source that has to be an archive. Unless the user has named one, it takes that of the
-// kubeconfig's agent, or the one in the key file.
+// FindArchive sets the archive in spec, unless the user has named one. It takes the archive that the kubeconfig's agent
+// writes, or else the one that the key file names.
 func (s *Session) FindArchive(ctx context.Context, spec *source.Spec) error {
 	if spec.Archive.Location == "" && !s.Given("endpoints") {
 		spec.Agent = s.kubeconfigAgent()

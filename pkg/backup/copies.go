@@ -26,7 +26,7 @@ const (
 	probation = time.Hour
 )
 
-// pick returns the end of etcd's own history among tips, or else that of the timeline from which it forks.
+// pick returns the tip that etcd's history continues. If there is none, it returns the tip to fork from.
 func (s *session) pick(ctx context.Context, tips []*tip, current *tip) (*tip, error) {
 	copies := store.Copies(contentsOf(tips))
 	var own []*tip

@@ -182,7 +182,7 @@ func (a archive) joinable(parts []part) []part {
 	return parts
 }
 
-// join continues a stretch with that of the next timeline, and closes that with itself.
+// join appends the next timeline's stretch to s. Closing s then closes both.
 func (s *Stretch) join(ctx context.Context, next *Stretch, b Break) error {
 	floor, last, err := s.Bounds(ctx)
 	first, head, nextErr := next.Bounds(ctx)
