@@ -22,7 +22,7 @@ type Compact struct {
 	Now     func() time.Time
 }
 
-// compactLimit is enough for the fifty runs of etcdctl that finding a time may take.
+// compactLimit is enough for the thirty runs of etcdctl that finding a time may take.
 const compactLimit = 3 * time.Minute
 
 // Collect returns the facts, with overview among them.
@@ -97,13 +97,16 @@ func (c Compact) moment(ctx context.Context, prefix string, facts maintain.Compa
 	if err != nil {
 		return nil, err
 	}
-	now := c.Now()
-	if lease.Now.Before(now) {
-		now = lease.Now
-	}
-	// Not beyond what the other Leases allow: this one's clock may have been set since then.
-	if facts.Head, _, err = lease.RevisionAgo(ctx, c.Keep); err != nil && !errors.Is(err, past.ErrForgotten) {
+	age := c.Keep + max(lease.Now.Sub(c.Now()), 0)
+	revision, since, err := lease.RevisionAgo(ctx, age)
+	if errors.Is(err, past.ErrForgotten) { // all that is older was compacted, or the cluster is younger
+		revision = facts.Compacted
+	} else if err != nil {
 		return nil, err
 	}
-	return maintain.Clock{Key: lease.Key, TimeOf: past.RenewedAt}.RevisionThrough(ctx, c.Member.Source, facts, now.Add(-c.Keep))
+	at, err := lease.TimeOf(ctx, revision)
+	if revision == 0 || errors.Is(err, past.ErrNoClock) || errors.Is(err, past.ErrForgotten) {
+		return nil, fmt.Errorf("%w: %s has nothing from before %s", maintain.ErrNoClock, lease.Key, since.UTC().Format(time.RFC3339))
+	}
+	return &maintain.Moment{Revision: revision, At: at, By: lease.Key}, err
 }

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/ticks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -29,7 +30,7 @@ type counter struct {
 
 	helm             Count // Helm's releases, which are among the Secrets
 	largest, busiest suspect
-	clock            clock
+	ticks            ticks.Log
 	learned          registry.Prefixes // Prefixes, and those that the keys have shown
 
 	raiseQuota command.Text // see Member
@@ -56,7 +57,7 @@ func newCounter(o Options, from int64) *counter {
 		Options: o, from: from, seed: maphash.MakeSeed(), changed: map[uint64]state{},
 		folders: folders{prefixes: o.Prefixes, resources: table{}, namespaces: table{}, byPath: map[string]*folder{}},
 		objects: heaviest{limit: o.Limit, counts: map[string]Count{}},
-		clients: table{}, indexes: map[*Count]int32{}, clock: clock{}, learned: slices.Clone(o.Prefixes),
+		clients: table{}, indexes: map[*Count]int32{}, learned: slices.Clone(o.Prefixes),
 	}
 }
 
@@ -74,7 +75,7 @@ func (c *counter) change(r snapshot.Record) {
 	if written {
 		own.Writes = 1
 		s.writes++
-		c.clock.see(r)
+		c.ticks.See(r.Key, r.Value, r.Revision)
 	}
 	if newest {
 		if replaced := int64(s.size); replaced > 0 {
@@ -198,8 +199,8 @@ func (c *counter) misnamed() bool {
 
 // report returns the result. database is nil for a growth.
 func (c *counter) report(window Window, database *Database) *Report {
-	if window.Began.IsZero() {
-		window.Began, window.Ended = c.clock.span()
+	if began, ended := c.ticks.TimeOf(window.From), c.ticks.TimeOf(window.To); window.Began.IsZero() && ended.After(began) {
+		window.Began, window.Ended = began, ended
 	}
 	r := &Report{Database: database, Window: window, By: c.By, Total: c.total, Rest: c.total}
 	tables := map[By]table{ByResource: c.folders.resources, ByNamespace: c.folders.namespaces, ByObject: c.objects.table(c.Prefixes), ByClient: c.clients}

@@ -123,6 +123,8 @@ func (m Members) compact(ctx context.Context, overview etcd.Overview, revision i
 }
 
 // Clock is a key whose value regularly gets the current time, such as a Lease of Kubernetes.
+//
+// Deprecated: Use the Clock of package past, which also copes with clocks that are wrong.
 type Clock struct {
 	Key    string
 	TimeOf func(value []byte) (at time.Time, ok bool)

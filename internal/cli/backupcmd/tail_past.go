@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/ticks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -27,13 +28,12 @@ var errShown = errors.New("all changes were shown")
 type replay struct {
 	after, last segment.Revision // last is 0 without --until
 	head        segment.Revision // later changes are seen as they happen
-	clock       string           // the Lease's key, or ""
-	renewed     time.Time
+	ticks       *ticks.Log
 }
 
 // findReplay finds --since and --until in the running etcd. If that has forgotten them, it makes an archive the source.
 func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head segment.Revision) (*replay, error) {
-	r := &replay{after: head, head: head}
+	r := &replay{after: head, head: head, ticks: &ticks.Log{}}
 	if o.first.IsZero() && o.last.IsZero() {
 		return r, nil
 	}
@@ -69,11 +69,8 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 			command.Textf("start at revision %d or later: %s", head-capture.MaxBehind/2, rerun.Set("--since", rerun.Revision)),
 			command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
 	}
-	if clock, err := past.FindClock(ctx, live, spec.Prefix); err == nil {
-		r.clock = clock.Key
-		r.renewed, _ = clock.TimeOf(ctx, int64(r.after)) // zero until the Lease is created
-	}
-	return r, nil
+	r.ticks, _, err = ticks.Follow(ctx, live, spec.Prefix, int64(r.after))
+	return r, err
 }
 
 // pass returns show for the records of the replay.
@@ -84,8 +81,8 @@ func (r *replay) pass(show func(segment.Record) error) func(segment.Record) erro
 			return nil
 		}
 		if change.Revision <= r.head {
-			r.see(change)
-			change.Lower, change.Upper = r.renewed, r.renewed
+			at := r.timeOf(change)
+			change.Lower, change.Upper = at, at
 		}
 		if err := show(change); err != nil || r.last == 0 || change.Revision < r.last {
 			return err
@@ -94,14 +91,13 @@ func (r *replay) pass(show func(segment.Record) error) func(segment.Record) erro
 	}
 }
 
-func (r *replay) see(change segment.Change) {
+// timeOf returns the time of the next old change.
+func (r *replay) timeOf(change segment.Change) time.Time {
 	for _, e := range change.Events {
 		var kv mvccpb.KeyValue
-		if proto.Unmarshal(e.Record, &kv) != nil || string(kv.Key) != r.clock {
-			continue
-		}
-		if at, ok := past.RenewedAt(kv.Value); ok {
-			r.renewed = at
+		if proto.Unmarshal(e.Record, &kv) == nil {
+			r.ticks.See(kv.Key, kv.Value, int64(change.Revision))
 		}
 	}
+	return r.ticks.TimeOf(int64(change.Revision))
 }

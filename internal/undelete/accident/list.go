@@ -59,7 +59,7 @@ func (l *Log) apart(earlier, later int64) bool {
 	switch {
 	case earlier <= l.To && later > l.To: // any time after a backup
 		return true
-	case len(l.ticks) == 0:
+	case l.TimeOf(later).IsZero():
 		return later-earlier > gapRevisions
 	}
 	return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > gap

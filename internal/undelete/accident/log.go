@@ -8,7 +8,6 @@
 package accident
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/ticks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -82,16 +82,10 @@ type Log struct {
 	prefix    string
 	seen      int64 // up to this revision of the running etcd, all deletions are known
 	compacted bool  // the source has forgotten what was before From
-	ticks     []tick
+	ticks     *ticks.Log
 	hooks     []int64     // the revisions at which Helm has created a pre-delete hook
 	deletions []*deletion // in the order in which they began
 	bytes     int
-}
-
-// tick is a renewal of the Lease that shows the time.
-type tick struct {
-	revision int64
-	at       time.Time
 }
 
 // Read reads the deletions in then. now is the running etcd. If then is a backup, all that it has and now hasn't counts as
@@ -121,7 +115,7 @@ func Read(ctx context.Context, then, now past.Source, backup bool, prefix string
 
 // Compare returns the log in which all that then has at a revision, and now hasn't, was deleted just after that revision.
 func Compare(ctx context.Context, then, now past.Source, revision int64, prefix string) (*Log, error) {
-	l := &Log{source: then, prefix: prefix, From: revision, To: revision}
+	l := &Log{source: then, prefix: prefix, From: revision, To: revision, ticks: &ticks.Log{}}
 	if err := l.compare(ctx, now); err != nil {
 		return nil, err
 	}
@@ -147,43 +141,32 @@ type event struct {
 }
 
 // readHistory finds the deletions after From, and reads the objects as they were before.
-func (l *Log) readHistory(ctx context.Context) error {
-	clock, err := past.FindClock(ctx, l.source, l.prefix)
-	if errors.Is(err, past.ErrNoClock) {
-		clock = &past.Clock{}
-	} else if err != nil {
+func (l *Log) readHistory(ctx context.Context) (err error) {
+	if l.ticks, l.Now, err = ticks.Follow(ctx, l.source, l.prefix, l.From); err != nil {
 		return err
-	} else if first, err := clock.TimeOf(ctx, l.From); err == nil {
-		l.ticks = []tick{{l.From, first}}
 	}
-	l.Now = clock.Now
 	count := min(max((l.To-l.From)/partRevisions, 1), maxParts)
-	events, ticks := make([][]event, count), make([][]tick, count)
+	events := make([][]event, count)
 	group, reading := errgroup.WithContext(ctx)
 	for i := range count {
 		group.Go(func() (err error) {
-			events[i], ticks[i], err = l.readPart(reading, clock.Key, l.From+(l.To-l.From)*i/count+1, l.From+(l.To-l.From)*(i+1)/count)
+			events[i], err = l.readPart(reading, l.From+(l.To-l.From)*i/count+1, l.From+(l.To-l.From)*(i+1)/count)
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	l.ticks = append(l.ticks, slices.Concat(ticks...)...)
 	l.follow(events)
 	return l.readValues(ctx, l.deletions, func(d *deletion) int64 { return d.began - 1 })
 }
 
-func (l *Log) readPart(ctx context.Context, clock string, from, to int64) (events []event, ticks []tick, err error) {
+func (l *Log) readPart(ctx context.Context, from, to int64) (events []event, err error) {
 	for change, err := range l.source.Changes(ctx, l.prefix, from, to) {
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		if change.Key == clock {
-			if at, ok := past.RenewedAt(change.Value); ok {
-				ticks = append(ticks, tick{change.ModRevision, at})
-			}
-		}
+		l.ticks.See([]byte(change.Key), change.Value, change.ModRevision)
 		e := event{key: change.Key, revision: change.ModRevision, created: change.CreateRevision == change.ModRevision, removed: change.Deleted}
 		if o, ok := l.parse(change.Key); !ok || transient(o) && !e.removed {
 			continue
@@ -195,7 +178,7 @@ func (l *Log) readPart(ctx context.Context, clock string, from, to int64) (event
 		}
 		events = append(events, e)
 	}
-	return events, ticks, nil
+	return events, nil
 }
 
 // follow turns events into deletions. Those of each key are in order.
@@ -305,10 +288,4 @@ func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
 }
 
 // TimeOf returns the time of a revision, to within a few seconds. It is zero if no Lease shows the time.
-func (l *Log) TimeOf(revision int64) time.Time {
-	if len(l.ticks) == 0 {
-		return time.Time{}
-	}
-	after, _ := slices.BinarySearchFunc(l.ticks, revision+1, func(t tick, revision int64) int { return cmp.Compare(t.revision, revision) })
-	return l.ticks[max(after-1, 0)].at
-}
+func (l *Log) TimeOf(revision int64) time.Time { return l.ticks.TimeOf(revision) }
