@@ -67,31 +67,6 @@ func (w *world) findHeld(ctx context.Context, objects []*Object) error {
 	return err
 }
 
-// readCancelled adds the objects with these keys that were never removed. What they owned may still be missing.
-func (w *world) readCancelled(ctx context.Context, keys []string) error {
-	lost := map[string]bool{}
-	for _, o := range w.lost {
-		lost[o.stored.Key] = true
-	}
-	var values []past.KeyValue
-	for _, key := range keys {
-		if lost[key] {
-			continue
-		}
-		kv, err := past.Get(ctx, w.source, key, w.then)
-		if err != nil {
-			return err
-		}
-		if kv != nil {
-			values = append(values, *kv)
-		}
-	}
-	if len(values) == 0 {
-		return nil
-	}
-	return w.take(ctx, values)
-}
-
 // mayCancel reports whether an object that is being deleted is still whole, as far as it shows. The garbage collector
 // never forgets a deletion in the foreground, or one that orphans (markDeletingDependents in its graph.go). A value that
 // is encrypted can't be changed.

@@ -82,59 +82,87 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		return nil, nil
 	}
 	history := past.Earlier(w.source)
-	end, err := w.endOfDeletion(ctx, history, len(found)+len(candidates))
+	periods, err := w.deletions(ctx, history, len(found)+len(candidates))
 	if err != nil {
 		return nil, err
 	}
 	w.guessed = map[*Object]bool{}
 	for _, o := range candidates {
-		if end == 0 && !strings.HasPrefix(o.Name, "sh.helm.release.v1.") {
+		if len(periods) == 0 && !strings.HasPrefix(o.Name, "sh.helm.release.v1.") {
 			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
 			continue
 		}
-		there := &o.stored.KeyValue
-		if end > 0 {
-			if there, err = past.Get(ctx, history, o.stored.Key, end); errors.Is(err, past.ErrForgotten) {
-				there = &o.stored.KeyValue
-			} else if err != nil {
-				return nil, err
-			}
+		if w.guessed[o], err = wentDuring(ctx, history, o.stored.KeyValue, periods); err != nil && !errors.Is(err, past.ErrForgotten) {
+			return nil, err
 		}
-		if w.guessed[o] = there == nil; there != nil {
+		if !w.guessed[o] {
 			others = append(others, *o)
 		}
 	}
 	return others, nil
 }
 
-// endOfDeletion returns the revision by which the garbage collector has deleted this many objects of the target. It is 0
-// if history doesn't have the target's deletion.
-func (w *world) endOfDeletion(ctx context.Context, history past.Source, objects int) (int64, error) {
+// period is the revisions after before, up to end.
+type period struct{ before, end int64 }
+
+// wentDuring reports whether a key was removed in one of the periods. It is known to have existed before the first.
+func wentDuring(ctx context.Context, history past.Source, kv past.KeyValue, periods []period) (bool, error) {
+	for i, p := range periods {
+		if i < len(periods)-1 && kv.CreateRevision > p.end {
+			continue
+		}
+		switch there, err := past.Get(ctx, history, kv.Key, p.end); {
+		case err != nil:
+			return false, err
+		case there == nil && i == 0:
+			return true, nil
+		case there == nil:
+			there, err = past.Get(ctx, history, kv.Key, p.before)
+			return there != nil, err
+		}
+	}
+	return false, nil
+}
+
+// deletions returns the periods in which the target's objects were deleted, each up to the revision by which the garbage
+// collector has deleted this many more. There is none if history doesn't have the target's deletion.
+func (w *world) deletions(ctx context.Context, history past.Source, objects int) (periods []period, err error) {
 	floor, head, err := history.Bounds(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	gone, seen, begun := int64(0), map[registry.Object]bool{}, false
+	gone, going := map[registry.Object]bool{}, map[registry.Object]bool{}
 	for change, err := range history.Changes(ctx, w.target.key, max(w.then, floor)+1, head) {
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		switch o, _ := w.target.parse(change.Key); {
-		case !w.target.chosen[o] || seen[o]:
-		case change.Deleted:
-			gone, seen[o] = max(gone, change.ModRevision), true
-		case deletedAt(&change.KeyValue) != nil:
-			begun = true
+		o, _ := w.target.parse(change.Key)
+		if !w.target.chosen[o] || gone[o] || !change.Deleted && deletedAt(&change.KeyValue) == nil {
+			continue
+		}
+		if n := len(periods); n == 0 || len(going) == 0 && change.ModRevision > periods[n-1].end+near {
+			periods = append(periods, period{before: change.ModRevision - 1})
+		}
+		last := &periods[len(periods)-1]
+		last.end, gone[o], going[o] = max(last.end, change.ModRevision), change.Deleted, true
+		if change.Deleted {
+			delete(going, o)
 		}
 	}
-	if gone == 0 && begun { // it is still being deleted
-		return head, nil
+	for i, p := range periods {
+		if i == len(periods)-1 && len(going) > 0 { // it is still being deleted
+			periods[i].end = head
+		} else if periods[i].end, err = collectedBy(ctx, history, w.target.prefix, p.end, head, objects); err != nil {
+			return nil, err
+		}
 	}
-	if gone == 0 {
-		return 0, nil
-	}
+	return periods, nil
+}
+
+// collectedBy returns the revision by which the garbage collector has deleted this many objects whose owner is gone.
+func collectedBy(ctx context.Context, history past.Source, prefix string, gone, head int64, objects int) (int64, error) {
 	var at time.Time
-	clock, err := past.FindClock(ctx, history, w.target.prefix)
+	clock, err := past.FindClock(ctx, history, prefix)
 	if err == nil {
 		at, err = clock.TimeOf(ctx, gone)
 	}

@@ -140,6 +140,17 @@ func (e ended) Range(ctx context.Context, span past.Span, revision int64) iter.S
 	}
 }
 
+// GetMany lets [past.GetAll] read many keys in one request.
+func (e ended) GetMany(ctx context.Context, wanted []past.Version) ([]*past.KeyValue, error) {
+	found, err := past.GetAll(ctx, e.Source, wanted)
+	for i := range found {
+		if wanted[i].Revision != e.before && e.deletion.goes(wanted[i].Key) {
+			found[i] = nil
+		}
+	}
+	return found, err
+}
+
 func (e ended) Newest(ctx context.Context, keys []string) (map[string]past.KeyValue, error) {
 	found, err := e.Source.Newest(ctx, keys)
 	maps.DeleteFunc(found, func(key string, _ past.KeyValue) bool { return e.deletion.goes(key) })

@@ -44,8 +44,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		w.leave(o)
 		left.Object = *o
 		switch {
-		case left.Reason == "":
-			plan.back = append(plan.back, *o)
+		case left.Reason == "": // it is back
 		case left.rebuilt:
 			w.rebuilt[o.UID] = true
 			plan.Rebuilt = append(plan.Rebuilt, *left)

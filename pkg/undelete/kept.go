@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -38,65 +39,131 @@ func (t Target) has(resource string) bool {
 	return t.Resource == resource
 }
 
-// Kept are objects whose values are in memory, each as it was before its deletion.
+// Kept are objects whose values are in memory, each as it was before its deletion. Every plan is made from them.
 type Kept struct {
 	Target Target
-	// Values has those of the target, and of all that may belong to it.
+	// Values are the stored target and its possible dependents. Of several with one key, the first counts.
 	Values []past.KeyValue
 	// Then is the source that they are from, and Revision is before all their deletions. etcd may have forgotten it.
 	Then     past.Source
 	Revision int64
 	// Waited has the objects that were still being deleted. It may be nil.
 	Waited *Waited
+
+	// Seen is the revision of the running etcd up to which Values has all that was lost. A plan adds what was lost
+	// since, if it was created up to the revision Last. If Seen is 0, it adds nothing.
+	Seen, Last int64
+
+	// At becomes the plan's Revision. The plan also gets DeletedAt, Notes, and those of Left that it doesn't deal with.
+	At        int64
+	DeletedAt *time.Time
+	Notes     []Note
+	Left      []Left
+
+	unfinished bool // Find has come upon a deletion that had not ended
 }
 
 // Plan plans to bring the objects back into a running etcd.
 func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
-	plan, values := &Plan{Target: k.Target}, k.Values
 	if w := k.Waited; w != nil {
-		plan.Target = k.Target.with(w.Removed)
-		values = slices.Concat(values, w.values)
+		k.Target, k.Values = k.Target.with(w.Removed), slices.Concat(k.Values, w.values)
 		if w.ahead {
 			now = ended{now, w, -1}
 		}
 	}
-	_, head, err := now.Bounds(ctx)
-	if err != nil {
+	if err := k.catchUp(ctx, now); err != nil {
 		return nil, err
 	}
-	w := &world{source: past.Join(k.Then, now, k.Revision), target: plan.Target, then: k.Revision, now: head, waited: k.Waited != nil}
+	plan := &Plan{Target: k.Target, Revision: k.At, DeletedAt: k.DeletedAt, kept: k}
+	w := &world{source: past.Join(k.Then, now, k.Revision), target: k.Target, then: k.Revision, now: k.Seen, waited: k.Waited != nil}
+	var err error
 	if plan.OtherCluster, err = otherCluster(ctx, w.source, w.target, w.then, w.now); err != nil && !errors.Is(err, past.ErrForgotten) {
 		return nil, err // only the running etcd forgets, and that is one cluster
 	}
-	if err := w.take(ctx, values); err != nil {
+	if err := w.take(ctx, now, k.Values); err != nil {
 		return nil, err
 	}
-	return plan, w.decide(ctx, plan)
+	if err := w.decide(ctx, plan); err != nil {
+		return nil, err
+	}
+	plan.Notes = append(plan.Notes, k.Notes...)
+	for _, left := range k.Left {
+		if !plan.dealsWith(left.Object.Object) {
+			plan.Left = append(plan.Left, left)
+		}
+	}
+	return plan, nil
 }
 
-// take is read for values that are in memory. Of several with one key, it takes the first.
-func (w *world) take(ctx context.Context, values []past.KeyValue) error {
-	values = slices.Clone(values)
-	slices.SortStableFunc(values, func(a, b past.KeyValue) int { return cmp.Compare(a.Key, b.Key) })
-	values = slices.CompactFunc(values, func(a, b past.KeyValue) bool { return a.Key == b.Key })
-	values = slices.DeleteFunc(values, func(kv past.KeyValue) bool { return !w.target.lasts(kv.Key) })
-	keys := make([]string, len(values))
-	for i, kv := range values {
-		keys[i] = kv.Key
-	}
-	now, err := w.source.Newest(ctx, keys)
+func (p *Plan) dealsWith(o registry.Object) bool {
+	isLeft := func(left Left) bool { return left.Object.Object == o }
+	return slices.ContainsFunc(p.Objects, func(back Object) bool { return back.Object == o }) ||
+		slices.ContainsFunc(p.NewUID, isLeft) || slices.ContainsFunc(p.Rebuilt, isLeft) || slices.ContainsFunc(p.Left, isLeft)
+}
+
+// catchUp moves Seen to the newest revision, and leaves one value for each key. Kubernetes may not have been done with
+// the deletion, so it adds the lost objects that are in the target or may have an owner, as far as etcd remembers them.
+func (k *Kept) catchUp(ctx context.Context, now past.Source) error {
+	floor, head, err := now.Bounds(ctx)
 	if err != nil {
 		return err
 	}
-	for _, kv := range values {
-		lost := past.Lost{KeyValue: kv}
-		if there, exists := now[kv.Key]; exists {
-			there.Value, there.Encrypted = nil, nil
-			lost.Now = &there
-		}
-		w.add(lost)
+	known := map[string]bool{}
+	isNew := func(key string) bool {
+		was := known[key]
+		known[key] = true
+		return !was && k.Target.lasts(key)
 	}
+	k.Values = slices.DeleteFunc(slices.Clone(k.Values), func(kv past.KeyValue) bool { return !isNew(kv.Key) })
+	late, err := lostBetween(ctx, now, k.Target.prefix, max(cmp.Or(k.Seen, head), floor), head, isNew)
+	if err != nil && !errors.Is(err, past.ErrForgotten) {
+		return err
+	}
+	for _, kv := range late {
+		o, _ := k.Target.parse(kv.Key)
+		object, _ := registry.Metadata(kv.Value)
+		if kv.CreateRevision <= k.Last && (object == nil || len(object.OwnerReferences) > 0 || k.Target.contains(o)) {
+			k.Values = append(k.Values, *kv)
+		}
+	}
+	k.Seen = head
 	return nil
+}
+
+// lostBetween returns the objects that were removed or marked after a revision, each as it was just before. It calls
+// want for each such change.
+func lostBetween(ctx context.Context, s past.Source, prefix string, after, last int64, want func(key string) bool) ([]*past.KeyValue, error) {
+	if after >= last {
+		return nil, nil
+	}
+	var wanted []past.Version
+	for change, err := range s.Changes(ctx, prefix, after+1, last) {
+		if err != nil {
+			return nil, err
+		}
+		if (change.Deleted || deletedAt(&change.KeyValue) != nil) && want(change.Key) {
+			wanted = append(wanted, past.Version{Key: change.Key, Revision: change.ModRevision - 1})
+		}
+	}
+	values, err := past.GetAll(ctx, s, wanted)
+	return slices.DeleteFunc(values, func(kv *past.KeyValue) bool { return kv == nil }), err
+}
+
+// take adds values to the lost objects, each with what its key has in the running etcd.
+func (w *world) take(ctx context.Context, now past.Source, values []past.KeyValue) error {
+	values = slices.SortedFunc(slices.Values(values), func(a, b past.KeyValue) int { return cmp.Compare(a.Key, b.Key) })
+	wanted := make([]past.Version, len(values))
+	for i, kv := range values {
+		wanted[i] = past.Version{Key: kv.Key, Revision: w.now}
+	}
+	found, err := past.GetAll(ctx, now, wanted)
+	for i, there := range found {
+		if there != nil {
+			there.Value, there.Encrypted = nil, nil
+		}
+		w.add(past.Lost{KeyValue: values[i], Now: there})
+	}
+	return err
 }
 
 // judgeGoing is judge for an object that was still being deleted when the plan began.
@@ -140,7 +207,7 @@ func (p *Plan) Going() (going []registry.Object, revision int64) {
 			going = append(going, left.Object.Object)
 		}
 	}
-	return going, p.seen
+	return going, p.kept.Seen
 }
 
 // After plans again when the objects of [Plan.Going] have been waited for. It needs no history: etcd may have forgotten it
@@ -149,26 +216,11 @@ func (p *Plan) After(ctx context.Context, then, now past.Source, waited *Waited)
 	return p.With(ctx, Kept{Then: then, Waited: waited}, now)
 }
 
-// With plans again, for the target and for that of more. Like [Plan.After], it needs no history.
+// With plans again, also for the target and the values of more. Its Then and Waited replace the plan's, unless they are
+// nil. Like [Plan.After], it needs no history.
 func (p *Plan) With(ctx context.Context, more Kept, now past.Source) (*Plan, error) {
-	objects := slices.Clone(p.Objects)
-	for _, left := range slices.Concat(p.NewUID, p.Rebuilt, p.Left) {
-		objects = append(objects, left.Object)
-	}
-	for _, note := range p.Notes {
-		objects = append(objects, note.Objects...)
-	}
-	kept := Kept{
-		Target: p.Target.with(slices.Collect(maps.Keys(more.Target.chosen))), Values: slices.Clone(more.Values),
-		Then: more.Then, Revision: cmp.Or(p.Revision, p.earliest, more.Revision), Waited: more.Waited,
-	}
-	for _, o := range slices.Concat(objects, p.back) {
-		kept.Values = append(kept.Values, o.stored.KeyValue)
-	}
-	plan, err := kept.Plan(ctx, now)
-	if err != nil {
-		return nil, err
-	}
-	plan.Revision, plan.DeletedAt = p.Revision, p.DeletedAt
-	return plan, nil
+	k := p.kept
+	k.Target, k.Values = k.Target.with(slices.Collect(maps.Keys(more.Target.chosen))), slices.Concat(more.Values, k.Values)
+	k.Then, k.Waited = cmp.Or(more.Then, k.Then), cmp.Or(more.Waited, k.Waited)
+	return k.Plan(ctx, now)
 }

@@ -42,60 +42,43 @@ type deleted struct {
 // all keys, and "kubectl delete -l" deletes objects one at a time.
 const near = 1000
 
-// PlanSelected plans to bring back the objects that the target's Selector selects, each with everything that belongs to
-// it. If revision is 0, each comes back as it was before its most recent deletion. It reads earlier revisions from the
-// source then, which can be the same as the source now.
-func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target, revision int64) (*Plan, error) {
-	_, running := then.(Etcd)
-	found, sealed, err := selected(ctx, then, target, revision, !running)
+// moments chooses the objects of a target's Selector, and groups them by the revision at which they are read, the oldest
+// first.
+func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, err error) {
+	target := k.Target
+	_, running := k.Then.(Etcd)
+	found, sealed, err := selected(ctx, k.Then, target, k.At, !running)
 	if err != nil {
 		return nil, err
 	}
-	target.chosen = map[registry.Object]bool{}
-	plan := &Plan{Target: target, Revision: revision}
-	var moments []*Plan
+	k.Target.chosen = map[registry.Object]bool{}
 	for _, d := range found {
-		target.chosen[d.Object] = true
+		k.Target.chosen[d.Object] = true
 		last := len(moments) - 1
-		apart := last < 0 || d.Changed > moments[last].Revision || d.Whole > moments[last].Revision+near
-		if !apart && d.Whole > moments[last].Revision && (target.Resource == namespaces || target.Resource == crds) { // controllers keep owned objects up to date
-			if apart, err = target.changed(ctx, then, d, moments[last].Revision); err != nil {
+		apart := last < 0 || d.Changed > moments[last].revision || d.Whole > moments[last].revision+near
+		if !apart && d.Whole > moments[last].revision && (target.Resource == namespaces || target.Resource == crds) { // controllers keep owned objects up to date
+			if apart, err = target.changed(ctx, k.Then, d, moments[last].revision); err != nil {
 				return nil, err
 			}
 		}
 		if apart {
-			moment := &Plan{Target: target, Revision: d.Whole}
-			moment.Target.chosen = map[registry.Object]bool{}
-			moments = append(moments, moment)
+			target.chosen = map[registry.Object]bool{}
+			moments = append(moments, moment{target: target, revision: d.Whole})
 		}
-		moments[len(moments)-1].Target.chosen[d.Object] = true
-		if moment := moments[len(moments)-1]; d.Gone > 0 {
-			moment.ended = append(moment.ended, d.key)
+		m := &moments[len(moments)-1]
+		if m.target.chosen[d.Object] = true; d.Gone > 0 {
+			m.ended = append(m.ended, d.key)
 		}
-	}
-	known := map[registry.Object]bool{} // planned from a later revision
-	for _, moment := range slices.Backward(moments) {
-		if err := moment.read(ctx, past.Join(then, now, moment.Revision)); err != nil {
-			return nil, err
-		}
-		plan.add(moment, known)
-	}
-	slices.SortFunc(plan.Objects, func(a, b Object) int { return inOrder(&a, &b) })
-	if len(sealed) == 0 {
-		return plan, nil
 	}
 	slices.Sort(sealed)
 	exist, err := now.Newest(ctx, sealed)
-	if err != nil {
-		return nil, err
-	}
 	for _, key := range sealed {
-		o, _ := target.parse(key)
-		if _, exists := exist[key]; !exists && !known[o] {
-			plan.Left = append(plan.Left, Left{Object: Object{Object: o}, Reason: reason.SealedLabels})
+		if _, exists := exist[key]; !exists {
+			o, _ := target.parse(key)
+			k.Left = append(k.Left, Left{Object: Object{Object: o}, Reason: reason.SealedLabels})
 		}
 	}
-	return plan, nil
+	return moments, err
 }
 
 // changed reports whether an object in a namespace, or a custom resource of a definition, was written after a revision
@@ -173,22 +156,4 @@ func notDeleted(ctx context.Context, s past.Source, target Target, revision int6
 		}
 	}
 	return fmt.Errorf("%w since %s", past.ErrNotDeleted, since)
-}
-
-// add adds the objects of a plan for an earlier revision, except known ones.
-func (p *Plan) add(moment *Plan, known map[registry.Object]bool) {
-	isKnown := func(o registry.Object) bool {
-		before := known[o]
-		known[o] = true
-		return before
-	}
-	isLeft := func(left Left) bool { return isKnown(left.Object.Object) }
-	p.OtherCluster = p.OtherCluster || moment.OtherCluster
-	p.earliest, p.seen, p.back = moment.Revision, cmp.Or(p.seen, moment.seen), append(p.back, moment.back...)
-	p.Checked += moment.Checked
-	p.Notes = append(p.Notes, moment.Notes...)
-	p.Objects = append(p.Objects, slices.DeleteFunc(moment.Objects, func(o Object) bool { return isKnown(o.Object) })...)
-	p.NewUID = append(p.NewUID, slices.DeleteFunc(moment.NewUID, isLeft)...)
-	p.Rebuilt = append(p.Rebuilt, slices.DeleteFunc(moment.Rebuilt, isLeft)...)
-	p.Left = append(p.Left, slices.DeleteFunc(moment.Left, isLeft)...)
 }

@@ -2,8 +2,8 @@
 // stored bytes into etcd again, under the same keys.
 //
 // The API servers' watches then deliver them like new objects, with their old UIDs. So owner references still resolve,
-// a released volume binds to its claim again, tokens stay valid, and no controller builds anything twice. [Plan] reads
-// everything that is needed into memory and decides what comes back; [Plan.Run] writes it.
+// a released volume binds to its claim again, tokens stay valid, and no controller builds anything twice. [Find] reads
+// everything that is needed into memory, [Kept.Plan] decides what comes back, and [Plan.Run] writes it.
 package undelete
 
 import (
@@ -150,59 +150,33 @@ type Plan struct {
 	// Say reports why Run has to wait. It may be nil.
 	Say func(string) `json:"-"`
 
-	earliest int64    // if Revision is 0: the revision before the first deletion
-	seen     int64    // see Going
-	ended    []string // the keys of the target whose deletion is known to have ended, perhaps because it was cancelled
-	back     []Object // an earlier run has brought these back; they may own others
+	kept Kept // what it was planned from
 }
 
 // PlanFrom plans to bring back a single object, with everything that belongs to it, as it was at a revision. If revision
 // is 0, it is the last one before the most recent deletion.
 func PlanFrom(ctx context.Context, s past.Source, target Target, revision int64) (*Plan, error) {
-	plan := &Plan{Target: target, Revision: revision}
-	if revision == 0 {
-		deletion, err := past.FindDeletion(ctx, s, target.key)
-		if err != nil {
-			return nil, err
-		}
-		if deletion.Gone == 0 {
-			return nil, fmt.Errorf("%w: %s", ErrTerminating, target.Name)
-		}
-		plan.Revision, plan.ended = deletion.Whole, []string{target.key}
-		plan.DeletedAt = deletedAt(deletion.Last)
+	kept, err := Find(ctx, s, s, target, revision)
+	if err != nil {
+		return nil, err
 	}
-	there, err := past.Get(ctx, s, target.key, plan.Revision)
-	if err != nil || there == nil {
-		return nil, cmp.Or(err, fmt.Errorf("%w: it did not exist at revision %d", past.ErrNotDeleted, plan.Revision))
+	if kept.unfinished {
+		return nil, fmt.Errorf("%w: %s", ErrTerminating, target.Name)
 	}
-	if _, err := registry.Metadata(there.Value); errors.Is(err, registry.ErrEncrypted) && revision == 0 && (target.Resource == namespaces || target.Resource == crds) {
-		return nil, fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", err)
-	}
-	return plan, plan.read(ctx, s)
+	return kept.Plan(ctx, s)
 }
 
-// read reads which objects were deleted after the plan's revision, and decides which of them come back.
-func (p *Plan) read(ctx context.Context, s past.Source) error {
-	_, head, err := s.Bounds(ctx)
+// PlanSelected plans to bring back the objects that the target's Selector selects. The arguments are those of [Find].
+func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target, revision int64) (*Plan, error) {
+	kept, err := Find(ctx, then, now, target, revision)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if p.OtherCluster, err = otherCluster(ctx, s, p.Target, p.Revision, head); err != nil {
-		return err
-	}
-	w := &world{source: s, target: p.Target, then: p.Revision, now: head}
-	if err := w.read(ctx); err != nil {
-		return err
-	}
-	if err := w.readCancelled(ctx, p.ended); err != nil {
-		return err
-	}
-	return w.decide(ctx, p)
+	return kept.Plan(ctx, now)
 }
 
 // decide fills in a plan from the objects that were lost.
 func (w *world) decide(ctx context.Context, p *Plan) error {
-	p.seen = w.now
 	others, err := w.guess(ctx, p)
 	if err != nil {
 		return err

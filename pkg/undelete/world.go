@@ -40,17 +40,6 @@ func IsTransient(resource string) bool {
 	return slices.Contains([]string{"events", "leases", "masterleases", "peerserverleases"}, resource)
 }
 
-// read reads all objects that were deleted, or are being deleted: each may belong to the target through others.
-func (w *world) read(ctx context.Context) error {
-	for lost, err := range past.GoneOrGoing(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
-		if err != nil {
-			return err
-		}
-		w.add(lost)
-	}
-	return nil
-}
-
 func (w *world) add(lost past.Lost) {
 	o := &Object{stored: lost}
 	o.Object, _ = w.target.parse(lost.Key)
@@ -226,7 +215,7 @@ func (w *world) leaveOpenShift(ctx context.Context, plan *Plan) error {
 		return ok && w.target.contains(o)
 	}
 	for lost, err := range past.Gone(ctx, w.source, span, w.then, w.now, want) {
-		if errors.Is(err, past.ErrForgotten) && w.target.several() {
+		if errors.Is(err, past.ErrForgotten) {
 			plan.Notes = append(plan.Notes, Note{Text: "objects of OpenShift's own API server, such as Routes, don't come back"})
 			return nil
 		}

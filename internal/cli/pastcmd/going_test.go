@@ -3,10 +3,12 @@ package pastcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"k8s.io/client-go/kubernetes/fake"
 
@@ -241,4 +243,77 @@ func (s *stage) chooseAll(live past.Source) *accident.Choice {
 		s.t.Fatal(err)
 	}
 	return choice
+}
+
+// The collector is late with an object whose owner the user has added to the plan.
+func TestCheckCoversWhatWasIncluded(t *testing.T) {
+	s := newStage(t)
+	const role, late = "clusterroles/reader", "configmaps/default/of-reader"
+	s.put("namespaces/shop")
+	s.put(role)
+	s.put(late, ownedBy(role))
+	stored, err := past.Get(t.Context(), s.live, "/registry/"+role, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.remove(role, "namespaces/shop")
+	shop := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	run := bringback.Run{Planner: bringback.Planner{Target: shop, Etcd: s.live, Then: s.live}, Report: func(bringback.Event) {}}
+	more := undelete.Kept{Target: undelete.Several("/registry/", []registry.Object{{Resource: "clusterroles", Name: "reader"}}), Values: []past.KeyValue{*stored}}
+	if run.Plan, err = run.First(t.Context(), nil); err == nil {
+		run.Plan, err = run.Plan.With(t.Context(), more, s.live)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.remove(late)
+	if _, err := run.Write(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := run.Check(t.Context(), time.Second, nil); err != nil {
+		t.Fatal(err)
+	}
+	s.want(true, "namespaces/shop", role, late)
+}
+
+// However the objects are named, an encrypted one comes back only if it went with one of them.
+func TestEncryptedBetweenTwoDeletions(t *testing.T) {
+	s := newStage(t)
+	const first, second, ofFirst, between, ofSecond = "deployments/default/a", "deployments/default/b", "secrets/default/of-a", "secrets/default/between", "secrets/default/of-b"
+	s.put(first, `"labels": {"app": "web"}`)
+	s.put(second, `"labels": {"app": "web"}`)
+	s.put("clusterroles/reader")
+	for _, secret := range []string{ofFirst, between, ofSecond, "secrets/default/stays"} {
+		s.putValue(secret, "k8s:enc:aescbc:v1:key1:"+secret)
+	}
+	s.pass(time.Second)
+	s.remove(first, ofFirst)
+	s.pass(time.Second)
+	s.pass(5 * time.Minute)
+	s.remove(between)
+	for range 1100 {
+		s.pass(0)
+	}
+	s.remove(second, ofSecond, "clusterroles/reader")
+	s.pass(time.Second)
+	for _, args := range []string{"deploy -l app=web", "deploy/a deploy/b", "deploy/a deploy/b clusterrole/reader"} {
+		s.says(0, "undelete -n default --dry-run "+args, "2 deployments, 2 secrets", "nothing shows that it went with the others")
+	}
+	s.says(0, "undelete deploy -n default -l app=web"+atOnce)
+	s.want(true, first, second, ofFirst, ofSecond)
+	s.want(false, between)
+}
+
+// The user has looked at the list for so long that etcd has forgotten what went with the namespace.
+func TestChoiceOfAForgottenDeletion(t *testing.T) {
+	s := newStage(t)
+	s.put("namespaces/shop")
+	s.put("configmaps/shop/settings")
+	s.mark("namespaces/shop")
+	choice := s.chooseAll(s.live)
+	s.remove("configmaps/shop/settings", "namespaces/shop")
+	s.compact()
+	if plan, err := new(bringback.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}).First(t.Context(), nil); !errors.Is(err, past.ErrForgotten) {
+		t.Errorf("got %+v, %v", plan, err)
+	}
 }

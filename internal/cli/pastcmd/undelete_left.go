@@ -48,14 +48,10 @@ func (u *undeleter) offerOmissions(ctx context.Context, plan *undelete.Plan) (*u
 	if !wanted || err != nil {
 		return plan, err
 	}
-	more.Then, more.Waited = u.then, u.waited
 	wider, err := plan.With(ctx, more, u.client)
 	if err != nil { // the first plan may have the only copy of its objects
 		u.NoticeWrapped("warning: the plan goes on without them: %s", etcd.Shorten(err))
 		return plan, ctx.Err()
-	}
-	if u.choice != nil {
-		u.choice.Annotate(wider)
 	}
 	u.omitted = accident.Add(wider, slices.DeleteFunc(u.omitted, func(o accident.Omission) bool { return more.Target.Is(o.Object.Object) }))
 	return wider, nil

@@ -94,16 +94,6 @@ func (l *Log) choose(f Filter) selection {
 	return s
 }
 
-// canReturn reports whether a member can come back once its deletion has ended. Only then may that be forced.
-func (s selection) canReturn(d *deletion) bool {
-	for ; d != nil; d = d.parent {
-		if _, chosen := s.tops[d]; !chosen && d.now == going || d.meta != nil && d.meta.DeletionTimestamp != nil {
-			return false
-		}
-	}
-	return true
-}
-
 // Choice is deleted objects with their values. It needs no history to bring them back.
 type Choice struct {
 	// Unknown are the names of the filter for which there is no deletion.
@@ -111,10 +101,7 @@ type Choice struct {
 
 	log   *Log
 	kept  undelete.Kept
-	last  int64 // the revision before the last of the deletions
-	going []registry.Object
-	notes []undelete.Note
-	left  []undelete.Left
+	going string // the key of an object that was still being deleted, or ""
 
 	named     bool // the filter has names
 	omitted   []Omission
@@ -131,22 +118,25 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 	if len(s.members) == 0 {
 		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, max(f.Since, l.From), l.lastOf(f))
 	}
-	c := &Choice{log: l, kept: undelete.Kept{Then: l.source, Revision: l.To}, named: f.Names != nil, revisions: map[registry.Object]int64{}}
+	c := &Choice{log: l, kept: undelete.Kept{Then: l.source, Revision: l.To, Seen: l.seen}, named: f.Names != nil, revisions: map[registry.Object]int64{}}
 	var chosen []registry.Object
 	byName := map[string][]*deletion{}
 	for _, d := range s.members {
 		c.kept.Values, c.kept.Revision = append(c.kept.Values, d.value), min(c.kept.Revision, max(d.revision(), l.From))
-		c.last, c.revisions[d.Object] = max(c.last, d.revision()), max(d.revision(), l.From)
+		c.kept.Last, c.revisions[d.Object] = max(c.kept.Last, d.revision()), max(d.revision(), l.From)
 		if byName[d.Name] = append(byName[d.Name], d); s.tops[d] || d.is("endpoints") {
 			chosen = append(chosen, d.Object)
 		}
-		if d.now == going && !d.isRebuilt() && s.canReturn(d) {
-			c.going = append(c.going, d.Object)
+		if d.now == going {
+			c.going = d.key
 		}
 	}
 	c.addEncrypted(s.members, f.Until)
 	c.kept.Target = undelete.Several(l.prefix, chosen)
 	c.kept.Target.Cancels = f.Cancels
+	if at := l.TimeOf(c.kept.Revision + 1); !at.IsZero() && c.kept.Revision < l.To {
+		c.kept.DeletedAt = &at
+	}
 	c.Unknown = slices.DeleteFunc(slices.Clone(f.Names), func(n Name) bool {
 		has := func(d *deletion) bool { return d.has(n) }
 		if n.Name == "" { // a known type may have no deletions, but any other is probably mistyped
@@ -165,7 +155,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
 	c.omit(reason.SealedLabels, s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
-		c.notes = append(c.notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
+		c.kept.Notes = append(c.kept.Notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}
 	return c, nil
 }
@@ -201,7 +191,7 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 		c.omit("it was deleted just before --since, and seems to be part of the same accident", outside[:early])
 		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside[early:])
 		if l.compacted && !l.apart(l.From, first) {
-			c.notes = append(c.notes, undelete.Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; an older backup has it"})
+			c.kept.Notes = append(c.kept.Notes, undelete.Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; an older backup has it"})
 		}
 	}
 }
@@ -229,7 +219,7 @@ func (c *Choice) note(text string, about []*deletion) {
 		note.Objects = append(note.Objects, undelete.Object{Object: d.Object})
 	}
 	if len(about) > 0 {
-		c.notes = append(c.notes, note)
+		c.kept.Notes = append(c.kept.Notes, note)
 	}
 }
 
@@ -243,64 +233,18 @@ func (l *Log) lastOf(f Filter) int64 {
 // Target returns the objects that were chosen, without what belongs to them.
 func (c *Choice) Target() undelete.Target { return c.kept.Target }
 
-// Going returns the objects that were still being deleted, and a revision of the running etcd at which they were. That is 0
-// if there are none.
-func (c *Choice) Going() (undelete.Target, int64) {
-	if len(c.going) == 0 {
-		return undelete.Target{}, 0
-	}
-	return undelete.Several(c.log.prefix, c.going), c.log.seen
-}
-
-// Spare takes objects out of those of Going.
-func (c *Choice) Spare(spared func(registry.Object) bool) {
-	c.going = slices.DeleteFunc(c.going, spared)
-}
-
-// FirstGoing returns the first of the objects of Going. There must be one.
-func (c *Choice) FirstGoing() registry.Object { return c.going[0] }
-
 // Leave adds an object to those that the plan names as staying deleted.
 func (c *Choice) Leave(o registry.Object, reason string) {
-	c.left = append(c.left, undelete.Left{Object: undelete.Object{Object: o}, Reason: reason})
+	c.kept.Left = append(c.kept.Left, undelete.Left{Object: undelete.Object{Object: o}, Reason: reason})
 }
 
-// Plan plans to bring the objects back into the running etcd. waited may be nil.
-func (c *Choice) Plan(ctx context.Context, now past.Source, waited *undelete.Waited) (*undelete.Plan, error) {
-	kept := c.kept
-	kept.Waited = waited
-	plan, err := kept.Plan(ctx, now)
-	if err != nil {
-		return nil, err
-	}
-	c.Annotate(plan)
-	if at := c.log.TimeOf(kept.Revision + 1); !at.IsZero() && kept.Revision < c.log.To {
-		plan.DeletedAt = &at
-	}
-	return plan, nil
-}
-
-// Annotate adds what only the choice knows to a plan: its notes, and the objects of Leave.
-func (c *Choice) Annotate(plan *undelete.Plan) {
-	plan.Notes, plan.Left = append(plan.Notes, c.notes...), append(plan.Left, c.left...)
-}
-
-// CatchUp adds the objects that may have an owner, and that the running etcd has lost since the log was read: the garbage collector may
-// not have been done.
-func (c *Choice) CatchUp(ctx context.Context, now past.Source) error {
-	_, head, err := now.Bounds(ctx)
-	if err != nil {
-		return err
-	}
-	late := &Log{source: now, prefix: c.log.prefix, From: c.log.seen, To: head}
-	if err := late.readHistory(ctx); err != nil {
-		return err
-	}
-	for _, d := range late.deletions {
-		if d.value.Key != "" && (d.meta == nil || len(d.meta.OwnerReferences) > 0) && d.value.CreateRevision <= c.last {
-			c.kept.Values = append(c.kept.Values, d.value)
+// Kept returns what a plan is made from. It fails if the running etcd has forgotten how a deletion went on that had not
+// ended when the log was read.
+func (c *Choice) Kept(ctx context.Context, now past.Source) (undelete.Kept, error) {
+	if c.going != "" {
+		if _, err := past.Get(ctx, now, c.going, c.kept.Seen); err != nil {
+			return undelete.Kept{}, err
 		}
 	}
-	c.log.seen = head
-	return nil
+	return c.kept, nil
 }

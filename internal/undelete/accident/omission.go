@@ -54,7 +54,6 @@ func Earlier(prefix string, omissions []Omission) (objects []undelete.Object, ke
 	for _, o := range omissions {
 		if o.values != nil {
 			objects, chosen, kept.Values = append(objects, o.Object), append(chosen, o.Object.Object), append(kept.Values, o.values...)
-			kept.Revision = max(kept.Revision, o.Revision-1)
 		}
 	}
 	kept.Target = undelete.Several(prefix, chosen)

@@ -1,8 +1,8 @@
 package bringback
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -11,7 +11,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -94,7 +93,7 @@ type watch struct {
 	early  bool // it ends when the collector has caught up
 
 	missing    func(context.Context) ([]undelete.Object, error)
-	writeAgain func(context.Context, []undelete.Object) (wrote bool, err error)
+	writeAgain func(context.Context) (wrote bool, err error)
 	caughtUp   func(context.Context) (bool, error) // nil once the collector is no longer waited for
 }
 
@@ -129,7 +128,7 @@ func (w *watch) run(ctx context.Context, period time.Duration) error {
 		}
 		// If the target itself is missing, somebody has deleted it on purpose.
 		if !final && !slices.ContainsFunc(missing, w.target.IsRoot) {
-			wrote, err := w.writeAgain(ctx, missing)
+			wrote, err := w.writeAgain(ctx)
 			if err != nil {
 				return err
 			}
@@ -168,14 +167,12 @@ func (w *watch) collectorBusy(ctx context.Context) bool {
 
 // writeAgain brings back what the garbage collector has deleted in the meantime, and reports whether there was
 // anything.
-func (r *Run) writeAgain(ctx context.Context, missing []undelete.Object) (bool, error) {
-	again, err := r.plan(ctx, r.Plan.Revision)
-	if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNotDeleted) { // etcd was compacted since the first plan
-		again, err = r.Plan.Part(missing), nil
-	}
+func (r *Run) writeAgain(ctx context.Context) (bool, error) {
+	again, err := cmp.Or(r.latest, r.Plan).With(ctx, undelete.Kept{}, r.Etcd)
 	if err != nil {
 		return false, err
 	}
+	r.latest = again
 	again.OnlyCollected()
 	if r.Plan.Add(again); len(again.Objects) == 0 {
 		return false, nil

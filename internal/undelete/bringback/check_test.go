@@ -88,7 +88,7 @@ func TestWatch(t *testing.T) {
 					}
 					return missing, test.listErr
 				}
-				w.writeAgain = func(context.Context, []undelete.Object) (bool, error) {
+				w.writeAgain = func(context.Context) (bool, error) {
 					if !slices.Contains(test.collected, now()) {
 						return false, nil
 					}

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -42,178 +41,82 @@ type Waiting struct {
 // it is gone, for others only a while. What has not gone by then is named in the plan. It doesn't wait for a deletion that
 // the plan cancels. If waiting is nil, the error for a single object that is being deleted is [undelete.ErrTerminating].
 func (p *Planner) First(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
-	if p.Choice != nil {
-		return p.firstOfSeveral(ctx, waiting)
-	}
-	plan, err := p.plan(ctx, p.Revision)
-	if err == nil && p.Target.Name != "" { // a plan for a given moment doesn't look at the deletion
-		err = undelete.CheckTerminating(ctx, p.Etcd, p.Target)
-		if going, _ := plan.Going(); err == nil && slices.Contains(going, p.Target.Object) { // it has gone just now
-			err = undelete.ErrTerminating
-		}
-	}
-	switch {
-	case waiting == nil:
-		return plan, err
-	case err == nil:
-		return p.afterGoing(ctx, plan, waiting)
-	case !errors.Is(err, undelete.ErrTerminating):
-		return plan, err
-	case !p.holdsOthers():
-		return p.afterTarget(ctx, plan, waiting)
-	}
-	p.Going = p.Target.Object
-	fromMemory := func(w *undelete.Waited) (*undelete.Plan, error) {
-		return undelete.PlanFrom(ctx, w.Source, p.Target, w.Revision)
-	}
-	if err := p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, fromMemory); err != nil {
+	if emptied, err := p.isBeingEmptied(ctx); err != nil {
 		return nil, err
+	} else if emptied && waiting != nil {
+		return p.afterEmptying(ctx, waiting)
 	}
-	if waiting.DryRun {
-		return fromMemory(p.Waited)
-	}
-	return p.plan(ctx, p.Waited.Revision)
-}
-
-func (p *Planner) holdsOthers() bool { return undelete.Object{Object: p.Target.Object}.HoldsOthers() }
-
-// afterTarget is afterGoing for a target that is itself still being deleted. plan is nil if no moment was given.
-func (p *Planner) afterTarget(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
-	if plan == nil {
-		deletion, err := past.FindDeletion(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target.Key())
-		if err != nil {
-			return nil, err
-		}
-		if plan, err = p.plan(ctx, deletion.Whole); err != nil {
-			return nil, err
-		}
-	}
-	if going, _ := plan.Going(); !slices.Contains(going, p.Target.Object) && !cancels(plan, p.Target.Object) { // it has gone just now, or can't come back
-		if err := undelete.CheckTerminating(ctx, p.Etcd, p.Target); err != nil {
-			return nil, err
-		}
-	}
-	return p.afterGoing(ctx, plan, waiting)
-}
-
-func cancels(plan *undelete.Plan, o registry.Object) bool {
-	return slices.ContainsFunc(plan.Objects, func(back undelete.Object) bool { return back.Object == o && back.Held != "" })
-}
-
-// Stuck plans to cancel the deletion of a single object that began before the running etcd's history. That needs no
-// backup. It returns nil for any other object, and if the deletion can't be cancelled.
-func (p *Planner) Stuck(ctx context.Context) (*undelete.Plan, error) {
-	now, err := past.Get(ctx, p.Etcd, p.Target.Key(), 0)
-	if err != nil || now == nil {
-		return nil, err
-	}
-	if object, _ := registry.Metadata(now.Value); object == nil || object.DeletionTimestamp == nil {
-		return nil, nil
-	}
-	if _, err := past.FindDeletion(ctx, p.Etcd, now.Key); !errors.Is(err, past.ErrNotDeleted) {
-		return nil, err
-	}
-	kept := undelete.Kept{Target: p.Target, Values: []past.KeyValue{*now}, Then: p.Etcd, Revision: now.ModRevision}
-	custom := p.Target.Group != ""
-	if custom {
-		dependents, err := p.lostDependents(ctx)
-		if err != nil {
-			return nil, err
-		}
-		kept.Values = append(kept.Values, dependents...)
-	}
-	plan, err := kept.Plan(ctx, p.Etcd)
-	if err != nil || !cancels(plan, p.Target.Object) {
-		return nil, err
-	}
-	if custom {
-		plan.Notes = append(plan.Notes, undelete.Note{Text: "its deletion began before the history does; what its operator had removed by then is only in a backup"})
-	}
-	return plan, nil
-}
-
-// lostDependents returns the objects with any owner that were intact at the start of the running etcd's history, and no
-// longer are.
-func (p *Planner) lostDependents(ctx context.Context) (values []past.KeyValue, err error) {
-	floor, head, err := p.Etcd.Bounds(ctx)
+	kept, err := p.find(ctx)
 	if err != nil {
 		return nil, err
 	}
-	prefix := p.Target.Prefix()
-	all := past.Span{From: prefix, End: prefix[:len(prefix)-1] + "0"} // the character after the slash
-	for lost, err := range past.GoneOrGoing(ctx, p.Etcd, all, floor, head, func(key string) bool { return !strings.HasPrefix(key, prefix+"events/") }) {
-		if err != nil {
+	plan, err := kept.Plan(ctx, p.Etcd)
+	if err != nil {
+		return nil, err
+	}
+	going, revision := plan.Going()
+	waits := waiting != nil && len(going) > 0 && !plan.OtherCluster
+	if awaited := waits && slices.Contains(going, p.Target.Object); p.Target.Name != "" && !awaited && !cancels(plan, p.Target.Object) {
+		if err := undelete.CheckTerminating(ctx, p.Etcd, p.Target); err != nil { // it can't come back
 			return nil, err
 		}
-		if object, _ := registry.Metadata(lost.Value); object != nil && len(object.OwnerReferences) > 0 {
-			values = append(values, lost.KeyValue)
-		}
 	}
-	return values, nil
-}
-
-// afterGoing waits for those objects of a plan that are still being deleted, such as the claim of an owner that is gone.
-func (p *Planner) afterGoing(ctx context.Context, plan *undelete.Plan, waiting *Waiting) (*undelete.Plan, error) {
-	going, revision := plan.Going()
-	if len(going) == 0 || plan.OtherCluster {
+	if !waits {
 		return plan, nil
 	}
 	p.Going = going[0]
-	after := func(w *undelete.Waited) (*undelete.Plan, error) { return plan.After(ctx, p.Then, p.Etcd, w) }
-	if err := p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting, after); err != nil {
+	return p.await(ctx, p.Etcd, undelete.Several(p.Target.Prefix(), going), revision, waiting, func(w *undelete.Waited) (*undelete.Plan, error) {
+		return plan.After(ctx, nil, p.Etcd, w)
+	})
+}
+
+func (p *Planner) find(ctx context.Context) (undelete.Kept, error) {
+	if p.Choice != nil {
+		return p.Choice.Kept(ctx, p.Etcd)
+	}
+	return undelete.Find(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+}
+
+// isBeingEmptied reports whether the target is one namespace or definition that can come back, and is being deleted.
+func (p *Planner) isBeingEmptied(ctx context.Context) (bool, error) {
+	if p.Target.Name == "" || !(undelete.Object{Object: p.Target.Object}).HoldsOthers() {
+		return false, nil
+	}
+	if err := undelete.CheckTerminating(ctx, p.Etcd, p.Target); !errors.Is(err, undelete.ErrTerminating) {
+		return false, err
+	}
+	then, err := past.Get(ctx, p.Then, p.Target.Key(), p.Revision)
+	return then != nil, err
+}
+
+// afterEmptying is First for a target that is being emptied. Its volumes must be protected soon, so only the wait reads
+// its objects.
+func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
+	_, head, err := p.Etcd.Bounds(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return after(p.Waited)
+	p.Going = p.Target.Object
+	return p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, func(w *undelete.Waited) (*undelete.Plan, error) {
+		return undelete.Kept{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head, Waited: w}.Plan(ctx, p.Etcd)
+	})
 }
 
-// firstOfSeveral is First for a choice.
-func (p *Planner) firstOfSeveral(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
-	after := func(w *undelete.Waited) (*undelete.Plan, error) { return p.Choice.Plan(ctx, p.Etcd, w) }
-	if _, revision := p.Choice.Going(); revision > 0 && p.Target.Cancels {
-		plan, err := after(nil)
-		if err != nil {
-			return nil, err
-		}
-		p.Choice.Spare(func(o registry.Object) bool { return cancels(plan, o) })
-	}
-	if going, revision := p.Choice.Going(); revision > 0 && waiting != nil {
-		p.Going = p.Choice.FirstGoing()
-		if err := p.await(ctx, p.Etcd, going, revision, waiting, after); err != nil {
-			return nil, err
-		}
-	}
-	return after(p.Waited)
-}
-
-// await keeps what a deletion removes as it was at a revision, and waits for its end.
-func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting, after undelete.Preview) (err error) {
+// await keeps what a deletion removes as it was at a revision, waits for its end, and returns the plan of after.
+func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting, after undelete.Preview) (_ *undelete.Plan, err error) {
 	wait := waiting.Wait
-	wait.Preview = after
-	if wait.Revision = revision; waiting.DryRun {
+	wait.Preview, wait.Revision = after, revision
+	if waiting.DryRun {
 		p.Waited, err = undelete.Ahead(ctx, s, going, revision)
 	} else {
 		p.Waited, err = undelete.Await(ctx, s, going, wait)
 	}
-	return err
+	if err != nil {
+		return nil, err
+	}
+	return after(p.Waited)
 }
 
-// plan plans what to bring back from revision.
-func (p *Planner) plan(ctx context.Context, revision int64) (*undelete.Plan, error) {
-	switch {
-	case p.Choice != nil:
-		if err := p.Choice.CatchUp(ctx, p.Etcd); err != nil {
-			return nil, err
-		}
-		return p.Choice.Plan(ctx, p.Etcd, p.Waited)
-	case p.Waited != nil && p.Going == p.Target.Object && p.holdsOthers():
-		// Memory lacks what a namespace owned in other namespaces, so the history comes first.
-		plan, err := undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Waited.Target(), revision)
-		if err == nil {
-			return plan, nil
-		}
-		return undelete.PlanFrom(ctx, p.Waited.Source, p.Waited.Target(), revision)
-	case p.Target.Name == "":
-		return undelete.PlanSelected(ctx, p.Then, p.Etcd, p.Target, p.Revision)
-	}
-	return undelete.PlanFrom(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, revision)
+func cancels(plan *undelete.Plan, o registry.Object) bool {
+	return slices.ContainsFunc(plan.Objects, func(back undelete.Object) bool { return back.Object == o && back.Held != "" })
 }

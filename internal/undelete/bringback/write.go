@@ -41,6 +41,7 @@ type Run struct {
 	Report func(Event)
 	Log    *slog.Logger
 
+	latest    *undelete.Plan // the last plan of the check; nil before the first
 	conflicts []undelete.Left
 	garbage   []*undelete.Garbage // gone once the collector can delete no more of the objects; nil if unknown
 }

@@ -192,8 +192,7 @@ func TestCollectedAfterCompaction(t *testing.T) {
 	if err := errors.Join(compactErr, writeErr, deleteErr); err != nil {
 		t.Fatal(err)
 	}
-	missing := slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o undelete.Object) bool { return o.Name == "shop" || o.Name == "owner" })
-	if wrote, err := r.writeAgain(ctx, missing); !wrote || err != nil {
+	if wrote, err := r.writeAgain(ctx); !wrote || err != nil {
 		t.Fatalf("wrote %t, %v", wrote, err)
 	}
 	back, err := raw.Get(ctx, configMaps+"lost", clientv3.WithPrefix(), clientv3.WithKeysOnly())

@@ -1,0 +1,116 @@
+package undelete
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// moment is a revision at which some of a target's objects are read.
+type moment struct {
+	target   Target
+	revision int64
+	ended    []string // the keys whose deletion is known to have ended, perhaps because it was cancelled
+}
+
+// Find reads a target into memory, with everything that belongs to it and that the running etcd has lost. It compares
+// two revisions, so it needs none of the changes in between.
+//
+// The objects are as they were at a revision. If that is 0, each is as it was before its most recent deletion. then has
+// the earlier revisions, and can be the same source as now.
+func Find(ctx context.Context, then, now past.Source, target Target, revision int64) (k Kept, err error) {
+	k = Kept{Target: target, Then: then, At: revision}
+	find := k.moments
+	if target.Name != "" {
+		find = k.onlyMoment
+	}
+	moments, err := find(ctx, now)
+	if err != nil {
+		return Kept{}, err
+	}
+	k.Revision, k.Last = moments[0].revision, moments[len(moments)-1].revision
+	if _, k.Seen, err = now.Bounds(ctx); err != nil {
+		return Kept{}, err
+	}
+	var others []past.KeyValue
+	for _, m := range slices.Backward(moments) { // the last deletion of a key counts
+		w := &world{source: past.Join(then, now, m.revision), target: m.target, then: m.revision, now: k.Seen}
+		if err := w.read(ctx, m.ended); err != nil {
+			return Kept{}, err
+		}
+		for _, o := range w.belong() {
+			k.Values = append(k.Values, o.stored.KeyValue)
+		}
+		others = append(others, w.mayBelong(k.Target)...)
+	}
+	k.Values = append(k.Values, others...)
+	return k, nil
+}
+
+// onlyMoment is moments for a target with a name.
+func (k *Kept) onlyMoment(ctx context.Context, _ past.Source) ([]moment, error) {
+	m, given := moment{target: k.Target, revision: k.At}, k.At != 0
+	if !given {
+		deletion, err := past.FindDeletion(ctx, k.Then, k.Target.key)
+		if err != nil {
+			return nil, err
+		}
+		m.revision, m.ended = deletion.Whole, []string{k.Target.key}
+		k.At, k.DeletedAt, k.unfinished = deletion.Whole, deletedAt(deletion.Last), deletion.Gone == 0
+	}
+	there, err := past.Get(ctx, k.Then, k.Target.key, m.revision)
+	if err != nil || there == nil {
+		return nil, cmp.Or(err, fmt.Errorf("%w: it did not exist at revision %d", past.ErrNotDeleted, m.revision))
+	}
+	if _, err := registry.Metadata(there.Value); errors.Is(err, registry.ErrEncrypted) && !given && (Object{Object: k.Target.Object}).HoldsOthers() {
+		return nil, fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", err)
+	}
+	return []moment{m}, nil
+}
+
+// read reads all objects that were deleted, or are being deleted: each may belong to the target through others. It also
+// reads those with the keys in ended. If such a deletion was cancelled, what the object owned may still be missing.
+func (w *world) read(ctx context.Context, ended []string) error {
+	known := map[string]bool{}
+	for lost, err := range past.GoneOrGoing(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
+		if err != nil {
+			return err
+		}
+		known[lost.Key] = true
+		w.add(lost)
+	}
+	for _, key := range ended {
+		if known[key] {
+			continue
+		}
+		kv, err := past.Get(ctx, w.source, key, w.then)
+		if err != nil {
+			return err
+		}
+		if kv != nil {
+			w.add(past.Lost{KeyValue: *kv})
+		}
+	}
+	return nil
+}
+
+// mayBelong returns the lost objects that belong has left out, and that a plan still has to look at: the addresses of
+// Services, encrypted objects, and what those own. It leaves out what another moment of the whole target contains.
+func (w *world) mayBelong(whole Target) (values []past.KeyValue) {
+	sealed := map[registry.Object]bool{}
+	for _, o := range w.lost {
+		sealed[o.Object] = o.meta == nil
+	}
+	for _, o := range w.lost {
+		ownerSealed := slices.ContainsFunc(OwnerNames(o.Namespace, o.owners()), func(owner registry.Object) bool { return sealed[owner] })
+		if w.back[o.Object] == nil && !whole.contains(o.Object) && (o.meta == nil || ownerSealed || o.Resource == "ipaddresses") {
+			values = append(values, o.stored.KeyValue)
+		}
+	}
+	return values
+}
