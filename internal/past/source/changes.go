@@ -15,15 +15,11 @@ import (
 // Changes calls each with the changes in s.Archive between two moments, including both. The zero Moment sets no limit.
 // Where the history goes on in another timeline, there is a notice.
 func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Change) error) (err error) {
-	l, err := archive{s}.openLineage(ctx)
+	l, parts, err := archive{s}.openRange(ctx, from, to)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	parts, err := l.parts(ctx, from, to)
-	if err != nil {
-		return err
-	}
 	for _, p := range parts {
 		if p.crossed() {
 			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s; nothing to do", p.entry.what(), p.entry.Before, p.Timeline.ID)
@@ -109,4 +105,13 @@ func (b *bounds) choose(segments []store.Segment, now time.Time) []store.Segment
 func (b *bounds) has(c segment.Change) bool {
 	return c.Revision >= b.fromRevision && (b.last == 0 || c.Revision <= b.last) &&
 		(c.Revision > b.begins || !c.Upper.Before(b.from)) && (c.Revision < b.ends || b.to.IsZero() || !c.Lower.After(b.to))
+}
+
+// bounds returns the limits of a part's changes. It leaves out those that the part before it has too.
+func (p part) bounds() *bounds {
+	within := newBounds(p.from, p.to)
+	if p.entry != nil && !p.entry.Restored {
+		within.fromRevision = max(within.fromRevision, segment.Revision(p.entry.Before+1))
+	}
+	return within
 }

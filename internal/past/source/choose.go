@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -200,76 +199,4 @@ func (l *lineage) several(what string, timelines []*store.Contents) error {
 		e.Choices = append(e.Choices, Choice{c.Timeline.ID, about, from, to, spans[0].First, spans[len(spans)-1].Last, c.Bases[len(c.Bases)-1].Info.Keys})
 	}
 	return e
-}
-
-// part is a timeline of a period, with those of the period's ends that limit it.
-type part struct {
-	*store.Contents
-	from, to Moment
-	entry    *Break // nil for the first part
-}
-
-// parts returns the timelines of the history between two moments, oldest first, without segments that somebody else put
-// there. A time limits every part, because any clock may have been wrong.
-func (l *lineage) parts(ctx context.Context, from, to Moment) (parts []part, err error) {
-	line := l.line
-	if to.revision == 0 && (!to.hasTime() || to.at.After(ended(l.end()))) {
-		if _, err := l.newest(); err != nil {
-			return nil, err
-		}
-	}
-	var ends [2]*store.Contents
-	for i, m := range []Moment{from, to} {
-		if own, others := l.having(func(c *store.Contents) bool { return hasRevision(c, m.revision) }); len(own)+len(others) > 0 {
-			if ends[i], err = l.atRevision(ctx, m.revision); err != nil {
-				return nil, err
-			}
-			if len(own) == 0 {
-				return nil, l.several(fmt.Sprintf("the changes around revision %d", m.revision), append(others, l.end()))
-			}
-		}
-	}
-	first, last := max(slices.Index(line, ends[0]), 0), len(line)-1
-	if ends[1] != nil {
-		last = slices.Index(line, ends[1])
-	}
-	if first > last {
-		return nil, &OrderError{From: from.revision, To: to.revision}
-	}
-	for i := first; i <= last; i++ {
-		p := part{from: from, to: to}
-		if i > first {
-			p.entry = new(breakBetween(line[i-1], line[i]))
-		}
-		if ends[0] != nil && i > first {
-			p.from = Moment{}
-		}
-		if ends[1] != nil && i < last {
-			p.to = Moment{}
-		}
-		if err := l.checkDamage(line[i]); err != nil {
-			return nil, err
-		}
-		if p.Contents, err = l.genuine(ctx, line[i]); err != nil {
-			return nil, err
-		}
-		parts = append(parts, p)
-	}
-	return parts, nil
-}
-
-// crossed reports whether the period has the break at which a part begins, and something is unknown or replaced there.
-func (p part) crossed() bool {
-	b := p.entry
-	return b != nil && (b.Restored || b.After > b.Before) && !b.At.Before(p.from.at) && (!p.to.hasTime() || !b.At.After(p.to.at)) &&
-		b.After >= p.from.revision && (p.to.revision == 0 || b.Restored && b.After <= p.to.revision || b.Before < p.to.revision)
-}
-
-// bounds returns the limits of a part's changes. It leaves out those that the part before it has too.
-func (p part) bounds() *bounds {
-	within := newBounds(p.from, p.to)
-	if p.entry != nil && !p.entry.Restored {
-		within.fromRevision = max(within.fromRevision, segment.Revision(p.entry.Before+1))
-	}
-	return within
 }

@@ -3,10 +3,13 @@ package source
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // ReadDatabase calls read with the database of the snapshot file or the data directory that s names. Unlike [Open], it
@@ -53,4 +56,20 @@ func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database)
 		return f.failed(err)
 	}
 	return nil
+}
+
+// OpenStream copies a snapshot into an encrypted temporary file in dir, and opens its database. The caller closes the
+// file, unless there is an error.
+func OpenStream(ctx context.Context, stream io.Reader, dir string) (db *snapshot.Database, _ *tmpfile.Scratch, err error) {
+	scratch, err := tmpfile.NewScratch(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err = pipeline.Copy(ctx, stream, scratch); err == nil {
+		db, err = snapshot.OpenDatabase(ctx, scratch, scratch.Size())
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, scratch.Close())
+	}
+	return db, scratch, nil
 }

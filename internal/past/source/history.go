@@ -95,15 +95,11 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 	if err != nil {
 		return found, err
 	}
-	l, err := a.openLineage(ctx)
+	l, parts, err := a.openRange(ctx, from, to)
 	if err != nil {
 		return found, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	parts, err := l.parts(ctx, from, to)
-	if err != nil {
-		return found, err
-	}
 	for i, p := range parts {
 		if p.crossed() {
 			crossing := l.cross(ctx, parts[i-1].Contents, p, key)

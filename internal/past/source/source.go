@@ -5,7 +5,8 @@
 // a snapshot to restore. [History] and [Changes] give what changed after it.
 //
 // Each kind of source has one file: file.go, datadir.go, archive.go and etcd.go. Spec.backup chooses among them. The
-// forms of a time are in time.go. find.go looks for an archive that the user has not named.
+// forms of a time are in time.go. find.go looks for an archive that the user has not named, and range.go for its part
+// between two moments.
 //
 // The package prints nothing. Its errors are in errors.go, and notices go to Spec.Notice.
 package source

@@ -1,16 +1,13 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // lookBack is how much of an archive is read if the user names no start.
@@ -108,15 +105,11 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 
 // openStretch opens the timelines between two moments as one source, as far as their revisions don't repeat.
 func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Stretch, err error) {
-	l, err := a.openLineage(ctx)
+	l, parts, err := a.openRange(ctx, from, to)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close() //nolint:errcheck // only read
-	parts, err := l.parts(ctx, from, to)
-	if err != nil {
-		return nil, err
-	}
 	parts = a.joinable(during(parts))
 	for i, p := range parts {
 		if i < len(parts)-1 {
@@ -137,30 +130,6 @@ func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Str
 		}
 	}
 	return stretch, nil
-}
-
-// during returns the parts that were live in the period, at least one. Without a start, that is its last hour.
-func during(parts []part) []part {
-	last := parts[len(parts)-1]
-	for len(parts) > 1 && (last.to.hasTime() && last.entry.At.After(last.to.at) || last.to.revision > 0 && last.entry.After > last.to.revision && !hasRevision(last.Contents, last.to.revision)) {
-		parts = parts[:len(parts)-1]
-		if last = parts[len(parts)-1]; last.to.at.After(ended(last.Contents)) {
-			parts[len(parts)-1].to = endOf(last.Contents) // the time is between two timelines
-		}
-	}
-	since := parts[0].from.at
-	if parts[0].from.IsZero() {
-		since = cmp.Or(last.to.at, ended(last.Contents)).Add(-lookBack)
-	}
-	for len(parts) > 1 && (ended(parts[0].Contents).Before(since) || parts[1].entry.Before < parts[1].from.revision) {
-		parts = parts[1:]
-	}
-	return parts
-}
-
-func endOf(c *store.Contents) Moment {
-	last, _ := c.Latest()
-	return AtRevision(int64(last))
 }
 
 // joinable returns the parts whose revisions follow one another: from the start if the user has named one, and otherwise
@@ -204,34 +173,20 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	if latest, _ := t.contents.Latest(); to.revision > int64(latest) {
 		to = Moment{}
 	}
-	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, to.when())
-	if err = errors.Join(err, a.checkNewest(t.contents, to)); err != nil {
+	r, err := t.planRange(ctx, from, to, lookBack)
+	if err != nil {
 		return nil, err
 	}
-	stretch := &Stretch{First: from.revision}
+	stretch, plan := &Stretch{First: r.first}, r.ArchivePlan
 	if !to.IsZero() {
 		stretch.Last = int64(plan.Revision)
 	}
-	_, end := t.contents.Latest()
-	if !to.IsZero() {
-		end = plan.Chain.Base.Time
-	}
-	begins := func(b store.Base) bool {
-		switch {
-		case from.IsZero():
-			return b.Time.Before(end.Add(-lookBack))
-		case from.hasTime():
-			return b.Time.Before(from.at)
-		}
-		return int64(b.Info.Last) < from.revision
-	}
 	further := restore.When{Latest: true} // what began before the end goes on after it
-	if _, latest := t.contents.Latest(); latest.Sub(end) > 2*lookBack {
-		further = restore.When{Time: end.Add(2 * lookBack), Now: time.Now()}
+	if _, latest := t.contents.Latest(); latest.Sub(r.end) > 2*lookBack {
+		further = restore.When{Time: r.end.Add(2 * lookBack), Now: time.Now()}
 	}
-	plan = t.reachBack(ctx, plan, begins)
 	if longer, err := restore.PlanArchive(ctx, t.Archive, t.contents, further); err == nil && longer.Revision > plan.Revision {
-		if longer = t.reachBack(ctx, longer, begins); longer.Chain.Base.Info.Last <= plan.Chain.Base.Info.Last { // no gap is in between
+		if longer = t.reachBack(ctx, longer, r.begins); longer.Chain.Base.Info.Last <= plan.Chain.Base.Info.Last { // no gap is in between
 			plan = longer
 		}
 	}
@@ -241,12 +196,7 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	}
 	stretch.State = &State{Source: past.Decrypt(records, a.Keys), close: records.Close}
 	floor, _, err := records.Bounds(ctx)
-	if from.hasTime() && begins(plan.Chain.Base) {
-		var start *restore.ArchivePlan
-		if start, err = restore.PlanArchive(ctx, t.Archive, t.contents, from.when()); err == nil {
-			stretch.First = int64(start.Revision) + 1
-		}
-	} else if from.hasTime() { // the base's own history may have it
+	if err == nil && from.hasTime() && stretch.First == 0 { // the base's own history may have it
 		if stretch.First, _, err = a.revisionAt(ctx, stretch, from.at); err == nil {
 			stretch.First++
 		} else if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNoClock) {
@@ -258,18 +208,4 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 		stretch.First = floor
 	}
 	return stretch, err
-}
-
-// reachBack returns the plan for the same revision from the newest base that begins accepts, or else from the oldest one
-// that leads there.
-func (t *timeline) reachBack(ctx context.Context, plan *restore.ArchivePlan, begins func(store.Base) bool) *restore.ArchivePlan {
-	for contents := *t.contents; !begins(plan.Chain.Base); { // Without would copy all segments for each base
-		contents.Bases = slices.DeleteFunc(slices.Clone(contents.Bases), func(b store.Base) bool { return b.Mark == plan.Chain.Base.Mark })
-		older, err := restore.PlanArchive(ctx, t.Archive, &contents, restore.When{Revision: plan.Revision})
-		if err != nil || older.Chain.Base.Info.Last > plan.Chain.Base.Info.Last {
-			break
-		}
-		plan = older
-	}
-	return plan
 }
