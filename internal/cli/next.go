@@ -6,6 +6,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -24,12 +26,15 @@ func RestoreCommand(path string) command.Command {
 
 // NextAfterBackup returns the command that restores a snapshot of c: recover where that works, or else restore.
 func (t *Target) NextAfterBackup(c *connect.Cluster, path string) command.Command {
-	if c.Distro != "kubeadm" || c.Owner.Managed || !OwnEtcd(c) && (c.Node == nil || c.Name != "main") {
+	recovers := c.Distro == "kubeadm" && !c.Owner.Managed || facts.System(c).Recovers()
+	if !recovers || !OwnEtcd(c) && (c.Node == nil || c.Name != "main") {
 		return RestoreCommand(path)
 	}
 	inPlace := slices.Concat([]string{"recover", path}, t.KubeFlags())
 	if c.Node != nil {
 		inPlace = append(inPlace, "--on-node")
+	} else if facts.System(c).ID == distro.K3s { // it stops its kubelet too
+		inPlace = append(inPlace, "--ssh", "USER@{node}")
 	}
 	return command.New(command.Nothing, inPlace...)
 }

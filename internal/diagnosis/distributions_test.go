@@ -45,6 +45,20 @@ func TestFixesAreTheDistributions(t *testing.T) {
 	}
 }
 
+func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
+	for _, id := range []distro.ID{distro.K3s, distro.RKE2, distro.Kubespray, distro.K0s} {
+		f := kubeadm(3)
+		f.onNode().Distro = string(id)
+		f.Kubeadm, f.System = false, distro.System{ID: id}
+		f.stop(0, 1)
+		for _, fix := range []command.Text{f.orReplace(f.Members[0]), f.newData(f.Members[0])} {
+			if strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
+				t.Errorf("%s: %s", id, fix)
+			}
+		}
+	}
+}
+
 func TestAMachineIsNamedInPlaceOfItsMember(t *testing.T) {
 	member := etcd.MemberView{Name: "web-1-0123abcd", Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.7:2380"}}}
 	for id, want := range map[distro.ID]string{"": "web-1-0123abcd", distro.K3s: "web-1", distro.Kubespray: "10.0.0.7"} {

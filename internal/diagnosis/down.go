@@ -78,6 +78,9 @@ func (f Facts) orReplace(own etcd.MemberView) command.Text {
 	if f.hasQuorum() {
 		return replace(own)
 	}
+	if own := f.ownersRecovery(); !own.IsZero() {
+		return own
+	}
 	if !f.recovers() {
 		return byHand
 	}
@@ -93,6 +96,8 @@ func (f Facts) newData(own etcd.MemberView) command.Text {
 	switch {
 	case f.hasQuorum():
 		return replace(own)
+	case !f.ownersRecovery().IsZero():
+		return f.ownersRecovery()
 	case !f.recovers():
 		return byHand
 	case at >= 0:
