@@ -39,7 +39,10 @@ func TestExternal(t *testing.T) {
 // TestExternalRecover has all members on control plane nodes, which recover needs.
 func TestExternalRecover(t *testing.T) {
 	useKind(t, cluster.External, 3)
-	provenAgent(t).step("recover", recoversAndUndoes)
+	o := provenAgent(t)
+	o.step("recover", recoversAndUndoes)
+	o.step("recover on each node", recoversOnEachNode)
+	o.step("quorum lost", regainsQuorum("etcd", "/var/lib/etcd/member"))
 	for _, n := range shared.Nodes() {
 		shell(t, n, "systemctl is-enabled etcd && test ! -e /etc/systemd/system/etcd.service.d")
 	}

@@ -32,6 +32,8 @@ func TestK3s(t *testing.T) {
 		o := provenAgent(t)
 		o.step("takeover", anotherAgentWrites)
 		o.step("recover", recoversAndUndoes)
+		o.step("recover on each node", recoversOnEachNode)
+		o.step("quorum lost", regainsQuorum("k3s", cluster.K3sHome+"/server/db"))
 	})
 }
 

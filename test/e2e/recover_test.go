@@ -35,6 +35,12 @@ func typeRecover(t *testing.T, n *cluster.Node, args string) (wait func() result
 // again.
 func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 	t.Helper()
+	wantRecovered(t, typeOnEachNode(t, section, snapshot, killed...))
+}
+
+// typeOnEachNode is recoverAs without a look at the cluster. It returns what the nodes have printed.
+func typeOnEachNode(t *testing.T, section, snapshot string, killed ...string) (proofs string) {
+	t.Helper()
 	nodes := shared.Nodes()
 	args, waits := make([]string, len(nodes)), make([]func() result, len(nodes))
 	for _, step := range walk.Document(docs.Recovery) {
@@ -70,14 +76,13 @@ func recoverAs(t *testing.T, section, snapshot string, killed ...string) {
 		t.Logf("killed on %s, when it was %s: %s", nodes[i].Name, phase, waits[i]().stderr)
 		waits[i] = typeRecover(t, nodes[i], args[i])
 	}
-	proofs := ""
 	for i, wait := range waits {
 		got := wait()
 		t.Logf("node%d, %s:\n%s%s", i, got.took, got.stdout, got.stderr)
 		got.wantExit(t, 0)
 		proofs += got.stdout
 	}
-	wantRecovered(t, proofs)
+	return proofs
 }
 
 // wantRecovered checks what a recovery has printed, and that the cluster agrees.

@@ -115,7 +115,8 @@ func (a approach) health(t *testing.T) {
 
 func (a approach) backup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot.db") // the nodes see this machine's temporary files
-	a.run(t, "backup -f "+file)
+	saved := a.run(t, "backup -f "+file)
+	wantWords(t, saved.stdout+saved.stderr, "kubectl etcd recover "+file)
 	mustRun(t, "top", file).wantStdout(t, "clusterroles")
 	a.run(t, "top").wantStdout(t, "clusterroles")
 }
@@ -235,4 +236,41 @@ func recoversAndUndoes(t *testing.T, o *operator) {
 		}
 		return nil
 	})
+}
+
+// recoversOnEachNode is recoversAndUndoes with one command on each node, and a snapshot that only one of them has.
+func recoversOnEachNode(t *testing.T, o *operator) {
+	const file = "/var/lib/kubelet/snapshot.db"
+	t.Cleanup(func() { kubectl(t, "delete", "configmap", "-n", "default", "before", "after", "--ignore-not-found") })
+	kubectl(t, "create", "configmap", "-n", "default", "before")
+	approach("node0").run(t, "backup -f "+file)
+	kubectl(t, "delete", "configmap", "-n", "default", "before")
+	kubectl(t, "create", "configmap", "-n", "default", "after")
+	last := revisionOf(t, "configmap", "-n", "default", "after")
+
+	wantWords(t, typeOnEachNode(t, "From a backup on node0", file), "have the same data", "a pod was created")
+	last = wantRestored(t, o, "before", "after", last)
+	wantWords(t, typeOnEachNode(t, "Undo on each node", ""), "have the same data", "a pod was created")
+	wantRestored(t, o, "after", "before", last)
+}
+
+// regainsQuorum lets two members lose their data, and follows what status says on the third.
+func regainsQuorum(service, data string) func(*testing.T, *operator) {
+	return func(t *testing.T, o *operator) {
+		kubectl(t, "create", "configmap", "-n", "default", "survivor")
+		last := o.note(node(t, "node0"), true)
+		for _, n := range shared.Nodes()[1:] {
+			shell(t, n, fmt.Sprintf("systemctl stop %s && rm -r %s", service, data))
+		}
+		eventually(t, time.Minute, "status says what to do", func() error {
+			if got := approach("node0").try(t, "status"); !strings.Contains(unwrapped(got.stdout), "kubectl etcd recover --ssh") {
+				return errors.New(got.stdout + got.stderr)
+			}
+			return nil
+		})
+		got := wantOwnWords(t, o.runIn(sshEnv(t), "recover --yes "+allBySSH))
+		got.wantExit(t, 0)
+		wantWords(t, got.stdout, "have the same data", "a pod was created")
+		wantRestored(t, o, "survivor", "before", last)
+	}
 }
