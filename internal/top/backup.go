@@ -9,6 +9,11 @@ import (
 
 // File reports on the database of a snapshot or a data directory.
 func File(ctx context.Context, db *snapshot.Database, o Options) (*Report, error) {
+	return reportOn(ctx, db, o, Member{})
+}
+
+// reportOn is File for the database of a member, which may be the zero one.
+func reportOn(ctx context.Context, db *snapshot.Database, o Options, m Member) (*Report, error) {
 	window := Window{From: max(db.CompactRevision, 1), To: db.Revision}
 	var size, inUse int64
 	c, err := countBackup(o, window, func(c *counter) (err error) {
@@ -18,7 +23,7 @@ func File(ctx context.Context, db *snapshot.Database, o Options) (*Report, error
 	if err != nil {
 		return nil, err
 	}
-	return c.report(window, c.database(size, inUse)), nil
+	return m.report(c, window, size, inUse), nil
 }
 
 // Growth reports on what grew in a period of an archive. Its rows are in the order of their growth.

@@ -190,7 +190,7 @@ func (j judge) afterRoom(remedy command.Text) command.Text {
 func (j judge) remedyFor(g Group, helm bool) command.Text {
 	switch plural, group, _ := strings.Cut(g.Resource, "."); {
 	case g.Resource == "events":
-		return command.Textf("fix what reports them, shorten the API servers' --event-ttl, or move Events to a second etcd with --etcd-servers-overrides")
+		return command.Textf("fix what reports them, shorten the API servers' --event-ttl, or move Events to a second etcd: %s", command.New(command.Nothing, "help", "events-etcd"))
 	case helm:
 		return command.Textf("keep fewer old releases: add --history-max 3 to the next helm upgrade")
 	case group != "" && strings.HasSuffix(plural, "reports"):

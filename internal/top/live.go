@@ -47,10 +47,15 @@ func Live(ctx context.Context, m Member, o Options) (*Report, error) {
 	if err := l.readKeys(ctx); err != nil {
 		return nil, err
 	}
-	database := l.counter.database(m.Status.DBSize, cmp.Or(m.Status.DBSizeInUse, m.Status.DBSize))
+	return m.report(l.counter, l.window, m.Status.DBSize, cmp.Or(m.Status.DBSizeInUse, m.Status.DBSize)), nil
+}
+
+// report returns a counter's report, with what only the member knows.
+func (m Member) report(c *counter, window Window, size, inUse int64) *Report {
+	database := c.database(size, inUse)
 	database.Quota, database.Full = max(m.Quota, 0), IsFull(m.Status)
-	l.counter.raiseQuota = m.RaiseQuota
-	return l.counter.report(l.window, database), nil
+	c.raiseQuota = m.RaiseQuota
+	return c.report(window, database)
 }
 
 type live struct {

@@ -1,7 +1,7 @@
-// Package top finds out what fills an etcd: [Live] a running member, [File] a database, and [Growth] a period of an
-// archive.
+// Package top finds out what fills an etcd: [Live] or [Snapshot] a running member, [File] a database, and [Growth] a
+// period of an archive.
 //
-// All three give the versions of keys to a counter (counter.go), which decides what is live data and what is history. It
+// All give the versions of keys to a counter (counter.go), which decides what is live data and what is history. It
 // adds that up in rows (rows.go), and findings.go names the cause. A version counts with the bytes of its key and value.
 // Memory grows only with the number of keys that have changed, by some 50 bytes for each.
 package top

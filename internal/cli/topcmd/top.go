@@ -39,7 +39,8 @@ grew between --since and --until. With one of them and no --archive, it reads th
 Writes are counted in the history that etcd already has. A client is the field manager of an object.
 Keys that are not Kubernetes' objects are listed by their prefix. Encrypted values count by their size.
 
-Of a running etcd, it reads one follower, in small pages. That also works while etcd is read-only.`
+Of a running etcd, it reads one follower: a large one through a snapshot, in an encrypted temporary file.
+That also works while etcd is read-only.`
 
 // options are the options of "kubectl etcd top".
 type options struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -50,7 +51,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	}
 	quota := o.quotaOf(ctx, m, status)
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
-	report, err := top.Live(ctx, top.Member{
+	report, err := o.read(ctx, m, top.Member{
 		Reader: reader, Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
@@ -65,6 +66,22 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 		return result{}, fmt.Errorf("%w: %s: %w", cli.ErrLive, m.Name, err)
 	}
 	return result{m.Name, report}, nil
+}
+
+// read reads a member in the fastest way that works.
+func (o *options) read(ctx context.Context, m *connect.Member, member top.Member, rows top.Options) (*top.Report, error) {
+	if m.Client == nil || !top.WorthSnapshot(member.Status) {
+		return top.Live(ctx, member, rows)
+	}
+	dir, err := source.ScratchDir(o.spec.Scratch)
+	if err == nil {
+		var report *top.Report
+		if report, err = top.Snapshot(ctx, m.Client, member, dir, rows); err == nil || ctx.Err() != nil {
+			return report, err
+		}
+	}
+	o.NoticeWrapped("note: the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err))
+	return top.Live(ctx, member, rows)
 }
 
 // raiseQuota returns the step that gives a member a larger quota.

@@ -228,6 +228,32 @@ func TestPackedFileAndDataDirectory(t *testing.T) {
 	}
 }
 
+// Only a snapshot shows all of a long history. Without room for one, the keys are read.
+func TestLargeEtcdIsReadThroughASnapshot(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "/registry/")
+	for i := range 100 {
+		c.put(fmt.Sprint("configmaps/shop/large-", i%40), make([]byte, 900_000))
+	}
+	reach := c.reach()
+	got, want := topJSON(t, reach...), topJSON(t, c.Save(t))
+	if got.Total != want.Total || got.Window != want.Window || got.Database.Quota == 0 {
+		t.Errorf("got %+v, %+v and %+v; the file has %+v and %+v", got.Total, got.Window, got.Database, want.Total, want.Window)
+	}
+
+	noFolder := filepath.Join(t.TempDir(), "file")
+	check(t, os.WriteFile(noFolder, nil, 0o600))
+	s, out, errOut := clitest.NewSession(nil)
+	args := append([]string{"top", "-o", "json", "--scratch-dir", noFolder, "--kubeconfig", noFolder + ".none"}, reach...)
+	if code := s.Execute(t.Context(), cli.NewRoot(s, NewTopCommand(s)), args); code != cli.ExitOK || !strings.Contains(errOut.String(), "one page at a time") {
+		t.Fatalf("without a scratch folder: code %d\n%s", code, errOut)
+	}
+	check(t, json.Unmarshal(out.Bytes(), &got))
+	if got.Total.Bytes != want.Total.Bytes || got.Window.Unread == 0 {
+		t.Errorf("by keys: %+v and %+v, want %d bytes and a part of the history", got.Total, got.Window, want.Total.Bytes)
+	}
+}
+
 // An etcd without Kubernetes is full. status and health don't blame its history, and top reads a follower, even after the quorum is lost.
 func TestFullEtcd(t *testing.T) {
 	t.Parallel()
