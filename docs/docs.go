@@ -12,3 +12,8 @@ var Recovery string
 //
 //go:embed recovery-by-hand.md
 var RecoveryByHand string
+
+// EventsEtcd has the steps that move Kubernetes' Events to a second etcd.
+//
+//go:embed events-etcd.md
+var EventsEtcd string

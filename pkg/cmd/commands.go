@@ -28,6 +28,7 @@ func newRootCommand(s *cli.Session) *cobra.Command {
 		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newSnapshotCommand(s),
 		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
 		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
+		newTopic("events-etcd", "Move Events to a second etcd, with kubeadm", docs.EventsEtcd),
 	)
 	help.Install(s, root)
 	addCompletions(s, root)

@@ -27,7 +27,7 @@ const (
 	agentMore    = "Agent AgentChanges AgentTakesOver AgentInAFolder AgentAlerts AgentOutlivesRepairs"
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
-	ownClusters  = "Accident EventsCluster TuneApplyToTheOnlyMember RecoverWithDefaultTimings"
+	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings"
 	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage HealthOfASlowDisk"
 
 	// What only make test-release runs.
