@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,7 +22,12 @@ const TimeLayout = "20060102T150405.000Z"
 
 // String returns seg-FIRST-LAST-TIME-WRITER.kseg, with revisions and writer in hexadecimal.
 func (n Name) String() string {
-	return fmt.Sprintf("seg-%s-%s-%s-%s.kseg", n.First, n.Last, n.Time.UTC().Format(TimeLayout), n.Writer)
+	var number [8]byte // fmt would take half of the time that planning to prune a long archive takes
+	name := append(make([]byte, 0, len(nameShape)), "seg-"...)
+	name = append(hex.AppendEncode(name, binary.BigEndian.AppendUint64(number[:0], uint64(n.First))), '-')
+	name = append(hex.AppendEncode(name, binary.BigEndian.AppendUint64(number[:0], uint64(n.Last))), '-')
+	name = append(n.Time.UTC().AppendFormat(name, TimeLayout), '-')
+	return string(append(hex.AppendEncode(name, binary.BigEndian.AppendUint32(number[:0], uint32(n.Writer))), ".kseg"...))
 }
 
 // nameShape has an x for each hexadecimal digit of a name, and a 9 for each decimal one. A regular expression would take a

@@ -12,16 +12,18 @@ func (c *Contents) holes(p *Pruning, now time.Time) {
 	if p.Empty() {
 		return
 	}
-	goes, gone := map[Mark]bool{}, map[Segment]bool{}
+	goes := map[Mark]bool{}
 	for _, b := range p.Bases {
 		goes[b.Mark] = true
 	}
-	for _, s := range p.Segments {
-		gone[s] = true
-	}
-	after := &Contents{
-		Bases:    slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return goes[b.Mark] }),
-		Segments: slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return gone[s] }),
+	after := &Contents{Bases: slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return goes[b.Mark] })}
+	gone := p.Segments // they are in the same order
+	for _, s := range c.Segments {
+		if len(gone) > 0 && s == gone[0] {
+			gone = gone[1:]
+		} else {
+			after.Segments = append(after.Segments, s)
+		}
 	}
 	p.Holes = slices.Clone(c.Pruned)
 	left := after.Spans()

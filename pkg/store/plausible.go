@@ -100,7 +100,7 @@ func (c *Contents) counted(now time.Time) (*Contents, []Ignored) {
 	good, ignored := c.plausible(now)
 	counts := map[Mark]bool{}
 	rest := *c
-	rest.runs, rest.Bases, rest.Segments = nil, good, nil
+	rest.runs, rest.Bases, rest.Segments = nil, good, make([]Segment, 0, len(c.Segments))
 	rest.Idle = slices.Concat(c.Idle, c.Unsigned)
 	for _, b := range good {
 		counts[b.Mark] = true

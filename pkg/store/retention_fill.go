@@ -2,6 +2,7 @@ package store
 
 import (
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -68,6 +69,8 @@ func (r *retention) fillOld(l *line) {
 		p.Bytes += b.Info.StoredSize
 		p.Names = append(p.Names, b.name("base"))
 	}
+	most := sort.Search(len(c.Segments), func(i int) bool { return c.Segments[i].First > p.Window })
+	p.Segments, p.Names = slices.Grow(p.Segments, most), slices.Grow(p.Names, most)
 	for _, s := range c.Segments {
 		if s.Last <= p.Window {
 			p.addSegment(s)
