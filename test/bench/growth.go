@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -12,8 +13,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// benchGrowth compares plans for an archive of one day with those for ten days. Work that compares every segment
-// with every other one, or with every base, takes a hundred times as long.
+// benchGrowth compares plans for an archive of one day with those for ten and a hundred days. Work that compares
+// every segment with every other one, or with every base, takes a hundred times as long. So does pruning ten days beside
+// one, of which nothing is deleted.
 func benchGrowth(ctx context.Context) (err error) {
 	dir, err := os.MkdirTemp("", "bench-growth-")
 	if err != nil {
@@ -29,20 +31,33 @@ func benchGrowth(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var restoring, pruning [2]time.Duration
-	for i, segments := range []int{daySegments, 10 * daySegments} {
-		c, began := listing(segments, segments), time.Now()
-		if _, err := restore.PlanArchive(ctx, archive, c, restore.When{Latest: true}); err != nil {
+	var restoring, pruning [3]time.Duration
+	for i, days := range []int{1, 10, 100} {
+		var restores, prunings []time.Duration
+		for range 5 {
+			segments := days * daySegments
+			c := listing(segments, segments)
+			runtime.GC()
+			began := time.Now()
+			if _, err := restore.PlanArchive(ctx, archive, c, restore.When{Latest: true}); err != nil {
+				return err
+			}
+			restores, c = append(restores, time.Since(began)), listing(segments, 360)
+			runtime.GC()
+			began = time.Now()
+			c.PlanPruning(store.Keep{MaxSize: 1}, c.Segments[segments-1].Time)
+			prunings = append(prunings, time.Since(began))
+		}
+		if restoring[i], pruning[i] = p(restores, 50), p(prunings, 50); i == 0 {
+			continue
+		}
+		_, err := fmt.Fprintf(os.Stdout, "%d days in place of %d: planning a restore takes %.0f times as long (%s), and planning to prune %.0f times (%s)\n", days, days/10,
+			float64(restoring[i])/float64(restoring[i-1]), milliseconds(restoring[i]), float64(pruning[i])/float64(pruning[i-1]), milliseconds(pruning[i]))
+		if err != nil {
 			return err
 		}
-		restoring[i] = time.Since(began)
-		c, began = listing(segments, 360), time.Now()
-		c.PlanPruning(store.Keep{MaxSize: 1}, c.Segments[segments-1].Time)
-		pruning[i] = time.Since(began)
 	}
-	_, err = fmt.Fprintf(os.Stdout, "ten times the segments: planning a restore takes %.0f times as long (%s), and planning to prune %.0f times (%s)\n",
-		float64(restoring[1])/float64(restoring[0]), milliseconds(restoring[1]), float64(pruning[1])/float64(pruning[0]), milliseconds(pruning[1]))
-	return err
+	return nil
 }
 
 // listing returns the contents of an archive with a segment for every ten seconds, and a base for every perBase of them.

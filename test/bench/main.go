@@ -25,11 +25,11 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, growth, look, restore, archive, past, history, top, recover, agent, relay or snapshot")
+	only := flag.String("only", "", "one part: fitness, growth, look, million, restore, churn, archive, past, history, top, recover, agent, relay or snapshot")
 	restoreSize := flag.Int("restore-mb", 0, "restore: size of the database, MB; by default 1200 and then 8000")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
-	profile := flag.String("cpuprofile", "", "archive: write a CPU profile of the restore into this file")
+	profile := flag.String("cpuprofile", "", "archive, churn: write a CPU profile of the restore into this file")
 	objects := flag.Int("objects", 200_000, "past: objects that are not deleted")
 	days := flag.Int("days", 14, "history: length of the archive")
 	topSize := flag.Int("top-mib", 2048, "top: size of the database, MiB")
@@ -42,6 +42,8 @@ func main() {
 		{"fitness", func() error { return benchFitness(ctx, *plugin) }},
 		{"growth", func() error { return benchGrowth(ctx) }},
 		{"look", func() error { return benchLook(ctx, *plugin, *rounds) }},
+		{"million", func() error { return benchMillion(ctx, *plugin, *rounds) }},
+		{"churn", func() error { return benchChurn(ctx, *plugin, *profile, *rounds) }},
 		{"restore", func() error { return benchRestore(ctx, *plugin, *restoreSize, *rounds) }},
 		{"archive", func() error {
 			return benchArchive(ctx, &archiveBench{plugin: *plugin, keys: *keys, events: *events, profile: *profile})

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -41,7 +42,7 @@ func benchRecover(ctx context.Context, plugin string) (err error) {
 }
 
 func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
-	c, err := cluster.Up(ctx, cluster.Options{Name: "bench-recover", Nodes: 3, Log: os.Stderr})
+	c, err := cluster.Up(ctx, cluster.Options{Name: "bench-recover", Nodes: 3, DefaultTimings: true, Log: os.Stderr})
 	if err != nil {
 		return err
 	}
@@ -66,6 +67,9 @@ func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
 		return err
 	}
 	size := fmt.Sprint(info.Size()/1e6, " MB, ")
+	if err := timeStart(ctx, c, size); err != nil {
+		return err
+	}
 	if err := timeOutage(ctx, c, size+"recover", func() error { return call(os.Stderr, "recover", file, "--yes") }); err != nil {
 		return err
 	}
@@ -84,6 +88,26 @@ func benchRecoverOf(ctx context.Context, plugin string, mb int) (err error) {
 		return err
 	}
 	return timeOutage(ctx, c, size+"Talos' steps, up to the first node", func() error { return talosSteps(ctx, c, plugin, file) })
+}
+
+// timeStart prints how long a stopped control plane needs until an API server answers, if all nodes start etcd and the
+// API server at once. No recovery can be faster.
+func timeStart(ctx context.Context, c *cluster.Cluster, size string) error {
+	onAll := func(lever func(*cluster.Node, context.Context, cluster.Part) error, parts ...cluster.Part) error {
+		var group errgroup.Group
+		for _, n := range c.Nodes() {
+			for _, part := range parts {
+				group.Go(func() error { return lever(n, ctx, part) })
+			}
+		}
+		return group.Wait()
+	}
+	if err := errors.Join(onAll((*cluster.Node).Stop, cluster.APIServer), onAll((*cluster.Node).Stop, cluster.Etcd)); err != nil {
+		return err
+	}
+	return watchOutage(ctx, c, size+"only the start of etcd and the API servers", func() error {
+		return onAll((*cluster.Node).Start, cluster.Etcd, cluster.APIServer)
+	})
 }
 
 // useDefaultTimeout gives the API servers kubeadm's request timeout. With the test cluster's shorter one, they stop faster
@@ -129,6 +153,11 @@ func timeOutage(ctx context.Context, c *cluster.Cluster, what string, do func() 
 	if err := c.WaitReady(ctx); err != nil {
 		return err
 	}
+	return watchOutage(ctx, c, what, do)
+}
+
+// watchOutage is timeOutage for a cluster that may not be ready.
+func watchOutage(ctx context.Context, c *cluster.Cluster, what string, do func() error) error {
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig())
 	if err != nil {
 		return err

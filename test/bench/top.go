@@ -156,17 +156,25 @@ func (b *topBench) snapshot(ctx context.Context, rounds int) error {
 	return errors.Join(err, os.Remove(file))
 }
 
-// live alternates between a run of top and a pause of the same length, while others write.
+// live alternates between a run of top, a backup and a pause, while others write.
 func (b *topBench) live(ctx context.Context, rounds int) error {
-	var with, alone, runs []time.Duration
+	var with, alone, runs, backups, beside []time.Duration
 	most := 0.0
 	for range rounds {
 		stop := b.writeSteadily(ctx)
-		took, memory, err := timeAndMemory(ctx, b.plugin, "top", "--endpoints", strings.Join(b.endpoints, ","))
+		took, memory, err := timeAndMemory(ctx, b.plugin, "top", "--scratch-dir", b.dir, "--endpoints", strings.Join(b.endpoints, ","))
 		during, failed := stop()
 		if err := errors.Join(err, failed); err != nil {
 			return err
 		}
+		stop = b.writeSteadily(ctx)
+		file := filepath.Join(b.dir, "snapshot.db")
+		backup, _, err := timeAndMemory(ctx, b.plugin, "backup", "-f", file, "--endpoints", strings.Join(b.endpoints, ","))
+		duringBackup, failed := stop()
+		if err := errors.Join(err, failed, os.Remove(file)); err != nil {
+			return err
+		}
+		backups, beside = append(backups, backup), append(beside, duringBackup...)
 		stop = b.writeSteadily(ctx)
 		time.Sleep(took)
 		after, err := stop()
@@ -175,8 +183,8 @@ func (b *topBench) live(ctx context.Context, rounds int) error {
 		}
 		with, alone, runs, most = append(with, during...), append(alone, after...), append(runs, took), max(most, memory)
 	}
-	_, err := fmt.Fprintf(os.Stdout, "top on running members: %s, %.0f MB of anonymous memory; p99 of %d other puts %s, alone %s: %.2f times (goal: 1.2)\n",
-		p(runs, 50), most, len(with), p(with, 99), p(alone, 99), float64(p(with, 99))/float64(p(alone, 99)))
+	_, err := fmt.Fprintf(os.Stdout, "top on running members: %s, %.2f times backup (goal: 1.5); %.0f MB of anonymous memory; p99 of %d other puts %s, beside backup %s, alone %s\n",
+		p(runs, 50), float64(p(runs, 50))/float64(p(backups, 50)), most, len(with), p(with, 99), p(beside, 99), p(alone, 99))
 	return err
 }
 
