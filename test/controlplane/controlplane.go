@@ -1,9 +1,9 @@
 //go:build linux
 
-// Package controlplane runs a real etcd, API server and controller manager of an older Kubernetes for a test.
+// Package controlplane runs a real etcd, API server and controller manager for a test.
 //
 // They listen on loopback, and need no root. There is no kubelet and no scheduler, so no Pod runs, and the plugin
-// reaches etcd with --endpoints. Kubernetes comes from conda-forge, which needs micromamba.
+// reaches etcd with --endpoints. An older Kubernetes comes from conda-forge, which needs micromamba.
 package controlplane
 
 import (
@@ -40,7 +40,19 @@ func Oldest() Release { return Release{binaries.Server129, binaries.Client129} }
 // Middle returns a release between the oldest and that of the test cluster.
 func Middle() Release { return Release{binaries.Server133, binaries.Client133} }
 
-// String returns the version, for example "1.29.4".
+// Newest returns the release of the test cluster.
+func Newest() Release { return Release{binaries.Kubernetes, binaries.Kubernetes} }
+
+// folder returns the folder with the programs of one of the release's sets.
+func (r Release) folder(t testing.TB, set binaries.Set) string {
+	t.Helper()
+	if r == Newest() {
+		return programs(t, set)
+	}
+	return filepath.Join(programs(t, set), "bin")
+}
+
+// String returns the version of an older release, for example "1.29.4".
 func (r Release) String() string { return strings.TrimPrefix(string(r.server), "kubernetes-server-") }
 
 // ControlPlane runs until its test ends.
@@ -57,8 +69,8 @@ type ControlPlane struct {
 // override its other flags.
 func Start(t testing.TB, release Release, apiServerFlags ...string) *ControlPlane {
 	t.Helper()
-	servers := filepath.Join(programs(t, release.server), "bin")
-	c := &ControlPlane{dir: t.TempDir(), kubectl: filepath.Join(programs(t, release.client), "bin"), Endpoint: StartEtcd(t)}
+	servers := release.folder(t, release.server)
+	c := &ControlPlane{dir: t.TempDir(), kubectl: release.folder(t, release.client), Endpoint: StartEtcd(t)}
 	address := process.FreeAddress(t)
 	c.writeCredentials(t, address)
 	host, port, _ := net.SplitHostPort(address)

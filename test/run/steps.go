@@ -35,6 +35,7 @@ func packageSteps() []step {
 		}},
 		{name: "drills", about: "a few drills with fixed seeds", calls: []call{
 			{flags: []string{"-tags=drills", "-run=^TestFixedSeeds$"}, packages: []string{"./test/drill"}, cluster: true},
+			{flags: []string{"-tags=drills", "-run=^TestAccidents$"}, packages: []string{"./test/drill/accident"}, cluster: true, beside: true},
 		}},
 	}
 }

@@ -1,0 +1,201 @@
+//go:build linux && drills
+
+package accident
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+var (
+	count    = flag.Uint64("seeds", 3, "how many seeds to run")
+	from     = flag.Uint64("from", 1, "the first seed; 0 for a random one")
+	clusters = flag.Int("clusters", 4, "how many control planes may run side by side")
+	program  = flag.String("program", "", "the `file` to test (default a new build)")
+)
+
+// seedsPerCluster is how many drills are worth the start of a control plane.
+const seedsPerCluster = 3
+
+func TestAccidents(t *testing.T) {
+	if *program == "" {
+		*program = filepath.Join(t.TempDir(), "kubectl-etcd")
+		if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", *program, "../../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
+			t.Fatalf("build: %v\n%s", err, out)
+		}
+	}
+	if *from == 0 {
+		*from = 1000 + rand.Uint64N(1e9)
+	}
+	seeds := make(chan uint64, *count)
+	for i := range *count {
+		seeds <- *from + i
+	}
+	close(seeds)
+	var running sync.WaitGroup // t.Parallel would start only one for each core
+	for i := range min(*clusters, (len(seeds)+seedsPerCluster-1)/seedsPerCluster) {
+		running.Go(func() {
+			t.Run(fmt.Sprint("cluster ", i), func(t *testing.T) {
+				c := startCluster(t)
+				for seed := range seeds {
+					t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { c.drill(t, newStory(seed)) })
+				}
+			})
+		})
+	}
+	running.Wait()
+}
+
+// mostCommands is how many commands the operator may need, not counting the list.
+const mostCommands = 4
+
+// drill plays a story, and checks the rules that CONTRIBUTING.md lists.
+func (c *cluster) drill(t *testing.T, s story) {
+	t.Log(s)
+	j, args := c.play(t, s)
+	for commands := 1; ; commands++ {
+		out, ok := c.run(t, append(args, "--yes")...)
+		faults := j.faults(c.state(t))
+		if ok && len(faults) > 0 {
+			t.Fatalf("rule 1: the exit code is 0, but %s", strings.Join(faults, "; "))
+		}
+		if ok {
+			break
+		}
+		if args = advice(out); args == nil || commands == mostCommands {
+			t.Fatalf("rule 2: the advice has ended after %d commands, and %d things are wrong: %s", commands, len(faults), strings.Join(faults, "; "))
+		}
+	}
+	if faults := j.faults(c.quiet(t, 3*time.Second)); len(faults) > 0 {
+		t.Fatalf("rule 3: a little later, %s", strings.Join(faults, "; "))
+	}
+}
+
+// play makes the objects and the accident. It returns the judge, and the operator's first command.
+func (c *cluster) play(t *testing.T, s story) (j judge, args []string) {
+	c.clear(t)
+	uids := map[*thing]types.UID{}
+	for _, o := range s.things {
+		c.create(t, s, o, "old", uids)
+	}
+	c.operate(t, s.things)
+	c.awaitControllers(t)
+	j.before = c.quiet(t, time.Second)
+	since, snapshot := c.compact(t), filepath.Join(t.TempDir(), "snapshot.db")
+	if s.decoy != nil {
+		c.create(t, s, s.decoy, "old", uids)
+	}
+	if s.way == bySnapshot {
+		if _, ok := c.run(t, "backup", "-f", snapshot); !ok {
+			t.Fatal("the backup has failed")
+		}
+	}
+	if s.decoy != nil {
+		c.remove(t, s.decoy, metav1.DeletePropagationBackground)
+	}
+	emptied := false
+	for _, d := range s.deletions {
+		time.Sleep(d.pause)
+		c.remove(t, d.thing, d.policy)
+		j.orphans, emptied = j.orphans || d.policy == metav1.DeletePropagationOrphan, emptied || d.kind.is("Namespace")
+	}
+	if s.recreates {
+		j.replaced = s.deletions[0].name
+		c.create(t, s, s.deletions[0].thing, "new", uids)
+	}
+	if !s.hurries && emptied {
+		time.Sleep(5 * time.Second) // the controller of namespaces waits that long
+	}
+	if !s.hurries {
+		c.quiet(t, 2*time.Second)
+	}
+	if s.way == bySnapshot {
+		c.compact(t)
+		return j, append(s.names(), "--from-file", snapshot)
+	}
+	return j, c.firstCommand(t, s, since)
+}
+
+func (c *cluster) firstCommand(t *testing.T, s story, since int64) []string {
+	switch s.way {
+	case byList:
+		out, _ := c.run(t, "undelete")
+		if advice(out) == nil {
+			t.Fatal("rule 2: the list offers nothing")
+		}
+		return advice(out)
+	case byPeriod:
+		return []string{"undelete", "--since", fmt.Sprint(since)}
+	case byLabel:
+		return []string{"undelete", s.deletions[0].kind.groupResource().GroupResource().String(), "-l", "victim=true", "-A"}
+	case byManifest:
+		var manifest []byte
+		for _, d := range s.deletions {
+			text, err := d.manifest("old").MarshalJSON()
+			must(t, err)
+			manifest = append(manifest, text...)
+		}
+		file := filepath.Join(t.TempDir(), "app.json")
+		must(t, os.WriteFile(file, manifest, 0o600))
+		return []string{"undelete", "--manifest", file}
+	case byName, bySnapshot:
+	}
+	return s.names()
+}
+
+// names returns the command that names the deleted objects.
+func (s story) names() []string {
+	args, namespace := []string{"undelete"}, "default"
+	for _, d := range s.deletions {
+		if args = append(args, d.kind.groupResource().GroupResource().String()+"/"+d.name); d.namespace != "" {
+			namespace = d.namespace
+		}
+	}
+	return append(args, "-n", namespace)
+}
+
+// run runs the program. It returns all that it printed, and whether its exit code was 0.
+func (c *cluster) run(t *testing.T, args ...string) (out string, ok bool) {
+	t.Helper()
+	if !slices.Contains(args, "--endpoints") {
+		args = append(args, "--endpoints", c.Endpoint)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	began := time.Now()
+	printed, err := c.Command(ctx, *program, args...).CombinedOutput()
+	t.Logf("$ kubectl etcd %s\n%s(%v, %s)", strings.Join(args, " "), printed, err, time.Since(began).Round(time.Second))
+	if ctx.Err() != nil {
+		t.Fatal("rule 2: the command doesn't end")
+	}
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		must(t, err)
+	}
+	return string(printed), err == nil
+}
+
+var hint = regexp.MustCompile(`(?m)^hint: .*kubectl etcd ((?:undelete|revert) .*)$`)
+
+// advice returns the first command in a hint that brings something back, or nil.
+func advice(out string) []string {
+	found := hint.FindStringSubmatch(out)
+	if found == nil {
+		return nil
+	}
+	return strings.Fields(strings.ReplaceAll(found[1], "'", ""))
+}

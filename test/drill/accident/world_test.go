@@ -1,0 +1,195 @@
+//go:build linux && drills
+
+package accident
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// kind is a type of object. In its fields, NAME stands for the object's name, and VALUE for its content.
+type kind struct {
+	name, apiVersion, resource string
+	namespaced                 bool
+	fields                     string
+}
+
+func (k kind) groupResource() schema.GroupVersionResource {
+	return schema.FromAPIVersionAndKind(k.apiVersion, k.name).GroupVersion().WithResource(k.resource)
+}
+
+func (k kind) is(names ...string) bool { return slices.Contains(names, k.name) }
+
+func kindNamed(name string) kind {
+	all := kinds()
+	return all[slices.IndexFunc(all, func(k kind) bool { return k.name == name })]
+}
+
+// kinds are those that the judge looks at.
+func kinds() []kind {
+	const rules, storage = `"rules": [{"verbs": ["get"], "apiGroups": [""], "resources": ["VALUE"]}]`, `"accessModes": ["ReadWriteOnce"], "storageClassName": ""`
+	return []kind{
+		{"CustomResourceDefinition", "apiextensions.k8s.io/v1", "customresourcedefinitions", false, ""},
+		{"Namespace", "v1", "namespaces", false, `"spec": {}`},
+		{"ConfigMap", "v1", "configmaps", true, `"data": {"a": "VALUE"}`},
+		{"Secret", "v1", "secrets", true, `"stringData": {"a": "VALUE"}`},
+		{"ServiceAccount", "v1", "serviceaccounts", true, `"imagePullSecrets": [{"name": "VALUE"}]`},
+		{"Service", "v1", "services", true, `"spec": {"selector": {"app": "NAME"}, "ports": [{"port": 80}]}`},
+		{"Role", "rbac.authorization.k8s.io/v1", "roles", true, rules},
+		{"ClusterRole", "rbac.authorization.k8s.io/v1", "clusterroles", false, rules},
+		{"Widget", "example.com/v1", "widgets", true, `"spec": {"a": "VALUE"}`},
+		{"Gadget", "example.com/v1", "gadgets", false, `"spec": {"a": "VALUE"}`},
+		{"Deployment", "apps/v1", "deployments", true, `"spec": {"selector": {"matchLabels": {"app": "NAME"}},
+			"template": {"metadata": {"labels": {"app": "NAME", "drill": "yes"}}, "spec": {"containers": [{"name": "a", "image": "VALUE"}]}}}`},
+		{"ReplicaSet", "apps/v1", "replicasets", true, ""},
+		{"PersistentVolumeClaim", "v1", "persistentvolumeclaims", true, `"spec": {` + storage + `, "volumeName": "NAME-disk", "resources": {"requests": {"storage": "1Gi"}}}`},
+		{"PersistentVolume", "v1", "persistentvolumes", false, `"spec": {` + storage + `, "capacity": {"storage": "1Gi"}, "csi": {"driver": "example.com", "volumeHandle": "NAME"}}`},
+	}
+}
+
+// The finalizers: the operator of the first removes it within a second, and that of the second is gone.
+const (
+	working = "example.com/works"
+	stuck   = "example.com/stuck"
+)
+
+// thing is an object that a drill creates.
+type thing struct {
+	kind            kind
+	namespace, name string
+	finalizer       string
+	owners          []*thing
+	controlled      bool // the first owner is its controller
+	blocks          bool // its owners' deletion in the foreground waits for it
+}
+
+func (t *thing) String() string {
+	text := strings.TrimPrefix(t.namespace+"/"+t.name+" "+t.finalizer, "/")
+	for _, owner := range t.owners {
+		text += " <" + owner.name
+	}
+	return text + map[bool]string{true: " controlled"}[t.controlled] + map[bool]string{true: " blocks"}[t.blocks]
+}
+
+// way is how the operator tells the program what to bring back.
+type way string
+
+const (
+	byList     way = "list"
+	byPeriod   way = "period"
+	byName     way = "name"
+	byLabel    way = "label"
+	byManifest way = "manifest"
+	bySnapshot way = "snapshot" // by name, after etcd has forgotten the accident
+)
+
+// deletion is one mistake.
+type deletion struct {
+	*thing
+	policy metav1.DeletionPropagation
+	pause  time.Duration // before it
+}
+
+// story is all that a seed chooses.
+type story struct {
+	things    []*thing // owners first
+	deletions []deletion
+	way       way
+	hurries   bool   // the operator doesn't wait until Kubernetes has done its part
+	recreates bool   // a tool creates the one deleted object again, with other content
+	decoy     *thing // it was deleted on purpose, just before
+}
+
+type dice struct{ *rand.Rand }
+
+func (d dice) chance(percent int) bool { return d.IntN(100) < percent }
+
+func pick[T any](d dice, from ...T) T { return from[d.IntN(len(from))] }
+
+func newStory(seed uint64) story {
+	d := dice{rand.New(rand.NewPCG(seed, 0))}
+	s := story{way: pick(d, byList, byPeriod, byName, byName, byLabel, byManifest, bySnapshot), things: newThings(d, seed)}
+	s.hurries = s.way != bySnapshot && d.chance(35)
+	candidates := slices.DeleteFunc(slices.Clone(s.things), func(t *thing) bool { // without its name, a controller's object is housekeeping
+		return t.controlled && (s.way == byList || s.way == byPeriod)
+	})
+	for _, t := range s.things { // accidents hit owners and namespaces more often
+		candidates = append(candidates, slices.DeleteFunc(slices.Clone(t.owners), func(o *thing) bool { return !slices.Contains(candidates, o) })...)
+	}
+	if d.chance(25) {
+		candidates = append(candidates, slices.Repeat(s.things[:1], len(candidates))...)
+	} else if s.way != byLabel && d.chance(10) {
+		definition := &thing{kind: kindNamed("CustomResourceDefinition"), name: pick(d, "widgets.example.com", "gadgets.example.com")}
+		candidates = append(candidates, slices.Repeat([]*thing{definition}, len(candidates))...)
+	}
+	for range pick(d, 1, 1, 2, 3) {
+		if len(candidates) == 0 {
+			break
+		}
+		victim := pick(d, candidates...)
+		policy := pick(d, metav1.DeletePropagationBackground, metav1.DeletePropagationBackground, metav1.DeletePropagationBackground,
+			metav1.DeletePropagationForeground, metav1.DeletePropagationOrphan)
+		s.deletions = append(s.deletions, deletion{victim, policy, pick(d, 0, 0, time.Second)})
+		candidates = slices.DeleteFunc(candidates, func(t *thing) bool { // one command has to name them all
+			return t == victim || s.way == byLabel && t.kind != victim.kind || t.namespace != "" && victim.namespace != "" && t.namespace != victim.namespace
+		})
+	}
+	only := s.deletions[0]
+	s.recreates = len(s.deletions) == 1 && s.way != byList && only.kind.is("ConfigMap", "Secret", "Widget", "Role") && only.finalizer == "" &&
+		only.policy == metav1.DeletePropagationBackground && d.chance(50)
+	if s.way != byList && s.way != byPeriod {
+		s.decoy = &thing{kind: kindNamed("ClusterRole"), name: fmt.Sprint("decoy-", seed)}
+	}
+	return s
+}
+
+func newThings(d dice, seed uint64) (things []*thing) {
+	add := func(k kind, namespace string) *thing {
+		t := &thing{kind: k, name: fmt.Sprintf("%s-%d-%d", strings.ToLower(k.name), seed, len(things)), blocks: d.chance(50)}
+		if k.namespaced {
+			t.namespace = namespace
+		}
+		if d.chance(20) {
+			t.finalizer = pick(d, working, stuck)
+		}
+		possible := slices.DeleteFunc(slices.Clone(things), func(o *thing) bool { return o.namespace != "" && o.namespace != t.namespace })
+		for range pick(d, 0, 0, 1, 1, 2) {
+			if len(possible) > 0 && !k.is("Namespace") {
+				owner := pick(d, possible...)
+				t.owners, possible = append(t.owners, owner), slices.DeleteFunc(possible, func(o *thing) bool { return o == owner })
+			}
+		}
+		t.controlled = len(t.owners) > 0 && d.chance(50)
+		things = append(things, t)
+		return t
+	}
+	var namespaces []string
+	for range pick(d, 1, 2) {
+		namespaces = append(namespaces, add(kindNamed("Namespace"), "").name)
+	}
+	for range 6 + d.IntN(12) {
+		name := pick(d, "ConfigMap", "Secret", "ServiceAccount", "Service", "Role", "ClusterRole", "Widget", "Widget", "Gadget", "Deployment", "PersistentVolumeClaim")
+		if t := add(kindNamed(name), pick(d, namespaces...)); name == "PersistentVolumeClaim" {
+			things = append(things, &thing{kind: kindNamed("PersistentVolume"), name: t.name + "-disk"})
+		}
+	}
+	return things
+}
+
+func (s story) String() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "by %s, in a hurry: %t, created again: %t\n", s.way, s.hurries, s.recreates)
+	for _, t := range s.things {
+		fmt.Fprintln(&text, " ", t)
+	}
+	for _, d := range s.deletions {
+		fmt.Fprintf(&text, "after %s, delete %s: %s\n", d.pause, d.name, d.policy)
+	}
+	return text.String()
+}
