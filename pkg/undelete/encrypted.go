@@ -1,6 +1,7 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -86,16 +87,15 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 	if err != nil {
 		return nil, err
 	}
-	w.guessed = map[*Object]bool{}
 	for _, o := range candidates {
 		if len(periods) == 0 && !strings.HasPrefix(o.Name, "sh.helm.release.v1.") {
 			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
 			continue
 		}
-		if w.guessed[o], err = wentDuring(ctx, history, o.stored.KeyValue, periods); err != nil && !errors.Is(err, past.ErrForgotten) {
+		if w.guessed[o.stored.Key], err = wentDuring(ctx, history, o.stored.KeyValue, periods); err != nil && !errors.Is(err, past.ErrForgotten) {
 			return nil, err
 		}
-		if !w.guessed[o] {
+		if !w.guessed[o.stored.Key] {
 			others = append(others, *o)
 		}
 	}
@@ -131,7 +131,7 @@ func (w *world) deletions(ctx context.Context, history past.Source, objects int)
 	if err != nil {
 		return nil, err
 	}
-	gone, going := map[registry.Object]bool{}, map[registry.Object]bool{}
+	gone, begun := map[registry.Object]bool{}, map[registry.Object]int64{}
 	for change, err := range history.Changes(ctx, w.target.key, max(w.then, floor)+1, head) {
 		if err != nil {
 			return nil, err
@@ -140,19 +140,21 @@ func (w *world) deletions(ctx context.Context, history past.Source, objects int)
 		if !w.target.chosen[o] || gone[o] || !change.Deleted && deletedAt(&change.KeyValue) == nil {
 			continue
 		}
-		if n := len(periods); n == 0 || len(going) == 0 && change.ModRevision > periods[n-1].end+near {
-			periods = append(periods, period{before: change.ModRevision - 1})
+		begun[o], gone[o] = cmp.Or(begun[o], change.ModRevision), change.Deleted
+		if !change.Deleted {
+			continue
 		}
-		last := &periods[len(periods)-1]
-		last.end, gone[o], going[o] = max(last.end, change.ModRevision), change.Deleted, true
-		if change.Deleted {
-			delete(going, o)
+		p := period{begun[o] - 1, change.ModRevision}
+		for n := len(periods); n > 0 && p.before <= periods[n-1].end+near; n-- {
+			p, periods = period{min(p.before, periods[n-1].before), max(p.end, periods[n-1].end)}, periods[:n-1]
 		}
+		periods = append(periods, p)
+	}
+	if len(periods) == 0 && len(begun) > 0 { // it is still being deleted
+		return []period{{w.then, head}}, nil
 	}
 	for i, p := range periods {
-		if i == len(periods)-1 && len(going) > 0 { // it is still being deleted
-			periods[i].end = head
-		} else if periods[i].end, err = collectedBy(ctx, history, w.target.prefix, p.end, head, objects); err != nil {
+		if periods[i].end, err = collectedBy(ctx, history, w.target.prefix, p.end, head, objects); err != nil {
 			return nil, err
 		}
 	}

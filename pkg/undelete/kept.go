@@ -60,7 +60,8 @@ type Kept struct {
 	Notes     []Note
 	Left      []Left
 
-	unfinished bool // Find has come upon a deletion that had not ended
+	guessed    map[string]bool // see world; etcd may forget why
+	unfinished bool            // Find has come upon a deletion that had not ended
 }
 
 // Plan plans to bring the objects back into a running etcd.
@@ -74,8 +75,11 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	if err := k.catchUp(ctx, now); err != nil {
 		return nil, err
 	}
+	guessed := map[string]bool{}
+	maps.Copy(guessed, k.guessed)
+	k.guessed = guessed
 	plan := &Plan{Target: k.Target, Revision: k.At, DeletedAt: k.DeletedAt, kept: k}
-	w := &world{source: past.Join(k.Then, now, k.Revision), target: k.Target, then: k.Revision, now: k.Seen, waited: k.Waited != nil}
+	w := &world{source: past.Join(k.Then, now, k.Revision), target: k.Target, then: k.Revision, now: k.Seen, waited: k.Waited != nil, guessed: guessed}
 	var err error
 	if plan.OtherCluster, err = otherCluster(ctx, w.source, w.target, w.then, w.now); err != nil && !errors.Is(err, past.ErrForgotten) {
 		return nil, err // only the running etcd forgets, and that is one cluster
@@ -102,7 +106,7 @@ func (p *Plan) dealsWith(o registry.Object) bool {
 }
 
 // catchUp moves Seen to the newest revision, and leaves one value for each key. Kubernetes may not have been done with
-// the deletion, so it adds the lost objects that are in the target or may have an owner, as far as etcd remembers them.
+// the deletion, so it adds the objects that were lost since, as far as etcd remembers them.
 func (k *Kept) catchUp(ctx context.Context, now past.Source) error {
 	floor, head, err := now.Bounds(ctx)
 	if err != nil {
@@ -120,9 +124,7 @@ func (k *Kept) catchUp(ctx context.Context, now past.Source) error {
 		return err
 	}
 	for _, kv := range late {
-		o, _ := k.Target.parse(kv.Key)
-		object, _ := registry.Metadata(kv.Value)
-		if kv.CreateRevision <= k.Last && (object == nil || len(object.OwnerReferences) > 0 || k.Target.contains(o)) {
+		if kv.CreateRevision <= k.Last {
 			k.Values = append(k.Values, *kv)
 		}
 	}

@@ -43,7 +43,7 @@ func addNote(notes []Note, o Object, text string) []Note {
 }
 
 func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err error) {
-	if w.guessed[o] {
+	if w.guessed[o.stored.Key] {
 		return []string{noteGuessed}, nil
 	}
 	if o.meta == nil {

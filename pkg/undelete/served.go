@@ -34,7 +34,11 @@ func (p *Plan) Add(other *Plan) {
 // Part returns a plan for some of the objects. It reads nothing, so it works after etcd has forgotten them.
 func (p *Plan) Part(objects []Object) *Plan {
 	sorted := slices.SortedFunc(slices.Values(objects), func(a, b Object) int { return inOrder(&a, &b) })
-	return &Plan{Target: p.Target, Revision: p.Revision, Objects: sorted, kept: p.kept}
+	kept := Kept{Target: p.Target, Then: p.kept.Then, Revision: p.kept.Revision, At: p.Revision, guessed: p.kept.guessed}
+	for _, o := range sorted {
+		kept.Values = append(kept.Values, o.stored.KeyValue)
+	}
+	return &Plan{Target: p.Target, Revision: p.Revision, Objects: sorted, kept: kept}
 }
 
 // OnlyCollected keeps only the objects that the garbage collector deleted by mistake: those whose owners exist. The

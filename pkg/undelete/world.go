@@ -20,8 +20,8 @@ type world struct {
 	target    Target
 	then, now int64
 	lost      []*Object
-	guessed   map[*Object]bool // encrypted objects that probably belong to the target
-	waited    bool             // the deletions that were under way had time to end
+	guessed   map[string]bool // the keys of encrypted objects that probably belong to the target
+	waited    bool            // the deletions that were under way had time to end
 
 	// back has the objects that come back, as far as is known so far.
 	back map[registry.Object]*Object
@@ -85,7 +85,7 @@ func (w *world) belong() []*Object {
 	for before := -1; before != len(found); {
 		before = len(found)
 		rest = slices.DeleteFunc(rest, func(o *Object) bool {
-			belongs := w.target.contains(o.Object) || w.guessed[o] || slices.ContainsFunc(o.owners(), w.comesBack) ||
+			belongs := w.target.contains(o.Object) || w.guessed[o.stored.Key] || slices.ContainsFunc(o.owners(), w.comesBack) ||
 				w.back[namespaceOf(o.Object)] != nil || w.back[definitionOf(o.Object)] != nil
 			if belongs {
 				found = append(found, o)

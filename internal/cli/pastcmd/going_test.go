@@ -317,3 +317,71 @@ func TestChoiceOfAForgottenDeletion(t *testing.T) {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 }
+
+// A tenant owns a namespace. That is emptied before the wait for the tenant's definition, or while the user reads the list.
+func TestContentOfAnOwnedNamespace(t *testing.T) {
+	t.Parallel()
+	const tenant, namespace, settings = "example.com/widgets/tenant", "namespaces/shop", "configmaps/shop/settings"
+	const stored = `/"status": {"storedVersions": ["v1"]}`
+	for _, by := range []string{"name", "period"} {
+		t.Run(by, func(t *testing.T) {
+			s := newStage(t)
+			s.put(widgets, stored)
+			s.put(tenant)
+			s.put(namespace, ownedBy(tenant))
+			s.put(settings)
+			s.mark(widgets, stored)
+			s.remove(tenant)
+			s.mark(namespace, ownedBy(tenant))
+			planner := bringback.Planner{Etcd: s.live, Then: s.live}
+			planner.Target = undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+			if by == "period" {
+				planner.Choice = s.chooseAll(s.live)
+				planner.Target = planner.Choice.Target()
+			}
+			s.remove(settings, namespace)
+			s.undoWith(planner, func() { s.remove(widgets) })
+			s.want(true, widgets, tenant, namespace, settings)
+		})
+	}
+}
+
+// A claim that is stuck doesn't make every later deletion a part of the accident.
+func TestEncryptedLongAfterAStuckDeletion(t *testing.T) {
+	s := newStage(t)
+	const claim, later = "persistentvolumeclaims/default/data", "secrets/default/later"
+	s.put("deployments/default/web")
+	s.put(claim)
+	s.putValue(later, "k8s:enc:aescbc:v1:key1:later")
+	s.pass(time.Second)
+	s.remove("deployments/default/web")
+	s.mark(claim)
+	s.pass(time.Second)
+	s.pass(5 * time.Minute)
+	s.remove(later)
+	s.says(0, "undelete deploy/web pvc/data -n default --dry-run", "1 deployment, 1 persistentvolumeclaim\n", "nothing shows that it went with the others")
+}
+
+// etcd forgets why an encrypted object is in the plan, and then the collector deletes it.
+func TestGuessOutlastsACompaction(t *testing.T) {
+	s := newStage(t)
+	const owner, secret = "deployments/default/web", "secrets/default/of-web"
+	s.put(owner)
+	s.putValue(secret, "k8s:enc:aescbc:v1:key1:of-web")
+	s.remove(owner, secret)
+	web := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "default", Name: "web"})
+	run := bringback.Run{Planner: bringback.Planner{Target: web, Etcd: s.live, Then: s.live}, Report: func(bringback.Event) {}}
+	var err error
+	if run.Plan, err = run.First(t.Context(), nil); err == nil {
+		_, err = run.Write(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.compact()
+	s.remove(secret)
+	if err := run.Check(t.Context(), time.Second, nil); err != nil {
+		t.Fatal(err)
+	}
+	s.want(true, owner, secret)
+}

@@ -89,8 +89,8 @@ func (p *Planner) isBeingEmptied(ctx context.Context) (bool, error) {
 	return then != nil, err
 }
 
-// afterEmptying is First for a target that is being emptied. Its volumes must be protected soon, so only the wait reads
-// its objects.
+// afterEmptying is First for a target that is being emptied. Its volumes must be protected soon, so the wait comes
+// first.
 func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*undelete.Plan, error) {
 	_, head, err := p.Etcd.Bounds(ctx)
 	if err != nil {
@@ -98,7 +98,12 @@ func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*undelet
 	}
 	p.Going = p.Target.Object
 	return p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, func(w *undelete.Waited) (*undelete.Plan, error) {
-		return undelete.Kept{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head, Waited: w}.Plan(ctx, p.Etcd)
+		kept, err := undelete.Find(ctx, p.Then, p.Etcd, p.Target, w.Revision) // memory lacks what was in a namespace that the target owned
+		if err != nil {                                                       // etcd may have forgotten it during the wait
+			kept = undelete.Kept{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head}
+		}
+		kept.Waited = w
+		return kept.Plan(ctx, p.Etcd)
 	})
 }
 
