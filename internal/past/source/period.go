@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -21,7 +22,8 @@ type Period struct {
 	Location string // of the archive, to be shown
 
 	plan    *Plan
-	scratch *tmpfile.Scratch // has the base
+	begins  func(store.Base) bool // see rangePlan
+	scratch *tmpfile.Scratch      // has the base
 	base    *snapshot.Database
 }
 
@@ -37,7 +39,7 @@ func ReadPeriod(ctx context.Context, s Spec, from, to Moment, read func(*Period)
 		return err
 	}
 	defer l.Close() //nolint:errcheck // only read
-	p, err := l.planPeriod(ctx, during(parts))
+	p, err := l.planPeriod(ctx, parts)
 	if err != nil {
 		return err
 	}
@@ -47,8 +49,12 @@ func ReadPeriod(ctx context.Context, s Spec, from, to Moment, read func(*Period)
 	return errors.Join(read(p), p.scratch.Close())
 }
 
-// planPeriod plans the last of some parts.
+// planPeriod plans the last of the parts that were live in the period.
 func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error) {
+	if i := slices.IndexFunc(parts, func(p part) bool { return p.Contents == l.end() }); i >= 0 { // of two writers, the first may have gone on
+		parts[i].to, parts = parts[len(parts)-1].to, parts[:i+1]
+	}
+	parts = during(parts)
 	last := parts[len(parts)-1]
 	if len(parts) > 1 && !parts[0].from.IsZero() {
 		l.spec.notice("warning: this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s",
@@ -61,7 +67,7 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 		return nil, err
 	}
 	p := &Period{
-		From: cmp.Or(last.from.revision, r.first-1), To: int64(r.Revision), Location: l.Location(),
+		From: cmp.Or(last.from.revision, r.first-1), To: int64(r.Revision), Location: l.Location(), begins: r.begins,
 		plan: &Plan{ArchivePlan: r.ArchivePlan, Archive: l.Archive, spec: l.spec.Spec, timeline: t},
 	}
 	if base := r.Chain.Base; p.From < int64(base.Info.Floor) {
@@ -77,8 +83,9 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 
 // fetchBase copies the plan's base into an encrypted temporary file.
 func (p *Period) fetchBase(ctx context.Context, dir string) (err error) {
+	p.plan.ArchivePlan = p.plan.timeline.reachBack(ctx, p.plan.ArchivePlan, p.begins) // again, if it has replaced a damaged base
 	base := p.plan.Chain.Base
-	if int64(base.Info.Floor) > p.From { // it has replaced a damaged one
+	if int64(base.Info.Floor) > p.From {
 		return fmt.Errorf("%w: the changes after revision %d", store.ErrGap, p.From)
 	}
 	if err := restore.CheckBaseSpace(base, dir); err != nil {
