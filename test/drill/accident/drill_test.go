@@ -112,7 +112,7 @@ func (c *cluster) play(t *testing.T, s story) (j judge, args []string) {
 	for _, d := range s.deletions {
 		time.Sleep(d.pause)
 		c.remove(t, d.thing, d.policy)
-		j.orphans, emptied = j.orphans || d.policy == metav1.DeletePropagationOrphan, emptied || d.kind.is("Namespace")
+		j.orphans, emptied = j.orphans || d.policy == metav1.DeletePropagationOrphan, emptied || d.kind.is("Namespace") || d.thing == s.things[0]
 	}
 	if s.recreates {
 		j.replaced = s.deletions[0].name

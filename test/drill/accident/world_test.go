@@ -123,7 +123,7 @@ func newStory(seed uint64) story {
 		candidates = append(candidates, slices.DeleteFunc(slices.Clone(t.owners), func(o *thing) bool { return !slices.Contains(candidates, o) })...)
 	}
 	if d.chance(25) {
-		candidates = append(candidates, slices.Repeat(s.things[:1], len(candidates))...)
+		candidates = append(candidates, slices.Repeat(s.things[:1], len(candidates))...) // a namespace, or its tenant
 	} else if s.way != byLabel && d.chance(10) {
 		definition := &thing{kind: kindNamed("CustomResourceDefinition"), name: pick(d, "widgets.example.com", "gadgets.example.com")}
 		candidates = append(candidates, slices.Repeat([]*thing{definition}, len(candidates))...)
@@ -170,8 +170,14 @@ func newThings(d dice, seed uint64) (things []*thing) {
 		return t
 	}
 	var namespaces []string
+	var tenants []*thing
+	if d.chance(30) {
+		tenants = append(tenants, add(kindNamed("Gadget"), ""))
+		tenants[0].finalizer = pick(d, "", working) // if it is stuck, a person has to decide about its namespaces
+	}
 	for range pick(d, 1, 2) {
-		namespaces = append(namespaces, add(kindNamed("Namespace"), "").name)
+		namespace := add(kindNamed("Namespace"), "")
+		namespace.owners, namespaces = tenants, append(namespaces, namespace.name)
 	}
 	for range 6 + d.IntN(12) {
 		name := pick(d, "ConfigMap", "Secret", "ServiceAccount", "Service", "Role", "ClusterRole", "Widget", "Widget", "Gadget", "Deployment", "PersistentVolumeClaim")
