@@ -43,7 +43,7 @@ func TestEventsMove(t *testing.T) {
 			return err
 		})
 	}
-	waitReady(t)
+	kubectl(t, "wait", "pods", "-n", "kube-system", "-l", "tier=control-plane", "--for=condition=Ready", "--timeout=3m", "--request-timeout=0")
 	markEvent(t)
 
 	levels := func() map[string]string {
