@@ -53,7 +53,7 @@ func kinds() []kind {
 	}
 }
 
-// The finalizers: the operator of the first removes it within a second, and that of the second is gone.
+// An operator removes the finalizer working within a second. Nothing removes stuck.
 const (
 	working = "example.com/works"
 	stuck   = "example.com/stuck"
