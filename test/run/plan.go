@@ -82,19 +82,10 @@ func (o options) choose(steps []step, changed func() ([]string, error)) ([]step,
 	return steps[:1], nil
 }
 
-// mostBesideDistributions is how many selected steps CI has time for beside those of the other distributions.
-const mostBesideDistributions = 4
-
-// fitting leaves out the steps of other distributions if the change selects so much else that CI would pass its limit.
+// fitting leaves out the steps of other distributions if the change selects a feature too. CI has no time for both.
 func fitting(plan []step) []step {
 	kubeadm := slices.DeleteFunc(slices.Clone(plan), func(s step) bool { return s.suite == distributions })
-	selected := 0
-	for _, s := range kubeadm {
-		if s.suite != always {
-			selected++
-		}
-	}
-	if selected > mostBesideDistributions {
+	if slices.ContainsFunc(kubeadm, func(s step) bool { return s.suite != always }) {
 		return kubeadm
 	}
 	return plan

@@ -70,12 +70,12 @@ func TestWhatCIRuns(t *testing.T) {
 
 func TestOtherDistributionsRunWhereTheyFit(t *testing.T) {
 	const (
-		few  = "test/cluster/k3s.go test/cluster/external.go pkg/recover/plan.go pkg/agent/agent.go pkg/undelete/plan.go pkg/maintain/defrag.go"
+		few  = "test/cluster/k3s.go test/cluster/external.go"
 		many = few + " pkg/health/health.go"
 	)
 	for files, want := range map[string]string{
-		few:  "unit race tools drills cluster k3s recover external agent undelete maintain",
-		many: "unit race tools drills cluster recover agent undelete maintain health",
+		few:  "unit race tools drills cluster k3s external",
+		many: "unit race tools drills cluster health",
 	} {
 		if plan, err := (options{ci: true}).choose(steps(), changes(strings.Fields(files)...)); err != nil || names(plan) != want {
 			t.Errorf("%s: %q, %v, want %s", files, names(plan), err, want)
