@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -23,6 +24,12 @@ const maxPrefixReads = 500
 
 // maxPlainKeys is how many keys of one folder are read in search of its folders. etcd counts all the others for each page.
 const maxPlainKeys = 1000
+
+// largeFolders are the resources that have most of a cluster's keys, in order. etcd counts all keys in the range of a
+// request, whatever its limit, so the search leaves them out of its ranges.
+func largeFolders() []string {
+	return []string{"configmaps", "endpointslices", "events", "jobs", "pods", "replicasets", "secrets"}
+}
 
 // Tenant is a Kubernetes cluster in an etcd.
 type Tenant struct {
@@ -75,14 +82,16 @@ func FindPrefix(ctx context.Context, s Source) (string, error) {
 		prefix := search.queue[i]
 		search.reads++
 		system, err := Get(ctx, s, prefix+systemKey, 0)
-		if err == nil && (system == nil || prefix == "/") {
+		if err == nil && prefix == "/" {
+			err = search.addFolders(ctx, prefix, path.Base(usualPrefix)) // the queue has it
+		} else if err == nil && system == nil {
 			err = search.addFolders(ctx, prefix)
 		}
 		if err != nil {
 			return "", err
 		}
 		if system != nil {
-			inner, err := tenantsIn(ctx, s, prefix, new(int))
+			inner, err := tenantsIn(ctx, s, prefix, new(int), largeFolders()...)
 			if err != nil {
 				return "", err
 			}
@@ -110,19 +119,22 @@ func tenantOf(system KeyValue) Tenant {
 }
 
 // tenantsIn returns the clusters whose prefixes are inside another one's, such as /registry/b/ or /registry/teams/c/. It
-// adds its reads to reads.
-func tenantsIn(ctx context.Context, s Source, prefix string, reads *int) (tenants []Tenant, err error) {
+// adds its reads to reads. In the folders named in except, it looks for only one key.
+func tenantsIn(ctx context.Context, s Source, prefix string, reads *int, except ...string) (tenants []Tenant, err error) {
 	if prefix == "/" || *reads >= maxPrefixReads { // FindPrefix searches the folders of /
 		return nil, nil
 	}
 	search := prefixSearch{source: s, reads: *reads}
-	if err := search.addFolders(ctx, prefix); err != nil {
+	if err := search.addFolders(ctx, prefix, except...); err != nil {
 		return nil, err
 	}
 	*reads = search.reads + 1
 	var keys []string
 	for _, folder := range search.queue {
 		keys = append(keys, folder+systemKey)
+	}
+	for _, name := range except {
+		keys = append(keys, prefix+name+"/"+systemKey)
 	}
 	found, err := s.Newest(ctx, keys)
 	if err != nil {
@@ -156,26 +168,38 @@ type prefixSearch struct {
 	usual   bool // there are keys with usualPrefix
 }
 
-// addFolders adds the folders in dir to the queue. It jumps over their keys.
-func (p *prefixSearch) addFolders(ctx context.Context, dir string) error {
-	after := func(folder string) string { return strings.TrimSuffix(folder, "/") + "0" } // "0" comes after "/"
-	span := Span{From: dir, End: after(dir), KeysOnly: true, Limit: 100}
+// afterFolder returns the first key after those of a folder: "0" comes after "/".
+func afterFolder(folder string) string { return strings.TrimSuffix(folder, "/") + "0" }
+
+// addFolders adds the folders in dir to the queue, but not those named in except, which ascend.
+func (p *prefixSearch) addFolders(ctx context.Context, dir string, except ...string) error {
+	from := dir
+	for _, name := range except {
+		if err := p.addBetween(ctx, dir, from, dir+name+"/"); err != nil {
+			return err
+		}
+		from = afterFolder(dir + name)
+	}
+	return p.addBetween(ctx, dir, from, afterFolder(dir))
+}
+
+// addBetween adds the folders in dir that have keys between from and end. It jumps over their keys.
+func (p *prefixSearch) addBetween(ctx context.Context, dir, from, end string) error {
+	span := Span{From: from, End: end, KeysOnly: true, Limit: 100}
 	for more, plain := true, 0; more && plain < maxPlainKeys && p.reads < maxPrefixReads; p.reads++ {
 		keys := int64(0)
 		for kv, err := range p.source.Range(ctx, span, 0) {
 			if err != nil {
 				return err
 			}
-			keys++
+			keys, p.usual = keys+1, p.usual || dir == usualPrefix
 			name, _, isFolder := strings.Cut(strings.TrimPrefix(kv.Key, dir), "/")
 			switch folder := dir + name + "/"; {
 			case !isFolder:
 				span.From, plain = kv.Key+"\x00", plain+1
-			case span.From == after(folder):
-			case folder == usualPrefix:
-				span.From, p.usual = after(folder), true
+			case span.From == afterFolder(folder):
 			default:
-				span.From, p.queue = after(folder), append(p.queue, folder)
+				span.From, p.queue = afterFolder(folder), append(p.queue, folder)
 				if _, isObject := registry.ParseKey([]byte(usualPrefix + strings.TrimPrefix(kv.Key, dir))); !isObject {
 					p.foreign = append(p.foreign, folder)
 				}

@@ -1,7 +1,9 @@
 package past_test
 
 import (
+	"context"
 	"errors"
+	"iter"
 	"strings"
 	"testing"
 
@@ -42,5 +44,41 @@ func TestPrefixDeepInsideAnother(t *testing.T) {
 	}
 	if got, err := past.FindPrefix(t.Context(), past.Live{Client: client}); err == nil || !strings.HasSuffix(err.Error(), "/registry/, /registry/teams/eu/b/") {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// spanLog notes the spans that are read.
+type spanLog struct {
+	past.Source
+	spans []past.Span
+}
+
+func (l *spanLog) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
+	l.spans = append(l.spans, span)
+	return l.Source.Range(ctx, span, revision)
+}
+
+// etcd counts every key in a request's range, which takes seconds for a million.
+func TestPrefixIsFoundWithoutCountingLargeResources(t *testing.T) {
+	t.Parallel()
+	client, raw := start(t)
+	large := []string{"/registry/configmaps/shop/a", "/registry/events/shop/a", "/registry/pods/shop/a", "/registry/secrets/shop/a"}
+	for _, key := range large {
+		put(t, raw, key, "x")
+	}
+	for _, prefix := range []string{"/registry", "/registry/a", "/registry/pods-b", "/registry/pods", "/registry/z", "/z"} {
+		put(t, raw, prefix+"/namespaces/kube-system", "x")
+	}
+	source := &spanLog{Source: past.Live{Client: client}}
+	var several *past.SeveralPrefixesError
+	if _, err := past.FindPrefix(t.Context(), source); !errors.As(err, &several) || len(several.Tenants) != 6 {
+		t.Errorf("got %v, want six clusters", err)
+	}
+	for _, span := range source.spans {
+		for _, key := range large {
+			if span.From <= key && key < span.End {
+				t.Errorf("%s is in the range from %q to %q", key, span.From, span.End)
+			}
+		}
 	}
 }
