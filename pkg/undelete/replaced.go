@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/changeable"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -60,6 +61,9 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	if beforeErr != nil || afterErr != nil {
 		left.loss = reason.ReplacedSealed
 		return left
+	}
+	if o.Group == "" && after.GetKind() == "Node" { // its new range of addresses and its conditions are no loss
+		changeable.KeepState(after, before, true)
 	}
 	labels := after.GetLabels()
 	for name := range before.GetLabels() {

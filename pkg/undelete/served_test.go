@@ -1,6 +1,7 @@
 package undelete_test
 
 import (
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -52,5 +53,21 @@ func TestReplacedSecretHasNotStayed(t *testing.T) {
 	client := fake.NewSimpleMetadataClient(scheme, &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: secret})
 	if missing, err := plan.Part(missing).Missing(t.Context(), client, mapper); err != nil || len(missing) != 1 {
 		t.Errorf("missing on the API server: %+v, %v", missing, err)
+	}
+}
+
+func TestPartPlansOnlyItsObjectsAgain(t *testing.T) {
+	c := newCluster(t)
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: meta("shop", "a")})
+	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
+	c.deleteShop(map[string]bool{"secrets/shop/a": true, "secrets/shop/b": true})
+	plan := c.plan(shop)
+	c.run(plan)
+	c.delete("secrets/shop/a", "secrets/shop/b")
+	part := plan.Part(slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return o.Name != "a" }))
+	again, err := part.After(c.Context(), nil, past.Live{Client: c.client}, nil)
+	if err != nil || len(again.Objects) != 1 || again.Objects[0].Name != "a" {
+		t.Errorf("got %+v, %v", again, err)
 	}
 }
