@@ -81,12 +81,13 @@ type cluster struct {
 	t      *testing.T
 	prefix string
 	now    time.Time
+	every  time.Duration // between the bases of its archive
 }
 
 // startCluster returns a compacted etcd with 200 pods.
 func startCluster(t *testing.T, prefix string) *cluster {
 	t.Helper()
-	c := &cluster{Server: etcdtest.StartServer(t), t: t, prefix: prefix, now: clitest.Noon}
+	c := &cluster{Server: etcdtest.StartServer(t), t: t, prefix: prefix, now: clitest.Noon, every: 24 * time.Hour}
 	for i := range 200 {
 		c.put(fmt.Sprintf("pods/team-%d/web-%d", i%4, i), registrytest.Stored(t, &corev1.Pod{ObjectMeta: c.meta("kubelet", 2000)}))
 	}
@@ -317,7 +318,7 @@ func (c *cluster) archive(steps ...func()) (dir string, revisions []int64) {
 	ended := make(chan error)
 	go func() {
 		ended <- backup.Follow(ctx, backup.ArchiveOptions{
-			Archive: archive, Every: 24 * time.Hour, Flush: 200 * time.Millisecond, ScratchDir: t.TempDir(), Random: rand.Uint32,
+			Archive: archive, Every: c.every, Flush: 200 * time.Millisecond, ScratchDir: t.TempDir(), Random: rand.Uint32,
 			Sources: []etcd.Source{{Name: "a", Client: client}},
 			Now:     func() time.Time { return time.Now().Add(-time.Duration(ago.Load())) },
 			OnNotice: func(n backup.Notice) {
@@ -401,6 +402,40 @@ func TestArchive(t *testing.T) {
 		t.Errorf("after the end: code %d\n%s", code, errOut)
 	}
 	goldenGrowth(t, dir, at[1], at[2])
+}
+
+// The newest base can replace a damaged one, but growth must be counted from one before the start.
+func TestArchiveWithADamagedBase(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "/registry/")
+	c.every = 300 * time.Millisecond
+	grow := func() {
+		for range 5 {
+			c.put(fmt.Sprint("pods/shop/web-", c.Revision(t)), make([]byte, 1000))
+			time.Sleep(c.every)
+		}
+	}
+	dir, at := c.archive(grow, grow, grow, func() { c.Compact(t, c.Revision(t)); grow() })
+	var bases []string
+	check(t, filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".db.zst") {
+			bases = append(bases, path)
+		}
+		return err
+	}))
+	if len(bases) < 3 {
+		t.Fatalf("too few bases: %q", bases)
+	}
+	for _, path := range bases[1 : len(bases)-1] {
+		data, err := os.ReadFile(path)
+		check(t, err)
+		data[len(data)/2]++
+		check(t, os.WriteFile(path, data, 0o600))
+	}
+	code, out, errOut := execute(t, "top", dir, "--since", fmt.Sprint(at[2]))
+	if code != cli.ExitOK || !strings.Contains(out, "from 210 to 220 objects") {
+		t.Errorf("code %d\n%s%s", code, out, errOut)
+	}
 }
 
 func TestWrongFlags(t *testing.T) {
