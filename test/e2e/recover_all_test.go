@@ -211,6 +211,11 @@ func TestRecoverAnOwnersCluster(t *testing.T) {
 	if after := controlPlaneRestarts(t); after != before {
 		t.Errorf("the control plane was restarted:\n%s\n%s", before, after)
 	}
+	recoverWith(t, snapshot+" "+allBySSH+" --yes --override-owner", 0)
+	waitReady(t)
+	recoverWith(t, "status --ssh root@{node}", 0)
+	wantRecovered(t, recoverWith(t, "undo --ssh root@{node} --yes", 0).stdout)
+	waitReady(t)
 }
 
 // recoverMainOfTwo restores the main etcd. The one for Events runs on, and its snapshot is refused.

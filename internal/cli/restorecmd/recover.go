@@ -244,7 +244,7 @@ func (o *recoverOptions) withLost(text string) string {
 // newRecoverUndoCommand builds the command that goes back to the old data.
 func newRecoverUndoCommand(s *cli.Session) *cobra.Command {
 	o := &recoverOptions{Session: s}
-	o.Back = true
+	o.Back, o.OverrideOwner = true, true // the recovery has overridden an owner already
 	c := &cobra.Command{
 		Use: "undo", Short: "Go back to the data from before a recovery", Args: cobra.NoArgs,
 		Example: "  # Through pods; if Kubernetes is down, add --ssh with the nodes\n  kubectl etcd recover undo",

@@ -21,6 +21,7 @@ import (
 // newRecoverStatusCommand builds the command that shows a node's journal.
 func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
 	o := &recoverOptions{Session: s, onlyLooks: true}
+	o.OverrideOwner = true // it changes nothing
 	c := &cobra.Command{
 		Use: "status", Short: "Show what is left on the nodes, and a recovery's progress", Args: cobra.NoArgs,
 		Example: "  # All nodes\n  kubectl etcd recover status --ssh root@node0,root@node1,root@node2\n\n" +
