@@ -335,6 +335,7 @@ func TestAccidentAfterTheBackup(t *testing.T) {
 	s.remove("replicasets/default/older", "jobs/default/running")
 	s.compact()
 	s.says(1, "undelete --since 5"+atOnce, "etcd no longer remembers", "begin where etcd's history does: kubectl etcd undelete")
+	s.says(1, "undelete --since 5 --until 6"+atOnce, "etcd no longer remembers", "see what is left: kubectl etcd undelete")
 	s.wantAccidents("--from-file "+file, "[a-guard reader shop widgets.example.com] 9")
 	s.says(0, "undelete --from-file "+file, "after the backup")
 	s.says(0, "undelete --since 1 --from-file "+file+atOnce)

@@ -159,7 +159,7 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	}
 	switch {
 	case errors.Is(err, past.ErrForgotten):
-		if floor, _, failed := u.client.Bounds(ctx); failed == nil && u.since != "" && !u.spec.NamesBackup() {
+		if floor, _, failed := u.client.Bounds(ctx); failed == nil && u.since != "" && u.until == "" && !u.spec.NamesBackup() {
 			return cli.WithHints(err, command.Textf("begin where etcd's history does: %s", rerun.Set("--since", rerun.From(&floor))), older)
 		}
 		return cli.WithHints(err, command.Textf("see what is left: %s", u.again()), older)
