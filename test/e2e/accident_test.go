@@ -39,7 +39,8 @@ func encryptSecrets(t *testing.T) {
 	n := node(t, "node0")
 	writeFile(t, n.Path(config), yamlMark+"{apiVersion: apiserver.config.k8s.io/v1, kind: EncryptionConfiguration, resources: [{resources: [secrets], providers: "+
 		"[{aescbc: {keys: [{name: key1, secret: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]}}, {identity: {}}]}]}")
-	if _, err := n.SetFlags(cluster.APIServer, "--encryption-provider-config="+config); err != nil {
+	const keepHistory = "--etcd-compaction-interval=0" // on a slow machine, etcd would forget an accident before it is undone
+	if _, err := n.SetFlags(cluster.APIServer, "--encryption-provider-config="+config, keepHistory); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Runs(t.Context(), cluster.APIServer); err != nil {
