@@ -75,7 +75,12 @@ type Source interface {
 
 // Get returns a key as it was at a revision, or nil if it did not exist.
 func Get(ctx context.Context, s Source, key string, revision int64) (*KeyValue, error) {
-	for kv, err := range s.Range(ctx, Span{From: key, End: key + "\x00"}, revision) {
+	return first(ctx, s, Span{From: key, End: key + "\x00"}, revision)
+}
+
+// first returns the first key of a span, or nil if it has none.
+func first(ctx context.Context, s Source, span Span, revision int64) (*KeyValue, error) {
+	for kv, err := range s.Range(ctx, span, revision) {
 		if err != nil {
 			return nil, err
 		}
@@ -350,7 +355,7 @@ func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want
 func goingAmong(ctx context.Context, s Source, keys []string, then, now int64) (found []Lost, err error) {
 	var wanted []Version
 	for _, key := range keys {
-		wanted = append(wanted, Version{key, now})
+		wanted = append(wanted, Version{Key: key, Revision: now})
 	}
 	marked, err := GetAll(ctx, s, wanted)
 	if err != nil {
@@ -359,7 +364,7 @@ func goingAmong(ctx context.Context, s Source, keys []string, then, now int64) (
 	marked, wanted = slices.DeleteFunc(marked, func(kv *KeyValue) bool { return kv == nil || !terminating(kv.Value) }), nil
 	for _, kv := range marked {
 		kv.Value, kv.Encrypted = nil, nil
-		wanted = append(wanted, Version{kv.Key, then})
+		wanted = append(wanted, Version{Key: kv.Key, Revision: then})
 	}
 	earlier, err := GetAll(ctx, s, wanted)
 	for i, kv := range earlier {

@@ -1,6 +1,7 @@
 package past
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,11 @@ import (
 type Version struct {
 	Key      string
 	Revision int64
+	End      string // if set, it names the first key from Key up to, but not including, End
 }
+
+// span returns the keys of which v names the first.
+func (v Version) span() Span { return Span{From: v.Key, End: cmp.Or(v.End, v.Key+"\x00"), Limit: 1} }
 
 // GetAll is [Get] for many versions. A running etcd answers a hundred of them in one request.
 func GetAll(ctx context.Context, s Source, wanted []Version) ([]*KeyValue, error) {
@@ -23,7 +28,7 @@ func GetAll(ctx context.Context, s Source, wanted []Version) ([]*KeyValue, error
 	found := make([]*KeyValue, 0, len(wanted))
 	if !ok {
 		for _, v := range wanted {
-			kv, err := Get(ctx, s, v.Key, v.Revision)
+			kv, err := first(ctx, s, v.span(), v.Revision)
 			if err != nil {
 				return nil, err
 			}
@@ -45,7 +50,7 @@ func GetAll(ctx context.Context, s Source, wanted []Version) ([]*KeyValue, error
 func (l Live) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error) {
 	gets := make([]clientv3.Op, len(wanted))
 	for i, v := range wanted {
-		gets[i] = clientv3.OpGet(v.Key, clientv3.WithRev(v.Revision))
+		gets[i] = clientv3.OpGet(v.Key, clientv3.WithRev(v.Revision), clientv3.WithRange(v.End), clientv3.WithLimit(1))
 	}
 	answer, err := l.Raw().Txn(ctx).Then(gets...).Commit()
 	if err != nil {
@@ -65,6 +70,9 @@ func (e Exec) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error
 	gets := make([]string, len(wanted))
 	for i, v := range wanted {
 		gets[i] = fmt.Sprintf("get --rev=%d %s", v.Revision, quote(v.Key))
+		if v.End != "" {
+			gets[i] += " " + quote(v.End) + " --limit=1"
+		}
 	}
 	answer, err := e.txn(ctx, nil, gets)
 	switch {

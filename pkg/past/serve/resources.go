@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -41,51 +40,46 @@ func (r *resource) span(prefix, namespace string) past.Span {
 
 // findResources returns Kubernetes' own resources, and those of the CustomResourceDefinitions.
 func (s *Server) findResources(ctx context.Context) ([]*resource, error) {
-	resources := make([]*resource, len(builtins))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(16) // each is a round trip
-	for i, b := range builtins {
-		group.Go(func() (err error) {
-			resources[i], err = s.findBuiltin(ctx, b)
-			return err
-		})
-	}
-	var custom []*resource
-	group.Go(func() (err error) {
-		custom, err = s.findCustom(ctx)
-		return err
-	})
-	if err := group.Wait(); err != nil {
+	resources, err := s.findBuiltins(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return append(resources, custom...), nil
+	custom, err := s.findCustom(ctx)
+	return append(resources, custom...), err
 }
 
-// findBuiltin returns a built-in resource in the version in which its first object is stored.
-func (s *Server) findBuiltin(ctx context.Context, b builtin) (*resource, error) {
-	r := &resource{APIResource: metav1.APIResource{
-		Name: b.plural, SingularName: strings.ToLower(b.kind), Kind: b.kind, Group: b.group, Version: b.version,
-		Namespaced: b.namespaced, ShortNames: names(b.short), Categories: names(b.category), Verbs: verbs,
-	}}
-	r.fields, r.table = selectable[r.groupResource().String()], builtinTable(r.groupResource().String())
-	if b.group == eventsGroup || b.group == crdGroup { // shown in a different version from the stored one
-		return r, nil
-	}
-	span := r.span(s.Prefix, "")
-	span.Limit = 1
-	for kv, err := range s.Source.Range(ctx, span, s.Revision) {
-		if err != nil {
-			return nil, err
+// findBuiltins returns each built-in resource in the version in which its first object is stored. It reads those objects
+// together, because without a certificate each request starts an etcdctl in a member's pod.
+func (s *Server) findBuiltins(ctx context.Context) ([]*resource, error) {
+	var all, asked []*resource
+	var wanted []past.Version
+	for _, b := range builtins {
+		r := &resource{APIResource: metav1.APIResource{
+			Name: b.plural, SingularName: strings.ToLower(b.kind), Kind: b.kind, Group: b.group, Version: b.version,
+			Namespaced: b.namespaced, ShortNames: names(b.short), Categories: names(b.category), Verbs: verbs,
+		}}
+		r.fields, r.table = selectable[r.groupResource().String()], builtinTable(r.groupResource().String())
+		all = append(all, r)
+		// The core group has one version. The other two are shown in a different version from the stored one.
+		if b.plural == "nodes" || b.group != "" && b.group != eventsGroup && b.group != crdGroup {
+			span := r.span(s.Prefix, "")
+			asked, wanted = append(asked, r), append(wanted, past.Version{Key: span.From, End: span.End, Revision: s.Revision})
 		}
-		stored := registry.Peek(kv.Value)
-		if group, version, ok := strings.Cut(stored.APIVersion, "/"); ok && group == b.group {
+	}
+	found, err := past.GetAll(ctx, s.Source, wanted)
+	for i, kv := range found {
+		if kv == nil {
+			continue
+		}
+		r := asked[i]
+		if group, version, ok := strings.Cut(registry.Peek(kv.Value).APIVersion, "/"); ok && group == r.Group {
 			r.Version = version
 		}
-		if b.plural == "nodes" {
+		if r.Name == "nodes" {
 			s.kubernetes = kubeletVersion(kv.Value)
 		}
 	}
-	return r, nil
+	return all, err
 }
 
 var verbs = metav1.Verbs{"get", "list", "watch"}

@@ -77,6 +77,12 @@ func TestPastThroughEtcdctl(t *testing.T) {
 			t.Errorf("changes of %s:\n%s\nwant:\n%s", key, got, want)
 		}
 	}
+	wanted := []past.Version{{Key: "/registry/", End: "/registry0", Revision: head}, {Key: "/registry/", Revision: head}, {Key: "/x/", End: "/x0", Revision: floor}}
+	for _, s := range []past.Source{ctl, live} {
+		if got, err := past.GetAll(t.Context(), s, wanted); err != nil || got[0] == nil || got[0].Key != written[0].Key || got[1] != nil || got[2] != nil {
+			t.Errorf("the first keys through %T: %v, %v", s, got, err)
+		}
+	}
 	keys := []string{written[0].Key, "/registry/none", "/registry/b"}
 	got, err := ctl.Newest(t.Context(), keys)
 	want, liveErr := live.Newest(t.Context(), keys)
