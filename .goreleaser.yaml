@@ -10,8 +10,19 @@ builds:
     # The program is smaller without inlining in these packages, which mostly wait for a server or a person.
     flags:
       - -trimpath
+      - -gcflags=cloud.google.com/...=-l
+      - -gcflags=github.com/Azure/...=-l
+      - -gcflags=github.com/AzureAD/...=-l
+      - -gcflags=github.com/apache/...=-l
       - -gcflags=github.com/aws/aws-sdk-go-v2/service/...=-l
+      - -gcflags=github.com/goccy/...=-l
+      - -gcflags=github.com/google/gnostic-models/...=-l
+      - -gcflags=go.opentelemetry.io/...=-l
+      - -gcflags=google.golang.org/api/...=-l
+      - -gcflags=k8s.io/api/...=-l
       - -gcflags=k8s.io/client-go/...=-l
+      - -gcflags=k8s.io/kube-openapi/...=-l
+      - -gcflags=sigs.k8s.io/kustomize/...=-l
       - -gcflags=./internal/agent/...=-l
       - -gcflags=./internal/cli/...=-l
       - -gcflags=./internal/recover/...=-l
