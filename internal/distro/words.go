@@ -30,6 +30,18 @@ func (s System) Place() string {
 	return cmp.Or(s.File, "the settings of etcd's service ("+s.systemctl("cat")+")")
 }
 
+// Spell returns FLAG or FLAG=VALUE as Place has it. etcd doesn't start with both a flag and its variable. A system without
+// a row has flags.
+func (s System) Spell(setting string) string {
+	switch flag, _, _ := strings.Cut(setting, "="); {
+	case !s.Known() || s.inUnit():
+		return "--" + setting
+	case s.Plain() && s.Config() != "" && !s.inYAML():
+		return Setting{Flag: flag}.name() + setting[len(flag):]
+	}
+	return setting
+}
+
 // Set says how to give a member a setting, including the restart.
 func (s System) Set(flag, value string) string {
 	setting := Setting{flag, value}

@@ -50,7 +50,7 @@ func remedyFor(c Check, s distro.System) command.Text {
 		"H43": command.Textf("remove this flag from %s; %s", s.Place(), s.ThenRestart()),
 		"H44": command.Textf("set the same value on all members, in %s; %s", s.Place(), s.ThenRestart()),
 		"H45": command.Textf("%s", s.Renew()),
-		"H46": command.Textf("in %s, use https URLs, and set client-cert-auth=true and peer-client-cert-auth=true", s.Place()),
+		"H46": command.Textf("in %s, use https URLs, and set %s and %s", s.Place(), s.Spell("client-cert-auth=true"), s.Spell("peer-client-cert-auth=true")),
 		"H50": command.Textf("in --etcd-servers of that API server, use only client URLs of members; it is in %s", s.APIPlace()),
 		"H51": command.Textf("in %s, write it like this, with the address of each member of that etcd, and with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379", s.APIPlace()),
 		"H52": command.Textf("give all API servers the same flags, in %s", s.APIPlace()),

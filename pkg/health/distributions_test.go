@@ -55,6 +55,24 @@ func TestFixesAreTheDistributions(t *testing.T) {
 	}
 }
 
+// etcd doesn't start with both a flag and its variable.
+func TestFixesSpellSettingsAsTheirFileDoes(t *testing.T) {
+	t.Parallel()
+	for want, system := range map[string]distro.System{
+		"set ETCD_CLIENT_CERT_AUTH=true and ETCD_TRUSTED_CA_FILE=/": {ID: distro.Kubespray},
+		"/etc/default/etcd, set ETCD_CLIENT_CERT_AUTH=true and":     {ID: distro.External, File: "/etc/default/etcd"},
+		"set --client-cert-auth=true and --trusted-ca-file=":        {ID: distro.External, File: "/etc/systemd/system/etcd.service"},
+		"set client-cert-auth=true and trusted-ca-file=/":           {ID: distro.K3s},
+	} {
+		facts := healthy(1)
+		allWith("client-cert-auth=false", "trusted-ca-file=/ca.crt")(facts)
+		facts.System = system
+		if got := Judge(facts, []Check{checkOf(t, "H46")}, DefaultLimits()).Results[0].Remedy.String(); !strings.Contains(got, want) {
+			t.Errorf("the fix lacks %q: %s", want, got)
+		}
+	}
+}
+
 func TestADefaultInstallHasNoFinding(t *testing.T) {
 	t.Parallel()
 	for id, left := range map[distro.ID]string{distro.K3s: "[H58 H59]", distro.RKE2: "[H59]", distro.Kubespray: "[H06 H58 H59]"} {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -42,7 +43,7 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 		flag, _, _ := strings.Cut(worst.text, ": ")
 		o.fix("on the node of %s, remove %s from /etc/kubernetes/manifests/etcd.yaml (kubeadm); then remove it from etcd.local.extraArgs, so that no upgrade brings it back: kubectl edit configmap kubeadm-config -n kube-system",
 			strings.Join(worst.of, ", "), flag)
-		o.ownFix("for %s, remove %s from %s; %s", strings.Join(worst.of, ", "), strings.TrimPrefix(flag, "--"), f.System.Place(), f.System.ThenRestart())
+		o.ownFix("for %s, remove %s from %s; %s", strings.Join(worst.of, ", "), f.System.Spell(strings.TrimPrefix(flag, "--")), f.System.Place(), f.System.ThenRestart())
 		if name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "="); f.canUnset(name, newest) {
 			o.fix("remove it from all members; with kubeadm: %s", command.New(command.Kubernetes, "tune", "--apply", "--unset", name))
 		}
@@ -262,7 +263,7 @@ func judgeAgreement(a agreement, members []Member, newest int64, canApply bool, 
 	o.say(a.level, "--%s differs: %s", a.flag, strings.Join(parts, "; "))
 	switch odd := outvoted(values); {
 	case o.system.Known() && (odd == "" || common == ""):
-		o.fixSummary("choose one of these values, and give all members the same %s, one after the other, in %s; %s", a.flag, o.system.Place(), o.system.ThenRestart())
+		o.fixSummary("choose one of these values, and give all members the same %s, one after the other, in %s; %s", o.system.Spell(a.flag), o.system.Place(), o.system.ThenRestart())
 	case o.system.Known():
 		o.fixSummary("give %s the value of the others: %s", odd, o.system.Set(a.flag, common))
 	case odd == "" && canApply:
@@ -309,9 +310,9 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 	found.addTo(o)
 	if len(found) > 0 {
 		worst := found.first(o.level)
-		o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), %s", strings.Join(worst.of, ", "), closePort(worst.text, "/etc/kubernetes/pki/etcd/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt"))
+		o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), %s", strings.Join(worst.of, ", "), closePort(distro.System{}, worst.text, "/etc/kubernetes/pki/etcd/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt"))
 		ca := cmp.Or(f.System.Certificates().CA, "CA-FILE")
-		o.ownFix("for %s, in %s, %s", strings.Join(worst.of, ", "), f.System.Place(), closePort(worst.text, ca, strings.Replace(ca, "server-ca", "peer-ca", 1)))
+		o.ownFix("for %s, in %s, %s", strings.Join(worst.of, ", "), f.System.Place(), closePort(f.System, worst.text, ca, strings.Replace(ca, "server-ca", "peer-ca", 1)))
 	}
 	if len(members) > 0 && !slices.ContainsFunc(o.unmeasured, func(why string) bool { return strings.HasSuffix(why, notOnCommandLine) }) {
 		o.ok("clients and peers must show a certificate")
@@ -319,20 +320,20 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 }
 
 // closePort returns the change of flags that fixes a finding of judgeAccess.
-func closePort(finding, clientCA, peerCA string) string {
-	client := "set --client-cert-auth=true and --trusted-ca-file=" + command.Quote(clientCA)
-	peer := "set --peer-client-cert-auth=true and --peer-trusted-ca-file=" + command.Quote(peerCA)
+func closePort(s distro.System, finding, clientCA, peerCA string) string {
+	client := "set " + s.Spell("client-cert-auth=true") + " and " + s.Spell("trusted-ca-file="+command.Quote(clientCA))
+	peer := "set " + s.Spell("peer-client-cert-auth=true") + " and " + s.Spell("peer-trusted-ca-file="+command.Quote(peerCA))
 	switch {
 	case strings.HasPrefix(finding, "the client port has no TLS"):
-		return "change http:// to https:// in the --listen-client-… flags and --advertise-client-urls, and " + client + "; its clients then need https:// and a certificate"
+		return "change http:// to https:// in " + s.Spell("listen-client-…") + " and " + s.Spell("advertise-client-urls") + ", and " + client + "; its clients then need https:// and a certificate"
 	case strings.HasPrefix(finding, "the client port"):
 		return client
 	case strings.HasPrefix(finding, "the peer port has no TLS"):
-		return "change http:// to https:// in --listen-peer-urls, and " + peer + "; then announce the new URL: etcdctl member update ID --peer-urls=https://ADDRESS:2380"
+		return "change http:// to https:// in " + s.Spell("listen-peer-urls") + ", and " + peer + "; then announce the new URL: etcdctl member update ID --peer-urls=https://ADDRESS:2380"
 	case strings.HasPrefix(finding, "the peer port"):
 		return peer
 	}
-	return "set --listen-metrics-urls=http://127.0.0.1:2381"
+	return "set " + s.Spell("listen-metrics-urls=http://127.0.0.1:2381")
 }
 
 // judgePort judges the URLs of the client or the peer port. asks is true if etcd requires a
