@@ -148,6 +148,6 @@ func (u *undeleter) report(e bringback.Event) {
 		u.unchecked = true
 		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
 	case bringback.Stayed:
-		u.Noticef("done: all %d objects are still there", len(e.Objects))
+		u.Noticef("done: the objects are still there")
 	}
 }

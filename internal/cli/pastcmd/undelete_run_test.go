@@ -39,7 +39,7 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		status       int
 		answer, want string
 	}{
-		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: all 1 objects are still there\n"},
+		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: the objects are still there\n"},
 		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: unless they were deleted on purpose"},
 		{http.StatusForbidden, "{}", "the check looks into etcd, because the API server can't show the objects: list namespaces"},
 	} {
