@@ -99,6 +99,9 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	return plan, nil
 }
 
+// RevisionOf returns a revision at which the earlier source has one of the plan's objects with its old content.
+func (p *Plan) RevisionOf(o Object) int64 { return max(p.kept.Revision, o.stored.ModRevision) }
+
 func (p *Plan) dealsWith(o registry.Object) bool {
 	isLeft := func(left Left) bool { return left.Object.Object == o }
 	return slices.ContainsFunc(p.Objects, func(back Object) bool { return back.Object == o }) ||

@@ -194,6 +194,21 @@ func TestReplacedByOtherContent(t *testing.T) {
 	}
 }
 
+// Objects that are chosen together have no common revision: this one was changed after the other had gone.
+func TestReplacedAmongSelected(t *testing.T) {
+	s := newStage(t)
+	const first, password, label = "configmaps/default/first", "configmaps/default/password", `"labels": {"app": "web"}`
+	s.put(first, label)
+	s.put(password, label, `/"data": {"a": "older"}`)
+	s.remove(first)
+	s.put(password, label, `/"data": {"a": "old"}`)
+	at := s.remove(password) - 1
+	s.put(password, `"uid": "other"`, label, `/"data": {"a": "new"}`)
+	for _, args := range []string{"cm -l app=web -A", "cm first password -n default"} {
+		s.says(1, "undelete "+args+atOnce, fmt.Sprint("revert configmaps/password -n default --at ", at, " "))
+	}
+}
+
 // A snapshot doesn't show whether an encrypted Secret went with the Deployment.
 func TestUndatedEncryptedObject(t *testing.T) {
 	s := newStage(t)

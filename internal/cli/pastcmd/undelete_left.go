@@ -161,11 +161,7 @@ func (u *undeleter) revertHint(plan *undelete.Plan, l undelete.Left) command.Tex
 	if u.choice != nil {
 		revision = u.choice.RevisionOf(l.Object.Object)
 	}
-	at := cmp.Or(u.at, rerun.Moment.String())
-	if revision > 0 {
-		at = strconv.FormatInt(revision, 10)
-	}
-	args := append(objectArgs(l.Object.Object), "--at", at)
+	args := append(objectArgs(l.Object.Object), "--at", strconv.FormatInt(cmp.Or(revision, plan.RevisionOf(l.Object)), 10))
 	if l.Reason == reason.ReplacedSealed && u.config == "" {
 		args = append(args, "--encryption-config", rerun.File.String())
 	}
