@@ -24,7 +24,7 @@ type moment struct {
 // The objects are as they were at a revision. If that is 0, each is as it was before its most recent deletion. then has
 // the earlier revisions, and can be the same source as now.
 func Find(ctx context.Context, then, now past.Source, target Target, revision int64) (k Kept, err error) {
-	k = Kept{Target: target, Then: then, At: revision}
+	k = Kept{Target: target, Then: then, At: revision, readAt: map[string]int64{}}
 	find := k.moments
 	if target.Name != "" {
 		find = k.onlyMoment
@@ -45,6 +45,7 @@ func Find(ctx context.Context, then, now past.Source, target Target, revision in
 		}
 		for _, o := range w.belong() {
 			k.Values = append(k.Values, o.stored.KeyValue)
+			k.readAt[o.stored.Key] = max(k.readAt[o.stored.Key], m.revision)
 		}
 		others = append(others, w.mayBelong(k.Target)...)
 	}

@@ -60,8 +60,9 @@ type Kept struct {
 	Notes     []Note
 	Left      []Left
 
-	guessed    map[string]bool // see world; etcd may forget why
-	unfinished bool            // Find has come upon a deletion that had not ended
+	readAt     map[string]int64 // the revision at which Find has read a key
+	guessed    map[string]bool  // see world; etcd may forget why
+	unfinished bool             // Find has come upon a deletion that had not ended
 }
 
 // Plan plans to bring the objects back into a running etcd.
@@ -100,7 +101,9 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 }
 
 // RevisionOf returns a revision at which the earlier source has one of the plan's objects with its old content.
-func (p *Plan) RevisionOf(o Object) int64 { return max(p.kept.Revision, o.stored.ModRevision) }
+func (p *Plan) RevisionOf(o Object) int64 {
+	return max(p.kept.Revision, p.kept.readAt[o.stored.Key], o.stored.ModRevision)
+}
 
 func (p *Plan) dealsWith(o registry.Object) bool {
 	isLeft := func(left Left) bool { return left.Object.Object == o }

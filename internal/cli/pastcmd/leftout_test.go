@@ -202,6 +202,7 @@ func TestReplacedAmongSelected(t *testing.T) {
 	s.put(password, label, `/"data": {"a": "older"}`)
 	s.remove(first)
 	s.put(password, label, `/"data": {"a": "old"}`)
+	s.pass(time.Second) // the advice names the latest revision, which etcd keeps longest
 	at := s.remove(password) - 1
 	s.put(password, `"uid": "other"`, label, `/"data": {"a": "new"}`)
 	for _, args := range []string{"cm -l app=web -A", "cm first password -n default"} {
