@@ -30,16 +30,32 @@ func (s System) Place() string {
 	return cmp.Or(s.File, "the settings of etcd's service ("+s.systemctl("cat")+")")
 }
 
-// Spell returns FLAG or FLAG=VALUE as Place has it. etcd doesn't start with both a flag and its variable. A system without
-// a row has flags.
+// Spell returns FLAG or FLAG=VALUE as Place has it. A system without a row has flags.
 func (s System) Spell(setting string) string {
-	switch flag, _, _ := strings.Cut(setting, "="); {
-	case !s.Known() || s.inUnit():
+	flag, value, _ := strings.Cut(setting, "=")
+	key, ofPeers := strings.CutPrefix(flag, "peer-")
+	switch {
+	case s.Known() && !s.Plain():
+		return setting
+	case s.Config() == "" || s.inUnit():
 		return "--" + setting
-	case s.Plain() && s.Config() != "" && !s.inYAML():
+	case !s.inYAML():
 		return Setting{Flag: flag}.name() + setting[len(flag):]
+	case key != "client-cert-auth" && key != "trusted-ca-file":
+	case ofPeers:
+		flag = "peer-transport-security." + key
+	default:
+		flag = "client-transport-security." + key
 	}
-	return setting
+	return strings.TrimSuffix(flag+": "+value, ": ")
+}
+
+// NotTwice ends a fix that sets flags or variables, where a service may have either.
+func (s System) NotTwice() string {
+	if s.ID != External || s.inYAML() {
+		return ""
+	}
+	return "; change a setting where it is set already: etcd doesn't start with both a flag and its variable"
 }
 
 // Set says how to give a member a setting, including the restart.

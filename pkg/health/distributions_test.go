@@ -59,10 +59,12 @@ func TestFixesAreTheDistributions(t *testing.T) {
 func TestFixesSpellSettingsAsTheirFileDoes(t *testing.T) {
 	t.Parallel()
 	for want, system := range map[string]distro.System{
-		"set ETCD_CLIENT_CERT_AUTH=true and ETCD_TRUSTED_CA_FILE=/": {ID: distro.Kubespray},
-		"/etc/default/etcd, set ETCD_CLIENT_CERT_AUTH=true and":     {ID: distro.External, File: "/etc/default/etcd"},
-		"set --client-cert-auth=true and --trusted-ca-file=":        {ID: distro.External, File: "/etc/systemd/system/etcd.service"},
-		"set client-cert-auth=true and trusted-ca-file=/":           {ID: distro.K3s},
+		"set ETCD_CLIENT_CERT_AUTH=true and ETCD_TRUSTED_CA_FILE=/":   {ID: distro.Kubespray},
+		"/etc/default/etcd, set ETCD_CLIENT_CERT_AUTH=true and":       {ID: distro.External, File: "/etc/default/etcd"},
+		"set --client-cert-auth=true and --trusted-ca-file=":          {ID: distro.External, File: "/etc/systemd/system/etcd.service"},
+		"set client-transport-security.client-cert-auth: true and":    {ID: distro.External, File: "/etc/etcd.yaml"},
+		"--trusted-ca-file=CA-FILE; change a setting where it is set": {ID: distro.External},
+		"set client-cert-auth=true and trusted-ca-file=/":             {ID: distro.K3s},
 	} {
 		facts := healthy(1)
 		allWith("client-cert-auth=false", "trusted-ca-file=/ca.crt")(facts)

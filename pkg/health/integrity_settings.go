@@ -312,7 +312,8 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 		worst := found.first(o.level)
 		o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), %s", strings.Join(worst.of, ", "), closePort(distro.System{}, worst.text, "/etc/kubernetes/pki/etcd/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt"))
 		ca := cmp.Or(f.System.Certificates().CA, "CA-FILE")
-		o.ownFix("for %s, in %s, %s", strings.Join(worst.of, ", "), f.System.Place(), closePort(f.System, worst.text, ca, strings.Replace(ca, "server-ca", "peer-ca", 1)))
+		o.ownFix("for %s, in %s, %s%s", strings.Join(worst.of, ", "), f.System.Place(),
+			closePort(f.System, worst.text, ca, strings.Replace(ca, "server-ca", "peer-ca", 1)), f.System.NotTwice())
 	}
 	if len(members) > 0 && !slices.ContainsFunc(o.unmeasured, func(why string) bool { return strings.HasSuffix(why, notOnCommandLine) }) {
 		o.ok("clients and peers must show a certificate")
