@@ -78,6 +78,16 @@ picture tail "$tail"
 before=$($tail --resource deployments -o json | sed -n '1s/.*"before":\([0-9]*\).*/\1/p')
 picture restore "kubectl etcd restore --archive archive --identity archive-key.txt --to-revision $before --out-dir restored --dry-run"
 
+# A namespace is deleted, and comes back.
+kubectl create namespace blog
+kubectl create deployment wordpress --image example.com/wordpress:6 --replicas 2 -n blog
+kubectl create service clusterip wordpress --tcp 80 -n blog
+kubectl create secret generic database --from-literal password=example -n blog
+sleep 5
+kubectl delete namespace blog
+picture undelete "kubectl etcd undelete namespace/blog --yes"
+kubectl etcd backup -f snapshot.db
+
 # One line is 130 ms long.
 testcluster line node0 node2 --rtt 130ms
 picture tune "kubectl etcd tune --suggest --yes"
@@ -86,11 +96,14 @@ testcluster line node0 node2
 # Much comes and goes.
 head -c 680000 /dev/urandom | base64 -w 0 >ballast
 for i in $(seq 140); do kubectl create configmap "ballast$i" --from-file ballast -n shop >/dev/null; done
+picture top "kubectl etcd top --limit 6"
 kubectl delete namespace shop
 sleep 75
 kubectl etcd compact --keep 1m --physical --yes
 sleep 5
 picture defrag "kubectl etcd defrag --dry-run"
+
+picture recover "kubectl etcd recover snapshot.db --yes"
 
 # The night.
 testcluster stop node2

@@ -54,10 +54,16 @@ text { font: %dpx ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mo
 <rect x="0.5" y="0.5" width="%.0f" height="%d" rx="8" fill="#0d1117" stroke="#57606a"/>
 `
 
+// erase removes a line that has shown progress.
+const erase = "\r\x1b[2K"
+
 // draw writes the picture of a command and its output.
 func draw(w io.Writer, command, output string) error {
 	lines := [][]run{{{text: "$ ", class: "f"}, {text: command, class: "b"}}}
 	for line := range strings.Lines(strings.TrimRight(output, "\r\n")) {
+		if at := strings.LastIndex(line, erase); at >= 0 {
+			line = line[at+len(erase):]
+		}
 		runs, err := split(strings.TrimRight(line, "\r\n"))
 		if err != nil {
 			return err

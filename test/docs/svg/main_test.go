@@ -27,7 +27,7 @@ func TestSplit(t *testing.T) {
 // TestPlaces: texts in the same column of the terminal have the same x, whatever is before them.
 func TestPlaces(t *testing.T) {
 	var out strings.Builder
-	if err := draw(&out, "kubectl etcd status", "A   TWO\r\n\x1b[32m✓ ok\x1b[0m<2>\r\n    2\r\n"); err != nil {
+	if err := draw(&out, "kubectl etcd status", "\rreading\r\x1b[2KA   TWO\r\n\x1b[32m✓ ok\x1b[0m<2>\r\n    2\r\n"); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
