@@ -152,7 +152,6 @@ linters:
             - $gostd
             - golang.org/x/sync/errgroup
             - golang.org/x/sys
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
         segment-is-pure:
           list-mode: strict
           files: ["**/pkg/segment/**", "!$test"]

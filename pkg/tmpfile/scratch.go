@@ -10,13 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
-
-// writeBackAfter is how many bytes may wait for the disk. Left alone, the kernel writes gigabytes at once, and an etcd
-// on the same disk waits for them with each sync.
-const writeBackAfter = 8 << 20
 
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
 // content. Data can only be appended, but read at any offset.
@@ -57,9 +51,6 @@ func (s *Scratch) Write(p []byte) (int, error) {
 	sealed := s.buffer.AvailableBuffer()[:len(p)]
 	s.out.XORKeyStream(sealed, p)
 	n, err := s.file.Write(sealed)
-	if s.size%writeBackAfter+int64(n) >= writeBackAfter {
-		durable.WriteBack(s.file)()
-	}
 	s.size += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write scratch file: %w", err)
