@@ -2,7 +2,8 @@
 # guest.sh runs in the virtual machine of vm.sh, which is switched off when it ends. Its arguments are the parts to run:
 #
 #   cluster  the test cluster works on cgroup v2, and recover works there without systemd
-#   node     the machine itself is a control plane node, and recover runs as a unit of systemd
+#   node     the machine itself becomes a control plane node
+#   unit     after node: recover runs as a unit of systemd
 #   service  after node: etcd becomes a service, which recover stops and starts on a whole system
 set -euo pipefail
 export HOME=/root KUBECTL_ETCD_CACHE=/cache KUBECTL_ETCD_HELPERS=/usr/local/bin
@@ -19,6 +20,7 @@ within() {
 	until "$@" >/tmp/last 2>&1; do
 		if ((SECONDS > end)); then
 			echo "error: still fails: $*" && cat /tmp/last
+			ps -e -o etime,time,comm --sort -time | sed 8q
 			return 1
 		fi
 		sleep 5
@@ -79,6 +81,9 @@ node() {
 	cp --archive --link /cache/containerd/*/ /var/lib/containerd
 	cp --archive --link "$debian"/usr/bin/c* "$debian"/usr/sbin/runc /usr/local/bin
 	sed -i 's/^cgroupDriver: .*/cgroupDriver: systemd/' /var/lib/kubelet/config.yaml
+	# Emulation on a slow machine can't keep up with the test cluster's short timings, the probes' limits, or an election.
+	sed -i '/^crashLoopBackOff:/,+1d; /^syncFrequency:/d; /^fileCheckFrequency:/d' /var/lib/kubelet/config.yaml
+	sed -i '/--request-timeout=/d; s/periodSeconds: 1$/&0/; s/failureThreshold: 8$/&0/; s/--leader-elect=true/--leader-elect=false/' /etc/kubernetes/manifests/*.yaml
 	mkdir -p /etc/containerd /etc/cni/net.d
 	echo '{"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "ipam": {"type": "host-local", "subnet": "10.244.0.0/24"}}]}' \
 		>/etc/cni/net.d/10-pods.conflist
@@ -98,7 +103,9 @@ node() {
 	within 900 kubectl get --raw /readyz
 	within 600 kubectl exec -n kube-system etcd-node0 -- etcdctl version
 	within 600 kubectl wait --for=condition=Ready pods --all -n kube-system
+}
 
+unit() {
 	say "recover runs as a unit"
 	goes_back
 	journalctl --no-pager _PID=1 | grep 'Started .*kubectl etcd recover'
@@ -125,7 +132,7 @@ service() {
 	say "recover stops and starts the service, and leaves its unit as it was"
 	local before
 	before=$(systemctl show --value --property InvocationID etcd)
-	kubectl delete configmap before
+	kubectl delete configmap before --ignore-not-found
 	goes_back
 	systemctl is-active etcd
 	test "$(systemctl show --value --property InvocationID etcd)" != "$before"

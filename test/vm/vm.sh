@@ -46,6 +46,6 @@ timeout --foreground 120m qemu-system-x86_64 -accel tcg,thread=multi,tb-size=102
 	-nic none -display none -monitor none -serial stdio -no-reboot \
 	-drive "file=$work/disk,format=raw,if=virtio,cache=unsafe" \
 	-kernel "$(echo "$system"/boot/vmlinuz-*)" -initrd "$(echo "$system"/boot/initrd.img-*)" \
-	-append "root=/dev/vda rw console=ttyS0 quiet panic=-1 mitigations=off systemd.run=\"/usr/local/bin/guest.sh ${*:-cluster node service}\"" \
+	-append "root=/dev/vda rw console=ttyS0 quiet panic=-1 mitigations=off systemd.run=\"/usr/local/bin/guest.sh ${*:-cluster node unit service}\"" \
 	</dev/null | tee "$work/console"
 grep -q 'guest.sh: passed' "$work/console"
