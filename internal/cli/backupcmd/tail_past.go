@@ -64,13 +64,26 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 		return nil, err
 	}
 	r.after, r.last = min(segment.Revision(max(stretch.First-1, floor)), head), segment.Revision(stretch.Last)
-	if behind := head - r.after; behind > capture.MaxBehind {
-		return nil, cli.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, capture.MaxBehind),
-			command.Textf("start at revision %d or later: %s", head-capture.MaxBehind/2, rerun.Set("--since", rerun.Revision)),
-			command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
+	if err := r.checkDistance(); err != nil {
+		return nil, err
 	}
 	r.ticks, _, err = ticks.Follow(ctx, live, spec.Prefix, int64(r.after))
 	return r, err
+}
+
+// checkDistance refuses a replay that begins too far back for a running etcd.
+func (r *replay) checkDistance() error {
+	behind := r.head - r.after
+	if behind <= capture.MaxBehind {
+		return nil
+	}
+	start, later := r.head-capture.MaxBehind/2, rerun.Set("--since", rerun.Revision)
+	if r.last < start {
+		later = later.Without("--until")
+	}
+	return cli.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, capture.MaxBehind),
+		command.Textf("start at revision %d or later: %s", start, later),
+		command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
 }
 
 // pass returns show for the records of the replay.

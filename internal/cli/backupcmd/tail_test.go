@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -79,5 +80,22 @@ func TestTailWithAnotherPrefix(t *testing.T) {
 		if strings.Count(out.String(), "pods shop/") != want || strings.Contains(errOut.String(), "--etcd-prefix KEY-PREFIX") != (prefix == "") {
 			t.Errorf("prefix %q:\n%s%s", prefix, out, errOut)
 		}
+	}
+}
+
+// The advice to start later must not start after --until.
+func TestTailFromTooFarBack(t *testing.T) {
+	typed := command.Flags{Typed: command.Line{Command: []string{"tail"}, Flags: [][]string{{"--since", "1"}, {"--until", "END"}}}}
+	for last, keeps := range map[segment.Revision]bool{100: false, 24_999: false, 25_000: true} {
+		refused, ok := errors.AsType[*cli.HintedError]((&replay{last: last, head: 30_000}).checkDistance())
+		if !ok {
+			t.Fatal("30,000 changes are replayed")
+		}
+		if got := refused.Hints[0].With(typed).String(); !strings.Contains(got, "revision 25000") || strings.Contains(got, "--until END") != keeps {
+			t.Errorf("--until %d: %s", last, got)
+		}
+	}
+	if err := (&replay{after: 20_000, head: 30_000}).checkDistance(); err != nil {
+		t.Error(err)
 	}
 }
