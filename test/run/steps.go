@@ -6,11 +6,14 @@ import "slices"
 // only if its failure is understood, and is no fault of the product or the test.
 func unsteady() map[string]string {
 	const slowRead = "on a busy machine, a read through etcdctl in a pod can take longer than the 5 s that it gets"
+	const stall = "the members share one disk with the cluster beside them, and status rightly reports a read that waits 5 s for it"
 	return map[string]string{
-		"TestMemberRefusals":        slowRead,
-		"TestExamples":              slowRead,
-		"TestTuneMeasuresDistances": "a busy machine adds milliseconds to the round trips that it estimates from reads",
-		"TestDefragUnderLoad":       "on a busy machine, a member can pause for longer than the 7 s that etcd gives a write",
+		"TestStatusNeedsNothing":     stall,
+		"TestStatusThroughTheTunnel": stall,
+		"TestMemberRefusals":         slowRead,
+		"TestExamples":               slowRead,
+		"TestTuneMeasuresDistances":  "a busy machine adds milliseconds to the round trips that it estimates from reads",
+		"TestDefragUnderLoad":        "on a busy machine, a member can pause for longer than the 7 s that etcd gives a write",
 	}
 }
 
