@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -173,6 +174,9 @@ func (l *life) see(change Change) {
 		if l.current == nil {
 			l.begin(change)
 			l.current.Last = &change.KeyValue
+			if !l.exists {
+				l.current.Object = object
+			}
 		}
 		l.exists = true
 		return
@@ -207,6 +211,14 @@ func (l *life) deletion() *Deletion {
 // FindDeletions finds the most recent deletion of every object whose key begins with prefix, which ends with a slash.
 // If last is set, objects that exist in the source's newest revision count too: they were intact at that revision.
 func FindDeletions(ctx context.Context, s Source, prefix string, last bool) (map[string]*Deletion, error) {
+	found, err := FindAllDeletions(ctx, s, prefix, last)
+	maps.DeleteFunc(found, func(_ string, d *Deletion) bool { return d.Whole == 0 })
+	return found, err
+}
+
+// FindAllDeletions is [FindDeletions], and also returns the deletions that began before the source's history. Their Whole
+// is 0, and their Object has the mark of the deletion.
+func FindAllDeletions(ctx context.Context, s Source, prefix string, last bool) (map[string]*Deletion, error) {
 	floor, head, err := s.Bounds(ctx)
 	if err != nil {
 		return nil, err
@@ -234,7 +246,7 @@ func FindDeletions(ctx context.Context, s Source, prefix string, last bool) (map
 	}
 	if errors.Is(err, ErrForgotten) { // etcd may have been compacted just now
 		if now, _, boundsErr := s.Bounds(ctx); boundsErr == nil && now > floor {
-			return FindDeletions(ctx, s, prefix, last)
+			return FindAllDeletions(ctx, s, prefix, last)
 		}
 	}
 	if err != nil {
@@ -245,7 +257,7 @@ func FindDeletions(ctx context.Context, s Source, prefix string, last bool) (map
 		if last && l.exists && l.current == nil {
 			l.whole.Whole = head
 			found[key] = &l.whole
-		} else if deletion := l.deletion(); deletion != nil {
+		} else if deletion := cmp.Or(l.current, l.ended); deletion != nil {
 			found[key] = deletion
 		}
 	}
@@ -261,8 +273,8 @@ func Existing(ctx context.Context, s Source, prefix string, revision int64) (map
 		}
 		var l life
 		l.see(Change{KeyValue: kv})
-		l.whole.Whole = revision
-		found[kv.Key] = &l.whole
+		found[kv.Key] = cmp.Or(l.current, &l.whole)
+		found[kv.Key].Whole = revision
 	}
 	return found, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -60,14 +61,26 @@ type Kept struct {
 	Notes     []Note
 	Left      []Left
 
-	readAt     map[string]int64 // the revision at which Find has read a key
+	readAt     map[string]int64 // a revision at which a key had its value, unless it was written later
 	guessed    map[string]bool  // see world; etcd may forget why
 	unfinished bool             // Find has come upon a deletion that had not ended
 }
 
 // Plan plans to bring the objects back into a running etcd.
 func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
+	readAt := map[string]int64{}
+	maps.Copy(readAt, k.readAt)
+	k.readAt = readAt
 	if w := k.Waited; w != nil {
+		kept := map[string]bool{}
+		for _, kv := range k.Values {
+			kept[kv.Key] = true
+		}
+		for _, kv := range w.values {
+			if !kept[kv.Key] {
+				k.readAt[kv.Key] = w.Revision
+			}
+		}
 		k.Target, k.Values = k.Target.with(w.Removed), slices.Concat(k.Values, w.values)
 		if w.ahead {
 			now = ended{now, w, -1}
@@ -100,7 +113,8 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	return plan, nil
 }
 
-// RevisionOf returns a revision at which the earlier source has one of the plan's objects with its old content.
+// RevisionOf returns a revision at which one of the plan's objects had its old content. For an object that was lost while
+// the plan was made, that may be after the end of the earlier source.
 func (p *Plan) RevisionOf(o Object) int64 {
 	return max(p.kept.Revision, p.kept.readAt[o.stored.Key], o.stored.ModRevision)
 }
@@ -125,13 +139,14 @@ func (k *Kept) catchUp(ctx context.Context, now past.Source) error {
 		return !was && k.Target.lasts(key)
 	}
 	k.Values = slices.DeleteFunc(slices.Clone(k.Values), func(kv past.KeyValue) bool { return !isNew(kv.Key) })
-	late, err := lostBetween(ctx, now, k.Target.prefix, max(cmp.Or(k.Seen, head), floor), head, isNew)
+	since := max(cmp.Or(k.Seen, head), floor)
+	late, err := lostBetween(ctx, now, k.Target.prefix, since, head, isNew)
 	if err != nil && !errors.Is(err, past.ErrForgotten) {
 		return err
 	}
 	for _, kv := range late {
 		if kv.CreateRevision <= k.Last {
-			k.Values = append(k.Values, *kv)
+			k.Values, k.readAt[kv.Key] = append(k.Values, *kv), since
 		}
 	}
 	k.Seen = head
@@ -180,7 +195,7 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
 		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
 	case o.meta != nil && o.meta.DeletionTimestamp != nil:
-		return &Left{Reason: "its deletion began earlier, so only an older backup has it intact", over: true}, nil
+		return &Left{Reason: reason.Earlier, over: true}, nil
 	}
 	if o.Namespace != "" && !w.target.Is(namespaceOf(o.Object)) {
 		if stays, err := w.hasNamespace(ctx, o.Namespace); !stays {

@@ -3,6 +3,7 @@ package undelete
 import (
 	"context"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -65,20 +66,16 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	if o.Group == "" && after.GetKind() == "Node" { // its new range of addresses and its conditions are no loss
 		changeable.KeepState(after, before, true)
 	}
-	labels := after.GetLabels()
-	for name := range before.GetLabels() {
-		if _, kept := labels[name]; !kept {
-			left.Differs = append(left.Differs, ".metadata.labels["+name+"]")
-		}
-	}
 	for _, object := range []*unstructured.Unstructured{before, after} {
 		address, _, _ := unstructured.NestedString(object.Object, "spec", "clusterIP")
 		if clean(object); named && address != "" {
 			_ = unstructured.SetNestedField(object.Object, address, "spec", "clusterIP")
 		}
 		delete(object.Object, "apiVersion")
-		delete(object.Object, "metadata")
 	}
+	left.Differs = slices.Concat(lostEntries("labels", before.GetLabels(), after.GetLabels()), lostEntries("annotations", before.GetAnnotations(), after.GetAnnotations()))
+	delete(before.Object, "metadata")
+	delete(after.Object, "metadata")
 	for _, field := range past.Compare(before.Object, after.Object) {
 		left.Differs = append(left.Differs, field.Path)
 	}
@@ -86,4 +83,21 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 		left.loss = reason.Replaced
 	}
 	return left
+}
+
+// bookkeeping are the beginnings of the annotations in which Kubernetes and kubectl keep their own records.
+var bookkeeping = []string{
+	corev1.LastAppliedConfigAnnotation, "deployment.kubernetes.io/", "deprecated.daemonset.template.generation", "batch.kubernetes.io/",
+	"pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/", "control-plane.alpha.kubernetes.io/leader",
+}
+
+// lostEntries returns the paths of the labels or annotations that the new object lacks, or has with other values.
+func lostEntries(field string, before, after map[string]string) (paths []string) {
+	for name, value := range before {
+		own := field == "annotations" && slices.ContainsFunc(bookkeeping, func(start string) bool { return strings.HasPrefix(name, start) })
+		if now, kept := after[name]; !own && (!kept || now != value) {
+			paths = append(paths, ".metadata."+field+"["+name+"]")
+		}
+	}
+	return paths
 }

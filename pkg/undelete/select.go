@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/outlived"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -46,98 +49,168 @@ const near = 1000
 // first.
 func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, err error) {
 	target := k.Target
-	_, running := k.Then.(Etcd)
-	found, sealed, err := selected(ctx, k.Then, target, k.At, !running)
+	chosen, err := k.selected(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	writes, err := target.writesBetween(ctx, k.Then, chosen.found[0].Whole, chosen.found[len(chosen.found)-1].Whole)
 	if err != nil {
 		return nil, err
 	}
 	k.Target.chosen = map[registry.Object]bool{}
-	for _, d := range found {
+	for _, d := range chosen.found {
 		k.Target.chosen[d.Object] = true
 		last := len(moments) - 1
-		apart := last < 0 || d.Changed > moments[last].revision || d.Whole > moments[last].revision+near
-		if !apart && d.Whole > moments[last].revision && (target.Resource == namespaces || target.Resource == crds) { // controllers keep owned objects up to date
-			if apart, err = target.changed(ctx, k.Then, d, moments[last].revision); err != nil {
-				return nil, err
-			}
-		}
-		if apart {
+		if last < 0 || d.Changed > moments[last].revision || d.Whole > moments[last].revision+near || d.hasChanged(writes, moments[last].revision) {
 			target.chosen = map[registry.Object]bool{}
 			moments = append(moments, moment{target: target, revision: d.Whole})
 		}
 		m := &moments[len(moments)-1]
-		if m.target.chosen[d.Object] = true; d.Gone > 0 {
+		if m.target.chosen[d.Object] = true; d.Gone > 0 || d.isMarked() {
 			m.ended = append(m.ended, d.key)
 		}
 	}
-	slices.Sort(sealed)
-	exist, err := now.Newest(ctx, sealed)
-	for _, key := range sealed {
-		if _, exists := exist[key]; !exists {
-			o, _ := target.parse(key)
-			k.Left = append(k.Left, Left{Object: Object{Object: o}, Reason: reason.SealedLabels})
+	exist, err := now.Newest(ctx, chosen.unknown)
+	for _, key := range chosen.unknown {
+		o, _ := target.parse(key)
+		left := Left{Object: Object{Object: o}}
+		switch kv, exists := exist[key]; {
+		case !exists && chosen.begun[key]:
+			left.Reason = reason.TooLate
+		case !exists:
+			left.Reason = reason.SealedLabels
+		case deletedAt(&kv) != nil:
+			left.Reason = reason.Stuck
+		default:
+			continue
 		}
+		k.Left = append(k.Left, left)
 	}
 	return moments, err
 }
 
-// changed reports whether an object in a namespace, or a custom resource of a definition, was written after a revision
-// and before it was deleted.
-func (t Target) changed(ctx context.Context, s past.Source, d deleted, since int64) (bool, error) {
-	t.chosen = map[registry.Object]bool{d.Object: true}
-	span := t.all()
-	span.KeysOnly = true
-	for kv, err := range s.Range(ctx, span, d.Whole) {
-		if err != nil {
-			return false, err
-		}
-		if o, _ := t.parse(kv.Key); kv.ModRevision > since && t.contains(o) {
-			return true, nil
-		}
-	}
-	return false, nil
+// isMarked reports whether no intact state of the object is known.
+func (d deleted) isMarked() bool {
+	return d.Deletion.Object != nil && d.Deletion.Object.DeletionTimestamp != nil
 }
 
-// selected returns the chosen objects in the order in which they were deleted, and the keys of those whose labels are encrypted.
-func selected(ctx context.Context, s past.Source, target Target, revision int64, last bool) (found []deleted, sealed []string, err error) {
-	selector := target.Selector
-	var deletions map[string]*past.Deletion
-	if revision == 0 {
-		deletions, err = past.FindDeletions(ctx, s, target.key, last)
-	} else {
-		deletions, err = past.Existing(ctx, s, target.key, revision)
+// write is a change of an object that may come back.
+type write struct {
+	registry.Object
+	revision int64
+	owned    bool // it may have an owner, and Kubernetes doesn't make it again
+}
+
+// writesBetween returns the writes after one revision and up to another, in order.
+func (t Target) writesBetween(ctx context.Context, s past.Source, after, last int64) (writes []write, err error) {
+	if after >= last {
+		return nil, nil
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	for key, deletion := range deletions {
-		o, ok := target.parse(key)
-		switch {
-		case !ok || selector.Labels == nil && !slices.Contains(selector.Names, o.Name):
-			continue
-		case selector.Labels != nil && deletion.Object == nil:
-			sealed = append(sealed, key)
-			continue
-		case selector.Labels != nil && !selector.Labels.Matches(labels.Set(deletion.Object.Labels)):
+	for change, err := range s.Changes(ctx, t.prefix, after+1, last) {
+		if err != nil {
+			return nil, err
+		}
+		if change.Deleted || !t.lasts(change.Key) {
 			continue
 		}
-		found = append(found, deleted{o, deletion, key})
+		o, _ := t.parse(change.Key)
+		meta, _ := registry.Metadata(change.Value) // nil if it is encrypted
+		owned := meta == nil || len(meta.OwnerReferences) > 0 && meta.DeletionTimestamp == nil && o.Resource != "pods" && o.Resource != "endpointslices"
+		writes = append(writes, write{o, change.ModRevision, owned})
+	}
+	slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.revision, b.revision) })
+	return writes, nil
+}
+
+// hasChanged reports whether something that may belong to the object was written after a revision, and before its deletion.
+func (d deleted) hasChanged(writes []write, since int64) bool {
+	first, _ := slices.BinarySearchFunc(writes, since+1, func(w write, revision int64) int { return cmp.Compare(w.revision, revision) })
+	for _, w := range writes[first:] {
+		if w.revision > d.Whole {
+			break
+		}
+		mayOwn := w.Namespace == d.Namespace || d.Namespace == "" && d.Resource != namespaces
+		if w.owned && mayOwn || namespaceOf(w.Object) == d.Object || definitionOf(w.Object) == d.Object {
+			return true
+		}
+	}
+	return false
+}
+
+// selection is what a Selector has chosen.
+type selection struct {
+	found []deleted // in the order in which they were deleted; not empty
+	// unknown are the keys of those whose labels are encrypted, or whose deletion began before the history.
+	unknown []string
+	begun   map[string]bool // the latter
+}
+
+// deletions returns the most recent deletion of each object of the target's type. What a backup has at its end counts as
+// deleted after it, unless the running etcd still has that object, and the backup has the deletion of an earlier one.
+func (k *Kept) deletions(ctx context.Context, now past.Source) (map[string]*past.Deletion, error) {
+	if k.At != 0 {
+		return past.Existing(ctx, k.Then, k.Target.key, k.At)
+	}
+	ended, err := past.FindAllDeletions(ctx, k.Then, k.Target.key, false)
+	if _, running := k.Then.(Etcd); running || err != nil {
+		return ended, err
+	}
+	all, err := past.FindAllDeletions(ctx, k.Then, k.Target.key, true)
+	if err != nil {
+		return nil, err
+	}
+	_, head, err := k.Then.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	same, err := outlived.Keys(ctx, k.Then, now, head, slices.Collect(maps.Keys(ended)))
+	for _, key := range same {
+		if ended[key].Whole > 0 {
+			all[key] = ended[key]
+		}
+	}
+	return all, err
+}
+
+// selected applies the target's Selector.
+func (k *Kept) selected(ctx context.Context, now past.Source) (s selection, err error) {
+	target, selector := k.Target, k.Target.Selector
+	deletions, err := k.deletions(ctx, now)
+	if err != nil {
+		return s, err
+	}
+	s.begun = map[string]bool{}
+	for _, key := range slices.Sorted(maps.Keys(deletions)) {
+		o, ok := target.parse(key)
+		switch d, byLabels := (deleted{o, deletions[key], key}), selector.Labels != nil; {
+		case !ok || !byLabels && !slices.Contains(selector.Names, o.Name):
+		case byLabels && d.Deletion.Object == nil:
+			s.unknown = append(s.unknown, key)
+		case byLabels && !selector.Labels.Matches(labels.Set(d.Deletion.Object.Labels)):
+		case byLabels && d.isMarked() && metav1.GetControllerOf(d.Deletion.Object) != nil: // housekeeping
+		case d.Whole == 0:
+			s.unknown, s.begun[key] = append(s.unknown, key), true
+		default:
+			s.found = append(s.found, d)
+		}
 	}
 	for _, name := range selector.Names {
-		if !slices.ContainsFunc(found, func(d deleted) bool { return d.Name == name }) {
-			return nil, nil, fmt.Errorf("%s: %w", name, notDeleted(ctx, s, target, revision))
+		if !slices.ContainsFunc(s.found, func(d deleted) bool { return d.Name == name }) {
+			return s, fmt.Errorf("%s: %w", name, notDeleted(ctx, k.Then, target, k.At))
 		}
 	}
 	switch {
-	case len(found) == 0 && len(sealed) > 0:
-		return nil, nil, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
-	case len(found) == 0:
-		return nil, nil, notDeleted(ctx, s, target, revision)
+	case len(s.found) == 0 && len(s.unknown) > len(s.begun):
+		return s, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
+	case len(s.found) == 0 && len(s.begun) > 0:
+		return s, &reason.BegunError{Keys: s.unknown, Err: notDeleted(ctx, k.Then, target, k.At)}
+	case len(s.found) == 0:
+		return s, notDeleted(ctx, k.Then, target, k.At)
 	}
-	slices.SortFunc(found, func(a, b deleted) int {
+	slices.SortFunc(s.found, func(a, b deleted) int {
 		return cmp.Or(cmp.Compare(a.Whole, b.Whole), cmp.Compare(a.String(), b.String()))
 	})
-	return found, sealed, nil
+	return s, nil
 }
 
 // notDeleted returns [past.ErrNotDeleted] with the time of the source's oldest revision.

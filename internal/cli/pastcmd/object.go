@@ -312,19 +312,31 @@ func (o *objectOptions) sourceFlags() []string {
 	} else if o.file != "" {
 		flags = []string{"--from-file", o.file}
 	}
-	if o.config != "" {
-		flags = append(flags, "--encryption-config", o.config)
+	return append(flags, o.keyFlags()...)
+}
+
+func (o *objectOptions) keyFlags() []string {
+	if o.config == "" {
+		return nil
 	}
-	return flags
+	return []string{"--encryption-config", o.config}
 }
 
 // withSource returns one of this group's commands, with the flags that read the same source.
 func (o *objectOptions) withSource(name string, args ...string) command.Command {
-	bringBack := slices.Concat([]string{name}, args, o.sourceFlags())
+	return o.withPrefix(slices.Concat([]string{name}, args, o.sourceFlags()))
+}
+
+// withEtcd is withSource for the running etcd.
+func (o *objectOptions) withEtcd(name string, args ...string) command.Command {
+	return o.withPrefix(slices.Concat([]string{name}, args, o.keyFlags()))
+}
+
+func (o *objectOptions) withPrefix(args []string) command.Command {
 	if o.prefix != "" {
-		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
+		args = append(args, "--etcd-prefix", o.prefix)
 	}
-	return command.New(command.Cluster, bringBack...)
+	return command.New(command.Cluster, args...)
 }
 
 // objectArgs returns the arguments that name an object, for kubectl and for our commands.

@@ -218,6 +218,9 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 // carryOut shows a plan, asks, and brings the objects back.
 func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	o := u.undeleteOptions
+	if _, running := u.then.(undelete.Etcd); !running {
+		_, u.backupEnd, _ = u.then.Bounds(ctx) // only for a hint
+	}
 	if err := u.findOmissions(ctx, plan); err != nil {
 		return err
 	}

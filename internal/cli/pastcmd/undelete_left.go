@@ -93,8 +93,8 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 			hints = append(hints, u.revertHint(plan, l))
 		case reason.Undated, reason.SealedOwner, reason.SealedLabels, reason.Stuck:
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(objectArgs(l.Object.Object)...)))
-		case reason.TooLate:
-			hints = append(hints, command.Textf("choose a time before its deletion: %s", rerun.Set("--at", rerun.Moment).Without("--since", "--until")))
+		case reason.TooLate, reason.Earlier:
+			hints = append(hints, u.earlierHints(l)...)
 		default:
 			blocked = true
 		}
@@ -103,6 +103,15 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		hints = append(hints, command.Textf("remove the cause, then run this again: %s", cli.SameAgain))
 	}
 	return hints
+}
+
+// earlierHints say how to get an object whose deletion had already begun.
+func (u *undeleter) earlierHints(l undelete.Left) []command.Text {
+	before := u.again(append(objectArgs(l.Object.Object), "--at", rerun.Moment.String())...)
+	return []command.Text{
+		command.Textf("choose a time before its deletion: %s", before),
+		command.Textf("that may need an older backup: %s", cli.SeeBackups),
+	}
 }
 
 func (u *undeleter) restHint() command.Text {
@@ -140,6 +149,12 @@ func (u *undeleter) restCommand() command.Command {
 	if u.throughAPI {
 		args = append(args, "--through-api")
 	}
+	if u.at != "" { // the objects have no deletions of their own then
+		if !strings.ContainsAny(args[0], "/,") {
+			args = append(args, "--all") // or one type would need a name
+		}
+		return u.again(append(args, "--at", strconv.FormatInt(u.deletions.To, 10))...)
+	}
 	return u.again(append(args, "--since", strconv.FormatInt(since, 10), "--until", strconv.FormatInt(until, 10))...)
 }
 
@@ -157,16 +172,19 @@ func volumeHints(l undelete.Left) []command.Text {
 
 // revertHint says how to get the content of an object that another one has replaced.
 func (u *undeleter) revertHint(plan *undelete.Plan, l undelete.Left) command.Text {
-	revision := plan.Revision
+	revision, reading := plan.RevisionOf(l.Object), u.withSource
 	if u.choice != nil {
-		revision = u.choice.RevisionOf(l.Object.Object)
+		revision = cmp.Or(u.choice.RevisionOf(l.Object.Object), revision)
 	}
-	args := append(objectArgs(l.Object.Object), "--at", strconv.FormatInt(cmp.Or(revision, plan.RevisionOf(l.Object)), 10))
+	if u.backupEnd > 0 && revision > u.backupEnd {
+		reading = u.withEtcd
+	}
+	args := append(objectArgs(l.Object.Object), "--at", strconv.FormatInt(revision, 10))
 	if l.Reason == reason.ReplacedSealed && u.config == "" {
 		args = append(args, "--encryption-config", rerun.File.String())
 	}
 	if l.Risk != "" { // a claim whose volume is gone, or belongs to another claim
-		return command.Textf("see what the deleted claim was like: %s", u.withSource("diff", args...))
+		return command.Textf("see what the deleted claim was like: %s", reading("diff", args...))
 	}
-	return command.Textf("to give %s its old content: %s", l.String(), u.withSource("revert", args...))
+	return command.Textf("to give %s its old content: %s", l.String(), reading("revert", args...))
 }

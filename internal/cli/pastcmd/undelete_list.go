@@ -42,6 +42,9 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	if err := u.Print(render.Object{Kind: "Deletions", Value: list}, func(s *render.Screen) { viewDeletions(s, list) }); err != nil || u.Format.Structured() {
 		return nil, err
 	}
+	if len(list.Begun) > 0 {
+		u.Noticef("%s", command.Textf("hint: name each of the earlier deletions alone; it may need a backup: %s", u.again(objectArgs(list.Begun[0].Object)...)).With(u.HintFlags))
+	}
 	if len(list.Accidents) == 0 {
 		if u.running {
 			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", command.New(command.FoundArchive, "backups")).With(u.HintFlags))
@@ -103,6 +106,8 @@ func viewDeletions(s *render.Screen, list deletionList) {
 		viewAccidents(s, list)
 	} else if len(list.Orphans) > 0 {
 		s.Text(0, "what is missing comes back only by its name, or with its owner", render.Strong)
+	} else if len(list.Begun) > 0 {
+		s.Text(0, "what is missing was deleted before the history begins", render.Strong)
 	} else if list.Begin.IsZero() {
 		s.Text(0, fmt.Sprintf("nothing is missing that was deleted since revision %d", list.From), render.Strong)
 	} else {
@@ -113,6 +118,9 @@ func viewDeletions(s *render.Screen, list deletionList) {
 	}
 	if len(list.Orphans) > 0 {
 		s.Text(0, "was deleted with an owner that exists again, or that -n or -l leaves out: "+summarize(list.Orphans), render.Warn)
+	}
+	if len(list.Begun) > 0 {
+		s.Text(0, "its deletion began before the history does: "+summarize(list.Begun), render.Warn)
 	}
 	if list.Sealed > 0 {
 		s.Text(0, "not shown: "+etcd.Count(list.Sealed, "object")+" with encrypted labels; --encryption-config reads them", render.Warn)

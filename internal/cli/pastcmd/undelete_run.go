@@ -24,15 +24,16 @@ import (
 // undeleter brings back one target.
 type undeleter struct {
 	*undeleteOptions
-	cluster  *connect.Cluster
-	client   member
-	core     coreclient.CoreV1Interface // nil without an API server
-	target   undelete.Target
-	mode     bringback.Mode
-	then     past.Source // shows the target before its deletion, at revision
-	revision int64
-	waited   *undelete.Waited // set if objects were still being deleted
-	going    registry.Object  // the first of them
+	cluster   *connect.Cluster
+	client    member
+	core      coreclient.CoreV1Interface // nil without an API server
+	target    undelete.Target
+	mode      bringback.Mode
+	then      past.Source // shows the target before its deletion, at revision
+	revision  int64
+	backupEnd int64            // the last revision of then, if that is a backup
+	waited    *undelete.Waited // set if objects were still being deleted
+	going     registry.Object  // the first of them
 
 	// For objects of several types:
 	deletions *accident.Log

@@ -118,6 +118,9 @@ func (u *undeleter) explainStuck(ctx context.Context, cause error) error {
 		return nil
 	}
 	var keys []string
+	if begun, ok := errors.AsType[*reason.BegunError](cause); ok {
+		keys = begun.Keys
+	}
 	if u.named != "" {
 		keys = append(keys, u.target.Key())
 	}

@@ -90,7 +90,7 @@ func (l *lineage) deletedIn(ctx context.Context, c *store.Contents, key string, 
 	}
 	state := &State{Source: past.Decrypt(records, l.spec.Keys), Revision: revision, close: records.Close}
 	// A deletion that no segment has may be in the base's own history.
-	if err = state.backToIntact(ctx, key); err != nil && !errors.Is(err, past.ErrNotDeleted) {
+	if err = state.backToIntact(ctx, key, l.spec.Etcd); err != nil && !errors.Is(err, past.ErrNotDeleted) {
 		return nil, false, errors.Join(err, state.Close())
 	}
 	return state, err == nil, nil

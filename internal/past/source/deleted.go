@@ -2,7 +2,9 @@ package source
 
 import (
 	"context"
+	"errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/outlived"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -17,12 +19,22 @@ func intact(ctx context.Context, s past.Source, key string, revision int64) (boo
 	return object == nil || object.DeletionTimestamp == nil, nil // nil: encrypted
 }
 
-// backToIntact moves the state's revision to before the last deletion of a key, unless its object is intact there.
-func (s *State) backToIntact(ctx context.Context, key string) error {
-	if ok, err := intact(ctx, s, key, s.Revision); ok || err != nil {
+// backToIntact moves the state's revision to before the last deletion of a key. If the object is intact there, it was deleted
+// after the backup, unless the running etcd still has it: then the backup may have been taken after it was created again.
+func (s *State) backToIntact(ctx context.Context, key string, running *Etcd) error {
+	ok, err := intact(ctx, s, key, s.Revision)
+	if err != nil || ok && running == nil {
 		return err
 	}
+	if ok {
+		if same, err := outlived.Keys(ctx, s, running.Source, s.Revision, []string{key}); len(same) == 0 {
+			return err
+		}
+	}
 	deletion, err := past.FindDeletion(ctx, s, key)
+	if ok && errors.Is(err, past.ErrNotDeleted) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 		state.Revision, _, err = s.revisionAt(ctx, state, m.at)
 	case m.deleted != "":
 		if _, state.Revision, err = state.Bounds(ctx); err == nil {
-			err = state.backToIntact(ctx, m.deleted)
+			err = state.backToIntact(ctx, m.deleted, s.Etcd)
 		}
 	case m.latest:
 		_, state.Revision, err = state.Bounds(ctx)

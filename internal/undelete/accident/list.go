@@ -52,6 +52,8 @@ type Listing struct {
 	Sealed int `json:"encrypted,omitempty"`
 	// Orphans match the filter and are missing, but their owner was replaced, or doesn't match.
 	Orphans []Object `json:"withoutOwner,omitempty"`
+	// Begun are missing or in Terminating, and were already being deleted when the history begins. No accident has them.
+	Begun []Object `json:"beganEarlier,omitempty"`
 }
 
 // apart reports whether two revisions belong to different accidents.
@@ -95,6 +97,13 @@ func (l *Log) Accidents(f Filter) Listing {
 			listing.Replaced = append(listing.Replaced, d.object())
 		}
 	}
+	roots = slices.DeleteFunc(roots, func(root *deletion) bool {
+		begun := root.beganEarlier() && (root.now == missing || root.now == going)
+		if begun {
+			listing.Begun = append(listing.Begun, root.object())
+		}
+		return begun
+	})
 	for _, group := range slices.Backward(l.inGroups(roots)) {
 		first := group[0].began
 		a := Accident{Since: first, Until: group[len(group)-1].began, At: l.TimeOf(first), Later: first > l.To}
@@ -110,6 +119,9 @@ func (l *Log) Accidents(f Filter) Listing {
 	}
 	return listing
 }
+
+// beganEarlier reports whether the log has no intact state of the object.
+func (d *deletion) beganEarlier() bool { return d.meta != nil && d.meta.DeletionTimestamp != nil }
 
 // rootsOf returns the objects that are not in others, and not owned by them.
 func rootsOf(absent []*deletion) (roots []Object) {

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -153,9 +154,16 @@ func (c *Choice) Omissions(plan *undelete.Plan) []Omission {
 	return slices.Concat(c.omitted, c.log.before(plan, 0))
 }
 
-func (c *Choice) omit(reason string, about []*deletion) {
+func (c *Choice) omit(why string, about []*deletion) {
 	for _, d := range about {
-		c.omitted = append(c.omitted, d.omit(reason))
+		switch {
+		case !d.beganEarlier():
+			c.omitted = append(c.omitted, d.omit(why))
+		case d.now == going: // a period doesn't bring these back
+			c.Leave(d.Object, reason.Stuck)
+		default:
+			c.Leave(d.Object, reason.TooLate)
+		}
 	}
 }
 

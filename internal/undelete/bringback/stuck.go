@@ -25,11 +25,11 @@ func (p *Planner) Stuck(ctx context.Context) (*undelete.Plan, error) {
 	}
 	kept := undelete.Kept{Target: p.Target, Values: []past.KeyValue{*now}, Then: p.Etcd, Revision: now.ModRevision}
 	if p.Target.Group != "" {
-		dependents, err := p.lostDependents(ctx)
+		dependents, floor, err := p.lostDependents(ctx)
 		if err != nil {
 			return nil, err
 		}
-		kept.Values = append(kept.Values, dependents...)
+		kept.Values, kept.Revision = append(kept.Values, dependents...), floor
 		kept.Notes = []undelete.Note{{Text: "its deletion began before the history does; what its operator had removed by then is only in a backup"}}
 	}
 	plan, err := kept.Plan(ctx, p.Etcd)
@@ -39,22 +39,22 @@ func (p *Planner) Stuck(ctx context.Context) (*undelete.Plan, error) {
 	return plan, nil
 }
 
-// lostDependents returns the objects with any owner that were intact at the start of the running etcd's history, and no
-// longer are.
-func (p *Planner) lostDependents(ctx context.Context) (values []past.KeyValue, err error) {
+// lostDependents returns the objects with any owner that were intact at floor, the start of the running etcd's history,
+// and no longer are.
+func (p *Planner) lostDependents(ctx context.Context) (values []past.KeyValue, floor int64, err error) {
 	floor, head, err := p.Etcd.Bounds(ctx)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	prefix := p.Target.Prefix()
 	all := past.Span{From: prefix, End: prefix[:len(prefix)-1] + "0"} // the character after the slash
 	for lost, err := range past.GoneOrGoing(ctx, p.Etcd, all, floor, head, func(key string) bool { return !strings.HasPrefix(key, prefix+"events/") }) {
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		if object, _ := registry.Metadata(lost.Value); object != nil && len(object.OwnerReferences) > 0 {
 			values = append(values, lost.KeyValue)
 		}
 	}
-	return values, nil
+	return values, floor, nil
 }

@@ -18,5 +18,17 @@ const (
 // TooLate means that only an earlier moment has the object intact.
 const TooLate = "it was already being deleted at that moment"
 
+// Earlier is TooLate for an object that still exists.
+const Earlier = "its deletion began earlier, so only an older backup has it intact"
+
 // Stuck means that the object still exists, and that the history doesn't show how its deletion began.
 const Stuck = "it has been in Terminating for longer than the history goes back"
+
+// BegunError means that all chosen objects were already being deleted when the history begins.
+type BegunError struct {
+	Keys []string
+	Err  error
+}
+
+func (e *BegunError) Error() string { return e.Err.Error() }
+func (e *BegunError) Unwrap() error { return e.Err }

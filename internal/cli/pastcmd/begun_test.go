@@ -1,0 +1,87 @@
+package pastcmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+const web = `"labels": {"app": "web"}`
+
+// printed returns the arguments of the command that follows a text.
+func (s *stage) printed(output, text string) string {
+	s.t.Helper()
+	_, after, found := strings.Cut(output, text+": kubectl etcd ")
+	if !found {
+		s.t.Fatalf("no command after %q in:\n%s", text, output)
+	}
+	line, _, _ := strings.Cut(after, "\n")
+	return line
+}
+
+func TestLabelsFindADeletionBeforeTheHistory(t *testing.T) {
+	s := newStage(t)
+	const logs, old, ending = "persistentvolumeclaims/default/logs", "persistentvolumeclaims/default/old", "persistentvolumeclaims/default/ending"
+	s.inUse()()
+	s.mark(old, heldClaim)
+	s.mark(ending, heldClaim, ownedBy("pods/default/job"))
+	s.mark("persistentvolumeclaims/default/unrelated", web)
+	s.put(logs, heldClaim)
+	s.compact()
+	s.says(1, "undelete pvc -l app=db"+atOnce, "default/data: it has been in Terminating for longer", "alone: kubectl etcd undelete persistentvolumeclaims/data")
+	s.remove(logs, old, ending)
+	all := s.says(1, "undelete pvc -l app=db"+atOnce, "incomplete", "it has been in Terminating for longer", "it was already being deleted", "undelete persistentvolumeclaims/old -n default --at TIME")
+	if strings.Contains(all, "unrelated") || strings.Contains(all, "ending") {
+		t.Error(all)
+	}
+	s.want(true, logs)
+	s.says(0, s.printed(all, "by its name")+atOnce)
+	s.wantGoing(false, claimPath)
+}
+
+// Whatever the list offers comes back.
+func TestListOffersNoDeletionBeforeTheHistory(t *testing.T) {
+	s := newStage(t)
+	const held, inside, role = "configmaps/default/held", "configmaps/shop/settings", "clusterroles/reader"
+	s.put(role)
+	s.put(inside)
+	s.mark(held, heldWidget)
+	s.mark("namespaces/shop")
+	s.compact()
+	s.remove(held, inside, "namespaces/shop")
+	s.wantAccidents("")
+	if all := s.says(0, "undelete", "its deletion began before the history does: namespace shop, configmap default/held"); strings.Contains(all, "nothing is missing") {
+		t.Error(all)
+	}
+	s.remove(role)
+	s.says(1, s.printed(s.says(0, "undelete"), "bring back the newest")+atOnce, "undelete configmaps/held -n default --at TIME") // it may be one accident
+	s.want(true, role)
+	s.pass(time.Minute)
+	s.remove(role)
+	s.says(0, s.printed(s.says(0, "undelete"), "bring back the newest")+atOnce, "ok: ")
+	s.says(1, "undelete --since "+fmt.Sprint(s.floor())+atOnce, "undelete namespaces/shop --at TIME", "may need an older backup")
+}
+
+func (s *stage) floor() int64 {
+	floor, _, err := s.live.Bounds(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return floor
+}
+
+func TestMarkedAtTheChosenMoment(t *testing.T) {
+	s := newStage(t)
+	const a, unrelated = "configmaps/default/a", "configmaps/default/unrelated"
+	s.put(a, web)
+	s.put("clusterroles/x")
+	s.mark(unrelated, heldWidget)
+	s.mark("configmaps/default/b", heldWidget)
+	s.mark("configmaps/default/c", heldWidget)
+	at := s.remove("clusterroles/x")
+	s.remove(a, unrelated)
+	s.says(0, fmt.Sprint("undelete cm -l app=web --at ", at)+atOnce, "ok: ")
+	s.want(true, a)
+	s.says(1, fmt.Sprint("undelete cm b c --at ", at)+atOnce, "its deletion began earlier", "undelete configmaps/b -n default --at TIME")
+}
