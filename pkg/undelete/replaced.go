@@ -63,8 +63,16 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 		left.loss = reason.ReplacedSealed
 		return left
 	}
-	if o.Group == "" && after.GetKind() == "Node" { // its new range of addresses and its conditions are no loss
+	if o.Group == "" && after.GetKind() == "Node" { // what describes the machine as it is now is no loss
 		changeable.KeepState(after, before, true)
+		before.SetAnnotations(nil)
+		labels := before.GetLabels()
+		for name, value := range after.GetLabels() {
+			if _, had := labels[name]; had && strings.Contains(name, "kubernetes.io/") {
+				labels[name] = value
+			}
+		}
+		before.SetLabels(labels)
 	}
 	for _, object := range []*unstructured.Unstructured{before, after} {
 		address, _, _ := unstructured.NestedString(object.Object, "spec", "clusterIP")
@@ -85,10 +93,11 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	return left
 }
 
-// bookkeeping are the beginnings of the annotations in which Kubernetes and kubectl keep their own records.
+// bookkeeping are the beginnings of the annotations in which Kubernetes and common tools keep their own records.
 var bookkeeping = []string{
 	corev1.LastAppliedConfigAnnotation, "deployment.kubernetes.io/", "deprecated.daemonset.template.generation", "batch.kubernetes.io/",
 	"pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/", "control-plane.alpha.kubernetes.io/leader",
+	"autoscaling.alpha.kubernetes.io/conditions", "autoscaling.alpha.kubernetes.io/current-metrics", "reconcile.fluxcd.io/", "cattle.io/status",
 }
 
 // lostEntries returns the paths of the labels or annotations that the new object lacks, or has with other values.

@@ -53,15 +53,18 @@ func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, 
 	if err != nil {
 		return nil, err
 	}
-	writes, err := target.writesBetween(ctx, k.Then, chosen.found[0].Whole, chosen.found[len(chosen.found)-1].Whole)
-	if err != nil {
-		return nil, err
-	}
+	writes := writeLog{target: target, then: k.Then, now: now, last: chosen.found[len(chosen.found)-1].Whole}
 	k.Target.chosen = map[registry.Object]bool{}
 	for _, d := range chosen.found {
 		k.Target.chosen[d.Object] = true
 		last := len(moments) - 1
-		if last < 0 || d.Changed > moments[last].revision || d.Whole > moments[last].revision+near || d.hasChanged(writes, moments[last].revision) {
+		apart := last < 0 || d.Changed > moments[last].revision || d.Whole > moments[last].revision+near
+		if !apart && d.Whole > moments[last].revision {
+			if apart, err = writes.touch(ctx, d, moments[last].revision); err != nil {
+				return nil, err
+			}
+		}
+		if apart {
 			target.chosen = map[registry.Object]bool{}
 			moments = append(moments, moment{target: target, revision: d.Whole})
 		}
@@ -94,49 +97,6 @@ func (d deleted) isMarked() bool {
 	return d.Deletion.Object != nil && d.Deletion.Object.DeletionTimestamp != nil
 }
 
-// write is a change of an object that may come back.
-type write struct {
-	registry.Object
-	revision int64
-	owned    bool // it may have an owner, and Kubernetes doesn't make it again
-}
-
-// writesBetween returns the writes after one revision and up to another, in order.
-func (t Target) writesBetween(ctx context.Context, s past.Source, after, last int64) (writes []write, err error) {
-	if after >= last {
-		return nil, nil
-	}
-	for change, err := range s.Changes(ctx, t.prefix, after+1, last) {
-		if err != nil {
-			return nil, err
-		}
-		if change.Deleted || !t.lasts(change.Key) {
-			continue
-		}
-		o, _ := t.parse(change.Key)
-		meta, _ := registry.Metadata(change.Value) // nil if it is encrypted
-		owned := meta == nil || len(meta.OwnerReferences) > 0 && meta.DeletionTimestamp == nil && o.Resource != "pods" && o.Resource != "endpointslices"
-		writes = append(writes, write{o, change.ModRevision, owned})
-	}
-	slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.revision, b.revision) })
-	return writes, nil
-}
-
-// hasChanged reports whether something that may belong to the object was written after a revision, and before its deletion.
-func (d deleted) hasChanged(writes []write, since int64) bool {
-	first, _ := slices.BinarySearchFunc(writes, since+1, func(w write, revision int64) int { return cmp.Compare(w.revision, revision) })
-	for _, w := range writes[first:] {
-		if w.revision > d.Whole {
-			break
-		}
-		mayOwn := w.Namespace == d.Namespace || d.Namespace == "" && d.Resource != namespaces
-		if w.owned && mayOwn || namespaceOf(w.Object) == d.Object || definitionOf(w.Object) == d.Object {
-			return true
-		}
-	}
-	return false
-}
-
 // selection is what a Selector has chosen.
 type selection struct {
 	found []deleted // in the order in which they were deleted; not empty
@@ -146,16 +106,24 @@ type selection struct {
 }
 
 // deletions returns the most recent deletion of each object of the target's type. What a backup has at its end counts as
-// deleted after it, unless the running etcd still has that object, and the backup has the deletion of an earlier one.
-func (k *Kept) deletions(ctx context.Context, now past.Source) (map[string]*past.Deletion, error) {
+// deleted after it. If the running etcd still has that object, the deletion of the one before it counts too.
+func (k *Kept) deletions(ctx context.Context, now past.Source) (all []deleted, err error) {
+	add := func(found map[string]*past.Deletion, err error) ([]deleted, error) {
+		for _, key := range slices.Sorted(maps.Keys(found)) {
+			if o, ok := k.Target.parse(key); ok {
+				all = append(all, deleted{o, found[key], key})
+			}
+		}
+		return all, err
+	}
 	if k.At != 0 {
-		return past.Existing(ctx, k.Then, k.Target.key, k.At)
+		return add(past.Existing(ctx, k.Then, k.Target.key, k.At))
 	}
-	ended, err := past.FindAllDeletions(ctx, k.Then, k.Target.key, false)
-	if _, running := k.Then.(Etcd); running || err != nil {
-		return ended, err
+	_, running := k.Then.(Etcd)
+	if all, err = add(past.FindAllDeletions(ctx, k.Then, k.Target.key, !running)); running || err != nil {
+		return all, err
 	}
-	all, err := past.FindAllDeletions(ctx, k.Then, k.Target.key, true)
+	ended, err := past.FindDeletions(ctx, k.Then, k.Target.key, false)
 	if err != nil {
 		return nil, err
 	}
@@ -164,12 +132,11 @@ func (k *Kept) deletions(ctx context.Context, now past.Source) (map[string]*past
 		return nil, err
 	}
 	same, err := outlived.Keys(ctx, k.Then, now, head, slices.Collect(maps.Keys(ended)))
+	earlier := map[string]*past.Deletion{}
 	for _, key := range same {
-		if ended[key].Whole > 0 {
-			all[key] = ended[key]
-		}
+		earlier[key] = ended[key]
 	}
-	return all, err
+	return add(earlier, err)
 }
 
 // selected applies the target's Selector.
@@ -180,14 +147,13 @@ func (k *Kept) selected(ctx context.Context, now past.Source) (s selection, err 
 		return s, err
 	}
 	s.begun = map[string]bool{}
-	for _, key := range slices.Sorted(maps.Keys(deletions)) {
-		o, ok := target.parse(key)
-		switch d, byLabels := (deleted{o, deletions[key], key}), selector.Labels != nil; {
-		case !ok || !byLabels && !slices.Contains(selector.Names, o.Name):
+	for _, d := range deletions {
+		switch key, byLabels := d.key, selector.Labels != nil; {
+		case !byLabels && !slices.Contains(selector.Names, d.Name):
 		case byLabels && d.Deletion.Object == nil:
 			s.unknown = append(s.unknown, key)
 		case byLabels && !selector.Labels.Matches(labels.Set(d.Deletion.Object.Labels)):
-		case byLabels && d.isMarked() && metav1.GetControllerOf(d.Deletion.Object) != nil: // housekeeping
+		case byLabels && d.isMarked() && d.Resource == "pods" && metav1.GetControllerOf(d.Deletion.Object) != nil: // it is made again
 		case d.Whole == 0:
 			s.unknown, s.begun[key] = append(s.unknown, key), true
 		default:

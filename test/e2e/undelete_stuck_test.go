@@ -83,8 +83,10 @@ func undeleteReplaced(s *scene) {
 
 	said = s.follow(s.refused("service/dns", ".spec.clusterIP", ".spec.ports"), "kubectl etcd revert ")
 	s.until("service/dns", ".spec.ports[0].port", "53")
+	s.follow(said, "kubectl etcd undelete ") // the dry run
 	s.follow(said, "kubectl delete ")
-	s.follow(said, "kubectl etcd undelete ")
+	_, last, _ := strings.Cut(said, "kubectl delete ")
+	s.follow(last, "kubectl etcd undelete ")
 	s.until("service/dns", ".spec.clusterIP", address)
 }
 

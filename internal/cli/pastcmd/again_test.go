@@ -34,7 +34,10 @@ func TestBackupAfterTheNamespaceWasCreatedAgain(t *testing.T) {
 	for _, args := range []string{"ns/shop --from-file " + file, "ns -l app=web --from-file " + file, "ns/shop --archive " + archive} {
 		s.compact()
 		s.says(0, "undelete "+args+atOnce, "1 secret")
-		s.want(true, secret)
+		s.remove(secret, later) // the new namespace loses something too
+		s.says(0, "undelete "+args+atOnce, "2 secrets")
+		s.want(true, secret, later)
+		s.says(0, "undelete "+args+atOnce, "there is nothing to bring back")
 		s.remove(secret)
 	}
 	s.remove(later, shop) // now the backup's end is the state to bring back

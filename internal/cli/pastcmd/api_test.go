@@ -151,7 +151,7 @@ func TestRevertLeavesOutWhatCannotChange(t *testing.T) {
 		t.Error(all)
 	}
 	s.want(true, settings)
-	s.says(0, revert+" --yes", "except for its UID and .data.address", "kubectl delete configmaps/settings -n default && kubectl etcd undelete configmaps/settings")
+	s.says(0, revert+" --yes", "except for its UID and .data.address", "--dry-run", " && kubectl delete configmaps/settings -n default && kubectl etcd undelete configmaps/settings")
 	s.says(1, revert+" --yes", "differs only in what can't be changed back: .data.address", "field is immutable")
 }
 

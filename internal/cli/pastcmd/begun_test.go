@@ -2,6 +2,7 @@ package pastcmd
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,21 +23,22 @@ func (s *stage) printed(output, text string) string {
 
 func TestLabelsFindADeletionBeforeTheHistory(t *testing.T) {
 	s := newStage(t)
-	const logs, old, ending = "persistentvolumeclaims/default/logs", "persistentvolumeclaims/default/old", "persistentvolumeclaims/default/ending"
+	const logs, old = "persistentvolumeclaims/default/logs", "persistentvolumeclaims/default/old"
 	s.inUse()()
-	s.mark(old, heldClaim)
-	s.mark(ending, heldClaim, ownedBy("pods/default/job"))
+	s.mark(old, heldClaim, ownedBy("statefulsets/default/db"))
 	s.mark("persistentvolumeclaims/default/unrelated", web)
 	s.put(logs, heldClaim)
 	s.compact()
 	s.says(1, "undelete pvc -l app=db"+atOnce, "default/data: it has been in Terminating for longer", "alone: kubectl etcd undelete persistentvolumeclaims/data")
-	s.remove(logs, old, ending)
-	all := s.says(1, "undelete pvc -l app=db"+atOnce, "incomplete", "it has been in Terminating for longer", "it was already being deleted", "undelete persistentvolumeclaims/old -n default --at TIME")
-	if strings.Contains(all, "unrelated") || strings.Contains(all, "ending") {
+	s.remove(logs, old)
+	all := s.says(1, "undelete pvc -l app=db"+atOnce, "incomplete", "it has been in Terminating for longer", "it was already being deleted", "persistentvolumeclaims default/old", "--at TIME")
+	if strings.Contains(all, "unrelated") {
 		t.Error(all)
 	}
 	s.want(true, logs)
-	s.says(0, s.printed(all, "by its name")+atOnce)
+	file := filepath.Join(s.home, "snapshot.db")
+	s.run(0, "backup", "-f", file)
+	s.says(0, s.printed(s.says(1, "undelete pvc -l app=db --from-file "+file+atOnce), "by its name")+atOnce)
 	s.wantGoing(false, claimPath)
 }
 
@@ -83,5 +85,5 @@ func TestMarkedAtTheChosenMoment(t *testing.T) {
 	s.remove(a, unrelated)
 	s.says(0, fmt.Sprint("undelete cm -l app=web --at ", at)+atOnce, "ok: ")
 	s.want(true, a)
-	s.says(1, fmt.Sprint("undelete cm b c --at ", at)+atOnce, "its deletion began earlier", "undelete configmaps/b -n default --at TIME")
+	s.says(1, fmt.Sprint("undelete cm b c --at ", at)+atOnce, "its deletion began earlier", "undelete cm b c ", "--at TIME")
 }

@@ -332,11 +332,11 @@ func (o *objectOptions) withEtcd(name string, args ...string) command.Command {
 	return o.withPrefix(slices.Concat([]string{name}, args, o.keyFlags()))
 }
 
-func (o *objectOptions) withPrefix(args []string) command.Command {
+func (o *objectOptions) withPrefix(bringBack []string) command.Command {
 	if o.prefix != "" {
-		args = append(args, "--etcd-prefix", o.prefix)
+		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
 	}
-	return command.New(command.Cluster, args...)
+	return command.New(command.Cluster, bringBack...)
 }
 
 // objectArgs returns the arguments that name an object, for kubectl and for our commands.

@@ -138,6 +138,7 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	case !o.force:
 		return refuseOther(err, revertAnyway)
 	}
+	foreign := err != nil
 	now, client, err := api.Now(ctx, then)
 	if errors.Is(err, undelete.ErrGone) {
 		undo := cli.UndeleteCommand(target.Object, o.sourceFlags()...)
@@ -146,7 +147,7 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	if err != nil {
 		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
 	}
-	return reversion{revertOptions: o, object: target.Object, revision: revision, then: then, client: client}.run(ctx, now)
+	return reversion{revertOptions: o, object: target.Object, revision: revision, then: then, client: client, foreign: foreign}.run(ctx, now)
 }
 
 // diffSide is one of two texts to compare.

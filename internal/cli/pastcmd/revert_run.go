@@ -30,6 +30,7 @@ type reversion struct {
 	revision int64
 	then     *unstructured.Unstructured
 	client   dynamic.ResourceInterface
+	foreign  bool     // then is from another cluster
 	leftOut  []string // the fields that can't be changed back; then has their present values
 }
 
@@ -95,16 +96,20 @@ func (r reversion) notChanged(cause error) error {
 func (r reversion) forTheRest(now *unstructured.Unstructured) command.Text {
 	at := append(objectArgs(r.object), "--at", strconv.FormatInt(r.revision, 10))
 	switch {
+	case r.foreign: // neither diff nor undelete takes its state
+		return command.Textf("those values are another cluster's, so keep these: %s", command.Join(slices.Concat([]string{"kubectl", "get"}, objectArgs(r.object), []string{"-o", "yaml"})))
 	case now.GetKind() == "Node" && r.object.Group == "": // another Node may have the old range of addresses by now
 		return command.Textf("those values describe the machine as it is now, so keep them; see the old ones: %s", r.withSource("diff", at...))
 	case now.GetKind() == "PersistentVolume" && r.object.Group == "":
 		return command.Textf("don't delete the volume for those values, because its disk may go with it; see the old ones: %s", r.withSource("diff", at...))
-	case now.GetUID() == r.then.GetUID() && now.GetKind() != "Secret": // diff hides its values
+	case now.GetUID() == r.then.GetUID() && now.GetKind() != "Secret", // diff hides its values
+		r.then.GetDeletionTimestamp() != nil: // undelete wouldn't bring it back
 		return command.Textf("only a new object can have those values; see them: %s", r.withSource("diff", at...))
 	case r.object.ResourceName() == "persistentvolumeclaims":
 		return command.Textf("see how to get the old volume back: %s", r.withSource("undelete", at...))
 	}
-	return command.Textf("to get the old object whole, delete the new one with all that it holds, and bring back the old: %s && %s",
+	return command.Textf("to get the old object whole, delete the new one with all that it holds, and bring back the old: %s && %s && %s",
+		r.withSource("undelete", append(at, "--dry-run")...), // etcd may have forgotten it by then
 		command.Join(append([]string{"kubectl", "delete"}, objectArgs(r.object)...)), r.withSource("undelete", at...))
 }
 

@@ -233,7 +233,7 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)
 	if refused, ok := errors.AsType[*bringback.RefusedError](err); ok {
 		return cli.WithHint(fmt.Errorf("%s, because the API server refused %s in a dry run: %s", u.nothingDone(), nameOfTarget(plan.Target), refused.Reason),
-			"remove the cause, then run this again: %s", cli.SameAgain)
+			"remove the cause, then run this again: %s", u.same())
 	}
 	if err != nil {
 		return err

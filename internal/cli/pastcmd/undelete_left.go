@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -91,8 +92,10 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		switch said[l.Reason] = true; l.Reason {
 		case reason.Replaced, reason.ReplacedSealed:
 			hints = append(hints, u.revertHint(plan, l))
-		case reason.Undated, reason.SealedOwner, reason.SealedLabels, reason.Stuck:
-			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(objectArgs(l.Object.Object)...)))
+		case reason.Undated, reason.SealedOwner, reason.SealedLabels:
+			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
+		case reason.Stuck:
+			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.withoutBackup(l.Object.Object)))
 		case reason.TooLate, reason.Earlier:
 			hints = append(hints, u.earlierHints(l)...)
 		default:
@@ -100,18 +103,54 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		}
 	}
 	if blocked {
-		hints = append(hints, command.Textf("remove the cause, then run this again: %s", cli.SameAgain))
+		hints = append(hints, command.Textf("remove the cause, then run this again: %s", u.same()))
 	}
 	return hints
 }
 
 // earlierHints say how to get an object whose deletion had already begun.
 func (u *undeleter) earlierHints(l undelete.Left) []command.Text {
-	before := u.again(append(objectArgs(l.Object.Object), "--at", rerun.Moment.String())...)
-	return []command.Text{
-		command.Textf("choose a time before its deletion: %s", before),
-		command.Textf("that may need an older backup: %s", cli.SeeBackups),
+	hint := command.Textf("choose a time before its deletion: %s", rerun.Set("--at", rerun.Moment).Without("--since", "--until"))
+	if u.several && !slices.ContainsFunc(u.filter.Names, func(n accident.Name) bool { return n.Name != "" }) { // --at needs names
+		hint = command.Textf("for each that you need, choose a time before its deletion: %s", u.again(append(u.alone(l.Object.Object), "--at", rerun.Moment.String())...))
 	}
+	return []command.Text{hint, command.Textf("that may need an older backup: %s", cli.SeeBackups)}
+}
+
+// alone returns the arguments that bring back one object in the way that the user has chosen.
+func (u *undeleter) alone(o registry.Object) []string {
+	if u.throughAPI {
+		return append(objectArgs(o), "--through-api")
+	}
+	return objectArgs(o)
+}
+
+// withoutBackup returns the undelete for an object whose deletion began before the source's history. Only without a backup
+// is such a deletion cancelled.
+func (u *undeleter) withoutBackup(o registry.Object) command.Command {
+	if u.spec.NamesBackup() {
+		return u.withEtcd("undelete", objectArgs(o)...)
+	}
+	return u.again(objectArgs(o)...)
+}
+
+// same returns the command that means the same objects later. An age would then mean another time, and the agent's archive
+// is not read for an object that is back.
+func (u *undeleter) same() rerun.Line {
+	line, timed := rerun.Same(), !u.first.Time().IsZero() || !u.last.Time().IsZero()
+	switch {
+	case u.compares() && timed:
+		return line.Set("--at", rerun.From(&u.deletions.To))
+	case u.several && (timed || u.lists):
+		since, until := max(u.filter.Since, u.deletions.From), cmp.Or(u.filter.Until, u.deletions.To)
+		if !u.running && u.filter.Until == 0 {
+			until++ // what was deleted after the backup
+		}
+		return line.Without("--at").Set("--since", rerun.From(&since)).Set("--until", rerun.From(&until))
+	case u.revision > 0 && (!u.moment.Time().IsZero() || u.fellBack):
+		return line.Set("--at", rerun.From(&u.revision))
+	}
+	return line
 }
 
 func (u *undeleter) restHint() command.Text {
@@ -149,7 +188,7 @@ func (u *undeleter) restCommand() command.Command {
 	if u.throughAPI {
 		args = append(args, "--through-api")
 	}
-	if u.at != "" { // the objects have no deletions of their own then
+	if u.compares() { // the objects have no deletions of their own then
 		if !strings.ContainsAny(args[0], "/,") {
 			args = append(args, "--all") // or one type would need a name
 		}

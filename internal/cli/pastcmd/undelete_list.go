@@ -42,10 +42,8 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	if err := u.Print(render.Object{Kind: "Deletions", Value: list}, func(s *render.Screen) { viewDeletions(s, list) }); err != nil || u.Format.Structured() {
 		return nil, err
 	}
-	if len(list.Begun) > 0 {
-		u.Noticef("%s", command.Textf("hint: name each of the earlier deletions alone; it may need a backup: %s", u.again(objectArgs(list.Begun[0].Object)...)).With(u.HintFlags))
-	}
 	if len(list.Accidents) == 0 {
+		u.hintBegun(list)
 		if u.running {
 			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", command.New(command.FoundArchive, "backups")).With(u.HintFlags))
 		}
@@ -57,6 +55,7 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 			forgetting(u.deletions.TimeOf(u.deletions.From), list.Accidents[len(list.Accidents)-1].At, list.now), command.New(command.Cluster, "backup")).With(u.HintFlags))
 	}
 	u.Noticef("%s", command.Textf("hint: bring back the newest: %s", u.bringBackCommand(newest)).With(u.HintFlags))
+	u.hintBegun(list)
 	if !u.AtTerminal() || u.dryRun {
 		return nil, nil
 	}
@@ -68,6 +67,12 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	}
 	u.filter.Since, u.filter.Until = newest.Since, newest.Until
 	return u.planChoice(ctx)
+}
+
+func (u *undeleter) hintBegun(list deletionList) {
+	if len(list.Begun) > 0 {
+		u.Noticef("%s", command.Textf("hint: name each of the earlier deletions alone; it may need an older backup: %s", u.withoutBackup(list.Begun[0].Object)).With(u.HintFlags))
+	}
 }
 
 func (u *undeleter) bringBackCommand(a accident.Accident) command.Command {

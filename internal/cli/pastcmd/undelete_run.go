@@ -31,6 +31,8 @@ type undeleter struct {
 	mode      bringback.Mode
 	then      past.Source // shows the target before its deletion, at revision
 	revision  int64
+	end       int64            // see [source.State]
+	fellBack  bool             // then is a backup that the user has not named
 	backupEnd int64            // the last revision of then, if that is a backup
 	waited    *undelete.Waited // set if objects were still being deleted
 	going     registry.Object  // the first of them
@@ -61,7 +63,7 @@ func (u *undeleter) close() error {
 }
 
 func (u *undeleter) planner() bringback.Planner {
-	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, Choice: u.choice, Going: u.going, Waited: u.waited}
+	return bringback.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, End: u.end, Choice: u.choice, Going: u.going, Waited: u.waited}
 }
 
 // ask shows the plan, and asks for confirmation.
@@ -97,9 +99,9 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	outcome, err := run.Write(ctx)
 	if partial, ok := errors.AsType[*bringback.WriteError](err); ok {
 		if ctx.Err() != nil { // the error and its hint are not shown then
-			u.Noticef("%s", command.Textf("note: some of the objects may be back; bring back the rest: %s", cli.SameAgain).With(u.HintFlags))
+			u.Noticef("%s", command.Textf("note: some of the objects may be back; bring back the rest: %s", u.same()).With(u.HintFlags))
 		}
-		return cli.WithHint(partial.Err, "bring back the rest: %s", cli.SameAgain)
+		return cli.WithHint(partial.Err, "bring back the rest: %s", u.same())
 	}
 	if err != nil {
 		return err
@@ -114,9 +116,9 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	}
 	if deleted, ok := errors.AsType[*bringback.DeletedError](err); ok {
 		done.DeletedAgain = deleted.Objects
-		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, cli.SameAgain)
+		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, u.same())
 	} else if err != nil && !u.unchecked {
-		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", cli.SameAgain)
+		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", u.same())
 	}
 	u.missing = len(done.missing()) > 0
 	return errors.Join(u.print(done), err, u.stillDeleted(plan, outcome))

@@ -29,7 +29,7 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 	u.spec.Prefix, u.spec.WritesBack = u.target.Prefix(), true
 	u.AddEtcd(&u.spec, u.cluster, u.client)
 	var plan *undelete.Plan
-	stretch, err := source.OpenStretch(ctx, u.spec, u.first, u.last, func(stretch *source.Stretch) (err error) {
+	stretch, err := u.openStretch(ctx, func(stretch *source.Stretch) (err error) {
 		if err := u.readLog(ctx, stretch); err != nil || u.lists {
 			return err
 		}
@@ -58,16 +58,38 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 	return u.carryOut(ctx, plan)
 }
 
-// readLog reads the deletions. With --at, objects that the user has named count as deleted at that moment.
+// compares reports whether the objects that the user has named count as deleted at the moment of --at.
+func (u *undeleter) compares() bool { return u.several && u.at != "" && !u.lists }
+
+// openStretch opens the history. To compare, it needs only one moment, which may be in a base without changes.
+func (u *undeleter) openStretch(ctx context.Context, read func(*source.Stretch) error) (stretch *source.Stretch, err error) {
+	if !u.compares() {
+		return source.OpenStretch(ctx, u.spec, u.first, u.last, read)
+	}
+	_, err = source.Open(ctx, u.spec, u.first, func(state *source.State) error {
+		_, running := state.Source.(undelete.Etcd)
+		stretch = &source.Stretch{State: state, First: state.Revision + 1, Running: running}
+		return read(stretch)
+	})
+	return stretch, err
+}
+
+// readLog reads the deletions.
 func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
 	u.running, u.then = stretch.Running, stretch.Source
-	if u.at != "" && !u.lists {
-		u.deletions, err = accident.Compare(ctx, stretch.Source, u.client, max(u.first.Revision(), stretch.First-1), stretch.Prefix)
+	if u.compares() {
+		u.deletions, err = accident.Compare(ctx, stretch.Source, u.client, stretch.First-1, stretch.Prefix)
 		return err
 	}
 	u.filter.Since, u.filter.Until = stretch.First, stretch.Last
-	u.deletions, err = accident.Read(ctx, stretch.Source, u.client, !stretch.Running, stretch.Prefix, stretch.First)
-	return err
+	if u.deletions, err = accident.Read(ctx, stretch.Source, u.client, !stretch.Running, stretch.Prefix, stretch.First); err != nil || stretch.Running {
+		return err
+	}
+	after := u.deletions.To + 1 // all that was deleted after the backup has this revision
+	if u.filter.Since = min(u.filter.Since, after); u.filter.Until == u.deletions.To && !u.last.Time().IsZero() {
+		u.filter.Until = after
+	}
+	return nil
 }
 
 // planChoice plans for what the filter selects.
@@ -155,7 +177,7 @@ func (u *undeleter) explainStuck(ctx context.Context, cause error) error {
 func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	older := command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", cli.SeeBackups)
 	if u.spec.NamesArchive() {
-		older = command.Textf("an archive is read for its last hour; look further back: %s", rerun.Set("--since", rerun.Moment))
+		older = command.Textf("an archive is read for its last hour; look further back: %s", rerun.Set("--since", rerun.Moment).Without("--at"))
 	}
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
 		return cli.RunThis(cli.Usagef("--since is too late: %w", err), rerun.Set("--since", rerun.Moment))

@@ -18,8 +18,9 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 	if u.moment.IsZero() && u.named != "" { // of several objects, each has its own deletion
 		u.moment = source.BeforeDeletion(u.target.Key())
 	}
+	named := u.spec.NamesBackup()
 	state, err := u.openEarlier(ctx, u.cluster, u.client, u.target, func(state *source.State) (err error) {
-		u.then, u.revision = state.Source, state.Revision
+		u.then, u.revision, u.end = state.Source, state.Revision, state.End
 		if plan, err = u.firstPlan(ctx); u.waited != nil {
 			state.Pin()
 		}
@@ -28,6 +29,7 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 	if err != nil {
 		return nil, err
 	}
-	u.closeThen = state.Close
+	_, running := state.Source.(undelete.Etcd)
+	u.closeThen, u.fellBack = state.Close, !running && !named
 	return plan, nil
 }

@@ -104,7 +104,7 @@ func (u *undeleter) nameChanges() {
 		u.NoticeWrapped("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s", strings.Join(retained, ", "))
 	}
 	if len(u.removed) > 0 && !u.written {
-		u.Noticef("%s", command.Textf("note: to end the deletion, this command has removed %s from etcd; to bring back all that was deleted: %s", nameSome(u.removed), cli.SameAgain).With(u.HintFlags))
+		u.Noticef("%s", command.Textf("note: to end the deletion, this command has removed %s from etcd; to bring back all that was deleted: %s", nameSome(u.removed), u.same()).With(u.HintFlags))
 	}
 	for _, o := range u.waited.Removed {
 		if !u.written {

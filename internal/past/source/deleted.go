@@ -38,6 +38,9 @@ func (s *State) backToIntact(ctx context.Context, key string, running *Etcd) err
 	if err != nil {
 		return err
 	}
+	if ok {
+		s.End = s.Revision
+	}
 	s.Revision = deletion.Whole
 	whole, err := past.Get(ctx, s, key, s.Revision)
 	if err != nil || whole == nil {

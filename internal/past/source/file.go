@@ -41,7 +41,11 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 	state := &State{Source: past.Decrypt(records, s.Keys), Revision: m.revision, Time: m.at, close: closeFile}
 	switch {
 	case m.hasTime():
-		state.Revision, _, err = s.revisionAt(ctx, state, m.at)
+		var end time.Time
+		if state.Revision, end, err = s.revisionAt(ctx, state, m.at); err == nil && m.at.After(end) {
+			s.notice("warning: the backup ends at %s, before %s, so its end is read, revision %d", stamp(end), stamp(m.at), state.Revision)
+			state.Time = end
+		}
 	case m.deleted != "":
 		if _, state.Revision, err = state.Bounds(ctx); err == nil {
 			err = state.backToIntact(ctx, m.deleted, s.Etcd)

@@ -16,6 +16,9 @@ type State struct {
 	// Revision is the moment's revision. It is 0 if the caller has to search the source: for the zero Moment, and for
 	// [BeforeDeletion] in the running etcd.
 	Revision int64
+	// End is set for [BeforeDeletion] if the object was created again before this, the backup's last revision, and still
+	// exists. What belongs to it may have been lost at either time.
+	End int64
 	// Time is the moment's time, by the cluster's clock if the running etcd is read. It is zero unless the moment is a
 	// time or an age.
 	Time   time.Time

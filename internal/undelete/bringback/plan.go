@@ -23,6 +23,8 @@ type Planner struct {
 	// Then shows the target before its deletion: at Revision or, if that is 0, just before it.
 	Then     past.Source
 	Revision int64
+	// End is a later revision of Then, or 0. What the target has lost since that one comes back too, as it was there.
+	End int64
 	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
 	Choice *accident.Choice
 	// Going and Waited are set by [Planner.First] if objects were still being deleted. Going is the first of them, and is
@@ -74,7 +76,13 @@ func (p *Planner) find(ctx context.Context) (undelete.Kept, error) {
 	if p.Choice != nil {
 		return p.Choice.Kept(ctx, p.Etcd)
 	}
-	return undelete.Find(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+	kept, err := undelete.Find(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+	if err != nil || p.End == 0 {
+		return kept, err
+	}
+	later, err := undelete.Find(ctx, p.Then, p.Etcd, p.Target, p.End)
+	kept.Values, kept.Last = slices.Concat(later.Values, kept.Values), p.End
+	return kept, err
 }
 
 // isBeingEmptied reports whether the target is one namespace or definition that can come back, and is being deleted.

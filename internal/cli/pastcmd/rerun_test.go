@@ -1,0 +1,105 @@
+package pastcmd
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+)
+
+const servesV1 = `/"status": {"storedVersions": ["v1"]}`
+
+// The first run has brought back the namespace, so that alone would no longer lead to the archive.
+func TestSecondRunFromTheDefaultArchive(t *testing.T) {
+	s := newStage(t)
+	const shop, widget = "namespaces/shop", "example.com/widgets/shop/big"
+	s.put(shop)
+	s.put(widget)
+	archive := s.newArchive()
+	s.mark(shop)
+	s.remove(widget)
+	s.capture(archive, s.remove(shop))
+	s.compact()
+	s.environment[cli.ArchiveEnv] = archive
+	first := s.says(1, "undelete ns/shop"+atOnce, "does not exist")
+	s.put(widgets, servesV1)
+	s.says(0, s.printed(first, "run this again")+atOnce)
+	s.want(true, shop, widget)
+}
+
+func TestSecondRunMeansTheSameTime(t *testing.T) {
+	for _, args := range []string{"--since 1m", "ns/shop --at 1m", "ns/shop clusterrole/x --at 1m"} {
+		t.Run(args, func(t *testing.T) {
+			s := newStage(t)
+			const shop, widget, role, later = "namespaces/shop", "example.com/widgets/shop/big", "clusterroles/x", "configmaps/default/later"
+			for _, path := range []string{shop, widget, role, later} {
+				s.put(path)
+			}
+			s.pass(time.Second)
+			s.pass(2 * time.Minute)
+			s.remove(widget, shop, role)
+			first := s.says(1, "undelete "+args+atOnce)
+			s.put(widgets, servesV1)
+			s.pass(time.Second)
+			s.pass(2 * time.Minute)
+			s.remove(later)
+			s.says(0, s.printed(first, "run this again")+atOnce)
+			s.want(true, widget)
+			s.want(false, later)
+		})
+	}
+}
+
+func TestTimesAfterTheBackup(t *testing.T) {
+	s := newStage(t)
+	const role = "clusterroles/r"
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put(role)
+	s.run(0, "backup", "-f", file)
+	s.pass(4 * time.Minute)
+	at := s.remove(role)
+	s.compact()
+	for args, says := range map[string]string{
+		fmt.Sprint("--since ", at, " --until ", at): "unknown time after the backup",
+		"--since 2m --until 1m":                     "unknown time after the backup",
+		"clusterrole/r --at 1m":                     "warning: the backup ends at",
+	} {
+		s.says(0, "undelete "+args+" --from-file "+file+atOnce, says)
+		s.want(true, role)
+		s.remove(role)
+	}
+}
+
+// Such an archive has bases, and no changes between them.
+func TestManifestFromAnOlderBase(t *testing.T) {
+	s := newStage(t)
+	const path = "configmaps/default/a"
+	s.put(path)
+	_, at, err := s.live.Bounds(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive := s.newArchive()
+	s.remove(path)
+	s.pass(time.Second)
+	s.compact()
+	s.newArchive()
+	s.input = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
+	s.says(0, fmt.Sprint("undelete --manifest - --archive ", archive, " --at ", at)+atOnce)
+	s.want(true, path)
+}
+
+func TestRevertAdvisesNoDeletionForAnotherCluster(t *testing.T) {
+	s := newStage(t)
+	const path = "configmaps/default/settings"
+	s.put(path, `/"data": {"address": "old", "color": "green"}`)
+	at := s.remove(path) - 1
+	s.put(path, another, `/"data": {"address": "new", "color": "red"}`)
+	s.serve(server{uid: "other", fixed: `"address":"new"`})
+	if all := s.says(0, fmt.Sprint("revert cm/settings -n default --force --yes --at ", at), "another cluster's"); strings.Contains(all, "kubectl delete") {
+		t.Error(all)
+	}
+}
