@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -86,6 +87,7 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 			now = ended{now, w, -1}
 		}
 	}
+	twice := k.deletedTwice()
 	if err := k.catchUp(ctx, now); err != nil {
 		return nil, err
 	}
@@ -105,12 +107,31 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 		return nil, err
 	}
 	plan.Notes = append(plan.Notes, k.Notes...)
+	if later := slices.DeleteFunc(slices.Clone(plan.Objects), func(o Object) bool { return !twice[o.stored.Key] }); len(later) > 0 {
+		plan.Notes = append(plan.Notes, Note{Objects: later, Text: fmt.Sprint("another object of this name was deleted before; the later one comes back; for the earlier one, pass --at ", k.Revision)})
+	}
 	for _, left := range k.Left {
 		if !plan.dealsWith(left.Object.Object) {
 			plan.Left = append(plan.Left, left)
 		}
 	}
 	return plan, nil
+}
+
+// deletedTwice returns the keys for which Values has different objects.
+func (k Kept) deletedTwice() map[string]bool {
+	first, twice := map[string]past.KeyValue{}, map[string]bool{}
+	for _, kv := range k.Values {
+		later, known := first[kv.Key]
+		if !known {
+			first[kv.Key] = kv
+		} else if later.CreateRevision > kv.CreateRevision {
+			a, _ := registry.Metadata(later.Value)
+			b, _ := registry.Metadata(kv.Value)
+			twice[kv.Key] = a == nil || b == nil || a.UID != b.UID // nil if it is encrypted
+		}
+	}
+	return twice
 }
 
 // RevisionOf returns a revision at which one of the plan's objects had its old content. For an object that was lost while

@@ -47,6 +47,25 @@ func TestBackupAfterTheNamespaceWasCreatedAgain(t *testing.T) {
 	s.want(false, secret)
 }
 
+// The user has deleted the new Secret, to make room for the old one.
+func TestBackupWithTwoObjectsOfAName(t *testing.T) {
+	s := newStage(t)
+	const shop, secret = "namespaces/shop", "secrets/shop/password"
+	file := filepath.Join(s.home, "snapshot.db")
+	s.put(shop)
+	s.put(secret)
+	old := s.whole[secret]
+	at := s.remove(shop, secret) - 1
+	s.put(shop, another)
+	s.put(secret, another)
+	s.run(0, "backup", "-f", file)
+	s.remove(secret)
+	s.says(0, "undelete ns/shop --dry-run --from-file "+file, fmt.Sprint("for the earlier one, pass --at ", at))
+	s.says(0, fmt.Sprint("undelete ns/shop --from-file ", file, " --at ", at)+atOnce)
+	s.whole[secret] = old
+	s.want(true, secret)
+}
+
 func TestDependentsOfTheLaterOfTwoDeletions(t *testing.T) {
 	s := newStage(t)
 	const a, b, created, changed = "deployments/default/a", "deployments/default/b", "secrets/default/created", "secrets/default/changed"

@@ -232,6 +232,7 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
 	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)
 	if refused, ok := errors.AsType[*bringback.RefusedError](err); ok {
+		u.nameRest()
 		return cli.WithHint(fmt.Errorf("%s, because the API server refused %s in a dry run: %s", u.nothingDone(), nameOfTarget(plan.Target), refused.Reason),
 			"remove the cause, then run this again: %s", u.same())
 	}

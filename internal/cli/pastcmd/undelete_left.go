@@ -92,10 +92,8 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		switch said[l.Reason] = true; l.Reason {
 		case reason.Replaced, reason.ReplacedSealed:
 			hints = append(hints, u.revertHint(plan, l))
-		case reason.Undated, reason.SealedOwner, reason.SealedLabels:
+		case reason.Undated, reason.SealedOwner, reason.SealedLabels, reason.Stuck:
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
-		case reason.Stuck:
-			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.withoutBackup(l.Object.Object)))
 		case reason.TooLate, reason.Earlier:
 			hints = append(hints, u.earlierHints(l)...)
 		default:
@@ -125,15 +123,6 @@ func (u *undeleter) alone(o registry.Object) []string {
 	return objectArgs(o)
 }
 
-// withoutBackup returns the undelete for an object whose deletion began before the source's history. Only without a backup
-// is such a deletion cancelled.
-func (u *undeleter) withoutBackup(o registry.Object) command.Command {
-	if u.spec.NamesBackup() {
-		return u.withEtcd("undelete", objectArgs(o)...)
-	}
-	return u.again(objectArgs(o)...)
-}
-
 // same returns the command that means the same objects later. An age would then mean another time, and the agent's archive
 // is not read for an object that is back.
 func (u *undeleter) same() rerun.Line {
@@ -147,7 +136,7 @@ func (u *undeleter) same() rerun.Line {
 			until++ // what was deleted after the backup
 		}
 		return line.Without("--at").Set("--since", rerun.From(&since)).Set("--until", rerun.From(&until))
-	case u.revision > 0 && (!u.moment.Time().IsZero() || u.fellBack):
+	case u.revision > 0 && (!u.moment.Time().IsZero() || u.fellBack && u.at == ""):
 		return line.Set("--at", rerun.From(&u.revision))
 	}
 	return line
@@ -157,7 +146,7 @@ func (u *undeleter) restHint() command.Text {
 	return command.Textf("bring back %s, unless the deletion was on purpose: %s", etcd.Count(len(u.omitted), "more object"), u.restCommand())
 }
 
-// nameRest ends a dry run with the command for the omitted objects.
+// nameRest ends a dry run, or one that has failed, with the command for the omitted objects.
 func (u *undeleter) nameRest() {
 	if len(u.omitted) > 0 {
 		u.Noticef("%s", command.Textf("hint: afterwards, %s", u.restHint()).With(u.HintFlags))

@@ -71,7 +71,7 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 
 func (u *undeleter) hintBegun(list deletionList) {
 	if len(list.Begun) > 0 {
-		u.Noticef("%s", command.Textf("hint: name each of the earlier deletions alone; it may need an older backup: %s", u.withoutBackup(list.Begun[0].Object)).With(u.HintFlags))
+		u.Noticef("%s", command.Textf("hint: name each of the earlier deletions alone; it may need an older backup: %s", u.again(u.alone(list.Begun[0].Object)...)).With(u.HintFlags))
 	}
 }
 

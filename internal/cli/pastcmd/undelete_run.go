@@ -98,6 +98,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	}
 	outcome, err := run.Write(ctx)
 	if partial, ok := errors.AsType[*bringback.WriteError](err); ok {
+		u.nameRest()
 		if ctx.Err() != nil { // the error and its hint are not shown then
 			u.Noticef("%s", command.Textf("note: some of the objects may be back; bring back the rest: %s", u.same()).With(u.HintFlags))
 		}
@@ -118,6 +119,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 		done.DeletedAgain = deleted.Objects
 		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, u.same())
 	} else if err != nil && !u.unchecked {
+		u.nameRest()
 		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", u.same())
 	}
 	u.missing = len(done.missing()) > 0

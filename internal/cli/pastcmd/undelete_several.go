@@ -85,10 +85,7 @@ func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err e
 	if u.deletions, err = accident.Read(ctx, stretch.Source, u.client, !stretch.Running, stretch.Prefix, stretch.First); err != nil || stretch.Running {
 		return err
 	}
-	after := u.deletions.To + 1 // all that was deleted after the backup has this revision
-	if u.filter.Since = min(u.filter.Since, after); u.filter.Until == u.deletions.To && !u.last.Time().IsZero() {
-		u.filter.Until = after
-	}
+	u.filter.Since = min(u.filter.Since, u.deletions.To+1) // all that was deleted after the backup has this revision
 	return nil
 }
 

@@ -2,23 +2,25 @@ package pastcmd
 
 import (
 	"context"
+	"errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// findPlan opens the earlier state, and plans from it.
+// findPlan opens the earlier state, and plans from it. A deletion that began before the history may be cancelled: at once,
+// or after the backup that the user has named turns out to lack it too.
 func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err error) {
-	if u.moment.IsZero() && u.named != "" && !u.spec.NamesBackup() {
-		u.then = u.client
-		if plan, err := new(u.planner()).Stuck(ctx); plan != nil || err != nil {
+	searches, named := u.moment.IsZero() && u.named != "", u.spec.NamesBackup() // of several objects, each has its own deletion
+	if searches && !named {
+		if plan, err := u.planStuck(ctx); plan != nil || err != nil {
 			return plan, err
 		}
 	}
-	if u.moment.IsZero() && u.named != "" { // of several objects, each has its own deletion
+	if searches {
 		u.moment = source.BeforeDeletion(u.target.Key())
 	}
-	named := u.spec.NamesBackup()
 	state, err := u.openEarlier(ctx, u.cluster, u.client, u.target, func(state *source.State) (err error) {
 		u.then, u.revision, u.end = state.Source, state.Revision, state.End
 		if plan, err = u.firstPlan(ctx); u.waited != nil {
@@ -26,10 +28,20 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 		}
 		return u.sinceWhen(ctx, err)
 	})
+	if searches && named && errors.Is(err, past.ErrNotDeleted) {
+		if plan, stuckErr := u.planStuck(ctx); plan != nil || stuckErr != nil {
+			return plan, stuckErr
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
 	_, running := state.Source.(undelete.Etcd)
 	u.closeThen, u.fellBack = state.Close, !running && !named
 	return plan, nil
+}
+
+func (u *undeleter) planStuck(ctx context.Context) (*undelete.Plan, error) {
+	u.then, u.revision = u.client, 0
+	return new(u.planner()).Stuck(ctx)
 }

@@ -17,6 +17,7 @@ const lookBack = time.Hour
 type Stretch struct {
 	*State
 	// First and Last are the revisions of the first and the last change between the moments. Without a moment, they are 0.
+	// For a time after the end of a backup, they are one more than its last revision.
 	First, Last int64
 	Running     bool // the source is the running etcd
 }
@@ -78,6 +79,7 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 	if stretch.Running && from.revision > head+1 {
 		return &OrderError{From: from.revision, To: head}
 	}
+	var end time.Time // of a backup
 	revisionOf := func(m Moment) (revision int64, err error) {
 		switch found := *stretch.State; {
 		case !m.hasTime():
@@ -86,7 +88,7 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 			err = running{s}.findTime(ctx, m, &found)
 			return found.Revision, err
 		}
-		revision, _, err = s.revisionAt(ctx, stretch, m.at)
+		revision, end, err = s.revisionAt(ctx, stretch, m.at)
 		return revision, err
 	}
 	switch stretch.First, err = revisionOf(from); {
@@ -99,7 +101,9 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 	case !from.IsZero() && stretch.First < floor:
 		return fmt.Errorf("%w: its history begins at revision %d", past.ErrForgotten, floor)
 	}
-	stretch.Last, err = revisionOf(to)
+	if stretch.Last, err = revisionOf(to); !stretch.Running && to.at.After(end) {
+		stretch.Last++
+	}
 	return err
 }
 
@@ -180,6 +184,9 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	stretch, plan := &Stretch{First: r.first}, r.ArchivePlan
 	if !to.IsZero() {
 		stretch.Last = int64(plan.Revision)
+	}
+	if _, latest := t.contents.Latest(); to.at.After(latest) {
+		stretch.Last++
 	}
 	further := restore.When{Latest: true} // what began before the end goes on after it
 	if _, latest := t.contents.Latest(); latest.Sub(r.end) > 2*lookBack {
