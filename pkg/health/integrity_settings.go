@@ -326,7 +326,7 @@ func closePort(s distro.System, finding, clientCA, peerCA string) string {
 	peer := "set " + s.Spell("peer-client-cert-auth=true") + " and " + s.Spell("peer-trusted-ca-file="+command.Quote(peerCA))
 	switch {
 	case strings.HasPrefix(finding, "the client port has no TLS"):
-		return "change http:// to https:// in " + s.Spell("listen-client-…") + " and " + s.Spell("advertise-client-urls") + ", and " + client + "; its clients then need https:// and a certificate"
+		return "change http:// to https:// in " + s.Spell("listen-client-urls") + ", " + s.Spell("advertise-client-urls") + " and any " + s.Spell("listen-client-http-urls") + ", and " + client + "; its clients then need https:// and a certificate"
 	case strings.HasPrefix(finding, "the client port"):
 		return client
 	case strings.HasPrefix(finding, "the peer port has no TLS"):
