@@ -29,14 +29,15 @@ import (
 
 func TestAtUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"at":                              "requires at least 1 arg",
-		"at -- kubectl get pods":          "the time is missing: put it before --",
-		"at 1h kubectl get pods":          "-- is missing between the time and the command\nhint: run this: kubectl etcd at 1h -- kubectl get pods\n",
-		"at 1h --serve -- kubectl":        "--serve runs no command: leave out kubectl",
-		"at 1h --from-file a --archive b": "--from-file and --archive can't be combined",
-		"at yesterday":                    `"yesterday" is neither a revision nor an earlier time`,
-		"at 2999-01-01T00:00:00Z":         `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
-		"at -1h --endpoints ftp://a -- x": "neither http nor https", // the time was accepted
+		"at":                                "requires at least 1 arg",
+		"at -- kubectl get pods":            "the time is missing: put it before --",
+		"at 1h kubectl get pods -A -o wide": "hint: run this: kubectl etcd at 1h -- kubectl get pods -A -o wide\n",
+		"at 1h kubectl get pods":            "-- is missing between the time and the command\nhint: run this: kubectl etcd at 1h -- kubectl get pods\n",
+		"at 1h --serve -- kubectl":          "--serve runs no command: leave out kubectl",
+		"at 1h --from-file a --archive b":   "--from-file and --archive can't be combined",
+		"at yesterday":                      `"yesterday" is neither a revision nor an earlier time`,
+		"at 2999-01-01T00:00:00Z":           `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
+		"at -1h --endpoints ftp://a -- x":   "neither http nor https", // the time was accepted
 	} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
@@ -113,6 +114,9 @@ func TestAt(t *testing.T) {
 	}
 	if code, _, stderr := at(nil, first, reach, "sh", "-c", "exit 7"); code != 7 || stderr != "" {
 		t.Errorf("code %d, %q; want 7", code, stderr)
+	}
+	if _, _, stderr := at(nil, first, reach, "rollout", "status"); !strings.Contains(stderr, " -- kubectl rollout status") {
+		t.Errorf("without the word kubectl: %q", stderr)
 	}
 
 	ctx, interrupt := context.WithTimeout(t.Context(), commandLimit)

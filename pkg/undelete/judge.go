@@ -168,7 +168,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	}
 	if o.Namespace != "" {
 		if exists, err := w.hasNamespace(ctx, o.Namespace); err != nil || !exists {
-			return &Left{Reason: "namespace " + o.Namespace + " does not exist, or is being deleted"}, err
+			return &Left{Reason: reason.NoNamespace(o.Namespace)}, err
 		}
 	}
 	if _, err := registry.Metadata(o.stored.Value); err != nil && !errors.Is(err, registry.ErrEncrypted) {
@@ -289,14 +289,14 @@ func (w *world) isAlone(ctx context.Context, directory, key string) (alone bool,
 }
 
 // judgeCustom requires the definition of a custom resource, with the version in which the object is stored.
-func (w *world) judgeCustom(ctx context.Context, o *Object) (reason string, err error) {
+func (w *world) judgeCustom(ctx context.Context, o *Object) (why string, err error) {
 	definition, err := w.definition(ctx, o.Object)
 	if err != nil {
 		return "", err
 	}
 	name := definitionOf(o.Object).Name
 	if definition == nil {
-		return "its definition, CRD " + name + ", does not exist", nil
+		return reason.NoDefinition(name), nil
 	}
 	if o.meta == nil {
 		return "", nil // its version is not known; definitions keep their stored versions

@@ -349,7 +349,7 @@ func TestSeveralTypes(t *testing.T) {
 	s.uninstall()
 	s.says(1, "undelete ns/shop clusterrole/raeder"+atOnce, "clusterrole/raeder: no deletion found", "these were deleted: clusterroles reader")
 	s.says(1, "undelete ns/other ns/shoop"+atOnce, "were not all deleted", "these were deleted: namespaces shop")
-	s.says(1, "undelete ns/shoop"+atOnce, "these were deleted: namespaces shop")
+	s.says(1, "undelete ns/shoop"+atOnce, "these were deleted: namespaces shop", "hint: if you meant namespaces shop: kubectl etcd undelete namespaces/shop")
 	s.says(cli.ExitUsage, "undelete ns/shop clusterrole/"+atOnce, `"clusterrole/" is not TYPE/NAME`)
 	s.says(1, "undelete clusterroles,deploymnts -A --since 1"+atOnce, "deploymnts: no deletion found")
 	s.says(0, "undelete clusterroles,services,widgets -A --since 1 --dry-run", "1 clusterrole", "widgets.example.com default/big")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -45,6 +46,7 @@ etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reache
 type atOptions struct {
 	objectOptions
 	serve   bool
+	typed   string   // the moment
 	command []string // empty for a shell
 }
 
@@ -55,7 +57,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
 		Long: atLong, Example: atExample, Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(args, c.ArgsLenAtDash()); err != nil {
+			if err := o.complete(args, c.ArgsLenAtDash(), c.Flags().Changed); err != nil {
 				return err
 			}
 			return o.run(c.Context())
@@ -67,13 +69,19 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *atOptions) complete(args []string, dash int) (err error) {
-	o.command = args[1:]
+func (o *atOptions) complete(args []string, dash int, given func(flag string) bool) (err error) {
+	o.typed, o.command = args[0], args[1:]
 	switch {
 	case dash == 0:
 		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
 	case len(o.command) > 0 && dash != 1:
-		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command))
+		if given("all-etcd") { // at has no use for these two, so they were meant for the command
+			o.command = append(o.command, "-A")
+		}
+		if given("output") {
+			o.command = append(o.command, "-o", o.Output)
+		}
+		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command).Without("--all-etcd", "--output"))
 	case len(o.command) > 0 && o.serve:
 		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
 	}
@@ -145,12 +153,15 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	if len(o.command) == 0 {
-		o.Noticef("this shell sees the cluster as it was at %s, revision %d; to leave it, type: exit", server.Name, server.Revision)
+		o.NoticeWrapped("this shell sees the cluster as it was at %s, revision %d; to leave it, type: exit", server.Name, server.Revision)
 	}
 	child.Stdin, child.Stdout, child.Stderr = o.In, o.Out, o.ErrOut
 	code, err := server.Run(child)
 	if err == nil && code != 0 {
 		return cli.ExitWith(code)
+	}
+	if errors.Is(err, exec.ErrNotFound) && len(o.command) > 0 && o.command[0] != "kubectl" {
+		return cli.WithHint(err, "after -- comes a whole command; for one of kubectl's: %s", atLine(rerun.From(&o.typed), append([]string{"kubectl"}, o.command...)))
 	}
 	return err
 }

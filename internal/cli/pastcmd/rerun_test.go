@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 const servesV1 = `/"status": {"storedVersions": ["v1"]}`
@@ -102,4 +103,41 @@ func TestRevertAdvisesNoDeletionForAnotherCluster(t *testing.T) {
 	if all := s.says(0, fmt.Sprint("revert cm/settings -n default --force --yes --at ", at), "another cluster's"); strings.Contains(all, "kubectl delete") {
 		t.Error(all)
 	}
+}
+
+func TestAdviceNamesWhatHasToComeBackFirst(t *testing.T) {
+	s := newStage(t)
+	const shop, settings, widget = "namespaces/shop", "configmaps/shop/settings", "example.com/widgets/default/big"
+	s.put(shop)
+	s.put(settings)
+	s.put(widgets, servesV1)
+	s.put(widget)
+	s.mark(shop)
+	s.mark(widgets, servesV1)
+	s.remove(settings, shop, widget, widgets)
+	for _, args := range []string{"cm/settings -n shop", "widgets.example.com/big --since 1"} {
+		s.says(0, s.printed(s.says(1, "undelete "+args+atOnce), "with all that it held")+atOnce)
+	}
+	s.want(true, settings, widget)
+}
+
+func TestHistoryNamesWhereTheArchiveBegins(t *testing.T) {
+	s := newStage(t)
+	const path, note = "configmaps/default/a", "the archive's changes begin at revision"
+	s.put(path)
+	archive := s.newArchive()
+	last := s.remove(path)
+	s.capture(archive, last)
+	s.says(0, "history cm/a --since 1 --archive "+archive, note)
+	if all := s.says(0, fmt.Sprint("history cm/a --since ", last, " --archive ", archive), "deleted"); strings.Contains(all, note) {
+		t.Error(all)
+	}
+}
+
+func TestDiffWithoutAnAPIServer(t *testing.T) {
+	s := newStage(t)
+	s.put("configmaps/default/a")
+	at := s.remove("configmaps/default/a") - 1
+	s.reach = append(s.reach, "--server", "http://"+etcdtest.FreeAddr(t))
+	s.says(0, s.printed(s.says(1, fmt.Sprint("diff cm/a --at ", at)), "see the object's changes"), "deleted")
 }

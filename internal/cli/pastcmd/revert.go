@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -129,6 +130,8 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 		return err
 	}
 	switch err = api.Owns(ctx, earlier, target, revision); {
+	case errors.As(err, new(*url.Error)) && ctx.Err() == nil:
+		return cli.WithHint(err, "this needs the API server; without it, see the object's changes: %s", o.withSource("history", objectArgs(target.Object)...))
 	case !errors.Is(err, undelete.ErrOtherCluster):
 		if err != nil {
 			return err

@@ -210,7 +210,7 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 	}
 	plan, err := u.findPlan(ctx)
 	if err != nil {
-		return cmp.Or(u.explainStuck(ctx, err), o.explainPlan(u.withNearest(ctx, err), target))
+		return cmp.Or(u.explainStuck(ctx, err), u.explainPlan(u.withNearest(ctx, err), target))
 	}
 	return u.carryOut(ctx, plan)
 }
@@ -295,7 +295,8 @@ func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
 var keepHistory = command.Textf("etcd forgets what was deleted after 5 to 10 minutes; a snapshot keeps it for --from-file, so take one now: %s",
 	command.New(command.Cluster, "backup"))
 
-func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
+func (u *undeleter) explainPlan(err error, target undelete.Target) error {
+	o := u.undeleteOptions
 	what, was := nameOfTarget(target), "was not"
 	if len(target.Selector.Names) > 0 {
 		was = "were not all"
@@ -308,9 +309,10 @@ func (o *undeleteOptions) explainPlan(err error, target undelete.Target) error {
 	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):
-		return cli.WithHints(fmt.Errorf("%s %s deleted in the time that etcd remembers: %w", what, was, err),
+		return cli.WithHints(fmt.Errorf("%s %s deleted in the time that etcd remembers: %w", what, was, err), append(u.meantHint(),
 			command.Textf("etcd remembers 5 to 10 minutes; look for an older state in your backups: %s", cli.SeeBackups),
-			command.Textf("to keep every change from now on: %s", cli.InstallAgent))
+			command.Textf("bring it back from an archive: %s", rerun.Set("--archive", rerun.Location)),
+			command.Textf("to keep every change from now on: %s", cli.InstallAgent))...)
 	case errors.Is(err, past.ErrForgotten):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for an older state in your backups: %s", cli.SeeBackups)
 	case errors.Is(err, undelete.ErrTerminating):

@@ -96,6 +96,10 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
 		case reason.TooLate, reason.Earlier:
 			hints = append(hints, u.earlierHints(l)...)
+		case reason.NoNamespace(l.Namespace):
+			hints, blocked = append(hints, u.placeHint(left, registry.Object{Resource: "namespaces", Name: l.Namespace})...), true
+		case reason.NoDefinition(l.ResourceName()):
+			hints, blocked = append(hints, u.placeHint(left, registry.Object{Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions", Name: l.ResourceName()})...), true
 		default:
 			blocked = true
 		}
@@ -104,6 +108,14 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		hints = append(hints, command.Textf("remove the cause, then run this again: %s", u.same()))
 	}
 	return hints
+}
+
+// placeHint says how to get a namespace or a definition back, unless that stays deleted for a reason of its own.
+func (u *undeleter) placeHint(left []undelete.Left, place registry.Object) []command.Text {
+	if slices.ContainsFunc(left, func(l undelete.Left) bool { return l.Object.Object == place }) {
+		return nil
+	}
+	return []command.Text{command.Textf("bring back %s, with all that it held: %s", nameOfTarget(undelete.Target{Object: place}), u.again(u.alone(place)...))}
 }
 
 // earlierHints say how to get an object whose deletion had already begun.

@@ -42,6 +42,7 @@ type undeleter struct {
 	running   bool // they were read from the running etcd
 	choice    *accident.Choice
 
+	meant   []registry.Object   // deleted objects with names like one that was not deleted
 	omitted []accident.Omission // they belong to the target, and the plan lacks them
 	removed []undelete.Object   // from etcd, to end a deletion
 

@@ -194,18 +194,18 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 		if u.choice != nil && len(u.choice.Unknown) > 0 {
 			name = u.choice.Unknown[0]
 		}
-		err = fmt.Errorf("%s: %w%s", name, err, didYouMean(u.deletions, name.Name))
+		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions, name.Name))
 	}
-	return cli.WithHints(err, command.Textf("see what was deleted: %s", u.again()), older)
+	return cli.WithHints(err, append(u.meantHint(), command.Textf("see what was deleted: %s", u.again()), older)...)
 }
 
 // didYouMean returns the end of an error's text: the deleted objects with a name like one of these, if there are any.
-func didYouMean(deletions *accident.Log, typed ...string) string {
+func (u *undeleter) didYouMean(deletions *accident.Log, typed ...string) string {
 	var names []string
 	for _, name := range typed {
 		for _, o := range deletions.Nearest(name) {
 			if !slices.Contains(names, o.String()) {
-				names = append(names, o.String())
+				names, u.meant = append(names, o.String()), append(u.meant, o)
 			}
 		}
 	}
@@ -213,6 +213,14 @@ func didYouMean(deletions *accident.Log, typed ...string) string {
 		return ""
 	}
 	return "; these were deleted: " + strings.Join(names, ", ")
+}
+
+// meantHint returns the hint for the nearest name, if didYouMean has found one.
+func (u *undeleter) meantHint() []command.Text {
+	if len(u.meant) == 0 {
+		return nil
+	}
+	return []command.Text{command.Textf("if you meant %s: %s", u.meant[0], u.again(u.alone(u.meant[0])...))}
 }
 
 // withNearest adds similar names to the error for named objects that the running etcd has no deletion of.
@@ -228,7 +236,7 @@ func (u *undeleter) withNearest(ctx context.Context, cause error) error {
 	if err != nil {
 		return cause
 	}
-	return fmt.Errorf("%w%s", cause, didYouMean(deletions, names...))
+	return fmt.Errorf("%w%s", cause, u.didYouMean(deletions, names...))
 }
 
 // again returns an undelete that reads the same source.

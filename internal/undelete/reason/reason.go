@@ -15,6 +15,14 @@ const (
 	SealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
 )
 
+// NoNamespace means that an object's namespace has to come back first.
+func NoNamespace(name string) string {
+	return "namespace " + name + " does not exist, or is being deleted"
+}
+
+// NoDefinition means that a custom resource's definition has to come back first.
+func NoDefinition(name string) string { return "its definition, CRD " + name + ", does not exist" }
+
 // TooLate means that only an earlier moment has the object intact.
 const TooLate = "it was already being deleted at that moment"
 
