@@ -91,7 +91,7 @@ func (a *Archive) Envelope(ctx context.Context, timeline TimelineID, s Segment) 
 		return nil, err
 	}
 	defer func() { err = joinClose(err, r, key) }()
-	return a.envelope(timeline, s, &tally{r: r, sum: sha256.New()})
+	return a.envelope(timeline, s, &tally{r: r})
 }
 
 func (a *Archive) envelope(timeline TimelineID, s Segment, r *tally) (*segment.Envelope, error) {
@@ -145,7 +145,7 @@ func (a *Archive) OpenSegment(ctx context.Context, timeline TimelineID, s Segmen
 	if err != nil {
 		return nil, err
 	}
-	r := &SegmentReader{key: key, raw: raw, stored: &tally{r: raw, sum: sha256.New()}}
+	r := &SegmentReader{key: key, raw: raw, stored: &tally{r: raw}}
 	if r.Envelope, err = a.envelope(timeline, s, r.stored); err != nil {
 		return nil, joinClose(err, raw, key)
 	}
@@ -221,7 +221,7 @@ func (a *Archive) CheckSegment(ctx context.Context, timeline TimelineID, s Segme
 		return err
 	}
 	defer func() { err = joinClose(err, raw, key) }()
-	stored := &tally{r: raw, sum: sha256.New()}
+	stored := &tally{r: raw}
 	e, err := a.envelope(timeline, s, stored)
 	if err != nil {
 		return err
