@@ -1,11 +1,14 @@
 package diagnosis
 
 import (
+	"net"
+	"strconv"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // inOwnWords replaces the two fixes of package etcd that name kubeadm, because it knows no distribution.
@@ -38,16 +41,32 @@ func (f Facts) ownersRecovery() command.Text {
 		return command.Text{}
 	case s.Regain() != "":
 		return command.Textf("%s", s.Regain())
+	case s.RestoresFile(): // its own restore doesn't raise the revision
+		return command.Textf("prepare a backup, and get %s's steps to restore it: %s", s.Name(),
+			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(restore.DefaultBump), "-f", "raised.db"))
 	}
 	return command.Textf("restore a backup: %s", f.System.Owner().Restore)
 }
 
+// lookOn returns the step that shows more about a machine. purpose says what the user looks for.
+func (f Facts) lookOn(machine, purpose string) command.Text {
+	if f.System.ID == distro.Talos { // it has no shell
+		return command.Textf("%s, in the log of %s: %s", purpose, machine, f.System.Log())
+	}
+	return command.Textf("%s, as root on %s: %s", purpose, machine, statusOnNode)
+}
+
 // machineOf is nodeOf, but also for a member that is not named after its machine.
 func (f Facts) machineOf(m etcd.MemberView) string {
-	if !f.System.Known() || m.Node != "" || m.Member == nil || len(m.Member.PeerURLs) == 0 {
+	if !f.System.Known() || m.Node != "" {
 		return nodeOf(m)
 	}
-	machine := distro.Machine{Member: m.Name, URL: m.Member.PeerURLs[0]}
+	machine := distro.Machine{Member: m.Name}
+	if m.Member != nil && len(m.Member.PeerURLs) > 0 {
+		machine.URL = m.Member.PeerURLs[0]
+	} else if host, _, err := net.SplitHostPort(m.Name); err == nil { // without a member list, its name is its address
+		return host
+	}
 	if f.System.Rancher() {
 		machine.Node = distro.NodeOfMember(m.Name)
 	}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -65,6 +66,60 @@ func TestAMachineIsNamedInPlaceOfItsMember(t *testing.T) {
 		if got := (Facts{System: distro.System{ID: id}}).machineOf(member); got != want {
 			t.Errorf("%q: %s", id, got)
 		}
+	}
+}
+
+// troublesWithoutNodes returns the fixes for members that are called etcd0 to etcd2, on machines whose names are not known.
+func troublesWithoutNodes(id distro.ID) map[string]string {
+	fixes := map[string]string{}
+	for name, change := range map[string]func(*Facts){
+		"no quorum":         func(f *Facts) { f.stop(1, 2) },
+		"a bad certificate": func(f *Facts) { f.stop(2); f.Members[2].Err = etcd.ErrExpired },
+		"empty":             func(f *Facts) { f.Empty = true },
+		"force-new-cluster": func(f *Facts) { f.Flags = map[string]map[string]string{"node1": {"force-new-cluster": "true"}} },
+		"another address":   func(f *Facts) { f.runsWith("node1", "https://10.0.0.9:2380", "https://10.0.0.9:2380") },
+		"cut off":           func(f *Facts) { f.stop(2); f.Members[2].Status = &etcd.Status{ClusterID: 9} },
+		"left behind": func(f *Facts) {
+			f.stop(2)
+			f.Disagree, f.Members[2].Status = true, &etcd.Status{ClusterID: 9, Revision: 99}
+		},
+		"three clusters": func(f *Facts) {
+			f.Disagree, f.Members[1].Status.Leader, f.Members[2].Status.Leader = true, 2, 3
+		},
+	} {
+		f := kubeadm(3)
+		f.Kubeadm, f.Kubernetes, f.System, f.ControlPlane, f.Pods = false, false, distro.System{ID: id}, nil, nil
+		for i := range f.Members {
+			f.Members[i].Name, f.Members[i].Node = fmt.Sprint("etcd", i), ""
+		}
+		change(f)
+		fixes[name] = Judge(*f).Fix.String()
+	}
+	return fixes
+}
+
+func TestNoFixSendsTheUserToAMember(t *testing.T) {
+	for name, fix := range troublesWithoutNodes(distro.Kubespray) {
+		if fix == "" || strings.Contains(fix, "on etcd") {
+			t.Errorf("%s: %q", name, fix)
+		}
+	}
+	for address, want := range map[string]string{"10.0.0.7:2379": "10.0.0.7", "[fd00::7]:2379": "fd00::7"} {
+		if got := (Facts{System: distro.System{ID: distro.External}}).machineOf(etcd.MemberView{Name: address}); got != want {
+			t.Errorf("the machine of %s is %s", address, got)
+		}
+	}
+}
+
+func TestNoFixNeedsAShellOnTalos(t *testing.T) {
+	fixes := troublesWithoutNodes(distro.Talos)
+	for name, fix := range fixes {
+		if fix == "" || strings.Contains(fix, "--on-node") || strings.Contains(fix, "as root") {
+			t.Errorf("%s: %q", name, fix)
+		}
+	}
+	if fix := fixes["no quorum"]; !strings.Contains(fix, "--bump-revision") {
+		t.Errorf("the revision is not raised: %s", fix)
 	}
 }
 

@@ -187,7 +187,7 @@ func (f Facts) regainQuorum() command.Text {
 		return command.Text{}
 	}
 	if len(down) == 0 && f.onNodes() && f.Node == nil {
-		return command.Textf("open port 2380 between the nodes; or see what keeps them apart, as root on each control plane node: %s", statusOnNode)
+		return command.Textf("open port 2380 between the nodes; or %s", f.lookOn("each control plane node", "see what keeps them apart"))
 	}
 	if len(down) == 0 || !f.onNodes() {
 		return command.Text{}
@@ -208,7 +208,7 @@ func (f Facts) startOrLook(down ...etcd.MemberView) command.Text {
 		nodes = append(nodes, f.machineOf(m))
 	}
 	if at := slices.IndexFunc(down, badCertificate); at >= 0 {
-		return command.Textf("check the certificates, as root on %s: %s", nodes[at], statusOnNode)
+		return f.lookOn(nodes[at], "check the certificates")
 	}
 	where := strings.Join(nodes, " and ")
 	switch {
@@ -245,7 +245,7 @@ func (f Facts) bringBack() (cause string, fix command.Text) {
 	case m.Member == nil || !f.onNodes():
 		return "", fix
 	case m.Status != nil:
-		return "", command.Textf("see why, as root on %s: %s; or %s", f.machineOf(m), statusOnNode, replace(m))
+		return "", command.Textf("%s; or %s", f.lookOn(f.machineOf(m), "see why"), replace(m))
 	case exit == nil:
 		return "", command.Textf("%s; or %s", f.startOrLook(m), replace(m))
 	}

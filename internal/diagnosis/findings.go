@@ -21,7 +21,7 @@ import (
 // emptiness is the finding for an etcd that has started anew. It answers like a healthy one.
 func (f Facts) emptiness() finding {
 	found := finding{etcd.AtRisk, etcd.LevelCritical, "etcd runs, but the cluster's objects are not in it",
-		command.Textf("see where its data is, as root on %s: %s", nodeOf(f.Members[0]), statusOnNode)}
+		f.lookOn(f.machineOf(f.Members[0]), "see where its data is")}
 	if f.Node == nil {
 		return found
 	}
@@ -189,15 +189,15 @@ func (f Facts) withoutVolume(m etcd.MemberView, manifest string) finding {
 func (f Facts) placementByFlags(m etcd.MemberView) (all []finding) {
 	flags := f.Flags[m.Source]
 	if on, _ := strconv.ParseBool(flags["force-new-cluster"]); on {
-		all = append(all, f.forcedAnew(nodeOf(m), "its manifest or service"))
+		all = append(all, f.forcedAnew(f.machineOf(m), "its manifest or service"))
 	}
 	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
 	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) || peers[0] == "" || wanted.IsLoopback() {
 		return all
 	}
 	found := f.misplaced(m, peers)
-	if f.Node == nil && f.onNodes() {
-		found.fix = command.Textf("get the command that corrects it, as root on %s: %s", nodeOf(m), statusOnNode)
+	if f.Node == nil && f.onNodes() && f.System.ID != distro.Talos {
+		found.fix = f.lookOn(f.machineOf(m), "get the command that corrects it")
 	}
 	return append(all, found)
 }
@@ -294,7 +294,7 @@ func (f Facts) outsiders() (all []finding) {
 		if n.RunsEtcd {
 			fix := command.Textf("stop etcd on %s, whose own writes this cluster lacks: %s; then, on this node, %s", n.Name, f.stopCommand(), add)
 			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself
-				fix = keepOne
+				fix = f.keepOne()
 			}
 			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "control plane node " + n.Name + " runs an etcd that is not in this cluster", fix})
 			continue
@@ -305,7 +305,7 @@ func (f Facts) outsiders() (all []finding) {
 	for _, n := range f.ControlPlane {
 		if n.Refused != "" {
 			all = append(all, finding{etcd.AtRisk, etcd.LevelWarning, "the API server on " + n.Name + " can't use etcd: " + n.Refused,
-				command.Textf("check the certificates, as root on %s: %s", n.Name, statusOnNode)})
+				f.lookOn(n.Name, "check the certificates")})
 		}
 	}
 	return all

@@ -49,11 +49,11 @@ func (f Facts) leftBehind() (finding, bool) {
 		nodesOf(working), served, nodeOf(survivor), survivor.Status.Revision), byHand}
 	switch {
 	case f.onNodes() && len(working) == 1:
-		found.fix = f.recoverFromNodes(nodeOf(survivor))
+		found.fix = f.recoverFromNodes(f.machineOf(survivor))
 	case !f.ownersRecovery().IsZero():
 		found.fix = f.ownersRecovery()
 	case f.onNodes(): // with --ssh, recover takes a majority for the cluster
-		found.fix = recoverOn(nodeOf(survivor))
+		found.fix = recoverOn(f.machineOf(survivor))
 	}
 	if len(working) > 1 && !f.Empty {
 		found.fix = command.Textf("%s; or, if the others were taken back on purpose, %s", found.fix, f.rejoin(survivor, working[0]))
@@ -90,7 +90,7 @@ func (f Facts) split() (finding, bool) {
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty:
 		found.fix = f.Node.Moved().Fix
 	case f.onNodes():
-		found.fix = keepOne
+		found.fix = f.keepOne()
 	default:
 		found.fix = command.Textf("name only the members of one cluster; if these should be one, %s", byHand)
 	}
@@ -107,8 +107,13 @@ func nodesOf(members []etcd.MemberView) string {
 }
 
 // keepOne is the fix for separate clusters, of which none is more likely than another to have the right data.
-var keepOne = command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
-	command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), command.New(command.Nothing, "recover", "FILE", "--on-node"))
+func (f Facts) keepOne() command.Text {
+	if own := f.ownersRecovery(); !own.IsZero() {
+		return command.Textf("choose the cluster whose data you keep, and back it up; the others lose their own writes; then %s", own)
+	}
+	return command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
+		command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), command.New(command.Nothing, "recover", "FILE", "--on-node"))
+}
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f Facts) rejoin(stray, main etcd.MemberView) command.Text {
@@ -128,7 +133,7 @@ func (f Facts) rejoin(stray, main etcd.MemberView) command.Text {
 	}
 	where := ""
 	if f.Node != nil {
-		where = ", on " + nodeOf(main) + ","
+		where = ", on " + f.machineOf(main) + ","
 	}
 	return command.Textf("stop etcd on %s, whose own writes the others lack: %s; then%s %s", f.machineOf(stray), f.stopCommand(), where, next)
 }
