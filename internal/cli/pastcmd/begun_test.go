@@ -87,3 +87,26 @@ func TestMarkedAtTheChosenMoment(t *testing.T) {
 	s.want(true, a)
 	s.says(1, fmt.Sprint("undelete cm b c --at ", at)+atOnce, "its deletion began earlier", "undelete cm b c ", "--at TIME")
 }
+
+func TestDeletionBeforeAnArchiveIsCancelled(t *testing.T) {
+	s := newStage(t)
+	s.inUse()()
+	s.pass(time.Second)
+	s.compact()
+	s.says(0, "undelete pvc/data --archive "+s.newArchive()+atOnce)
+	s.wantGoing(false, claimPath)
+}
+
+func TestNoNameIsSuggestedThatWasTyped(t *testing.T) {
+	s := newStage(t)
+	const held, settings, prices = "configmaps/default/held", "configmaps/default/settings", "configmaps/default/prices"
+	s.mark(held, heldWidget)
+	s.put(settings)
+	s.put(prices)
+	s.compact()
+	s.remove(held, settings, prices)
+	s.says(1, "undelete cm settings pricse"+atOnce, "if you meant configmaps default/prices")
+	if all := s.says(1, "undelete cm/held"+atOnce, "look for an older state"); strings.Contains(all, "if you meant") {
+		t.Error(all)
+	}
+}

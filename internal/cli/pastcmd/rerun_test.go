@@ -141,3 +141,33 @@ func TestDiffWithoutAnAPIServer(t *testing.T) {
 	s.reach = append(s.reach, "--server", "http://"+etcdtest.FreeAddr(t))
 	s.says(0, s.printed(s.says(1, fmt.Sprint("diff cm/a --at ", at)), "see the object's changes"), "deleted")
 }
+
+func TestTimesAfterTheArchive(t *testing.T) {
+	s := newStage(t)
+	const role = "clusterroles/r"
+	s.put(role)
+	s.pass(4 * time.Minute)
+	archive := s.newArchive()
+	after := time.Now().Add(2 * time.Second).Truncate(time.Second)
+	time.Sleep(time.Until(after))
+	s.pass(time.Since(s.clock))
+	for _, period := range []string{"--since ", "--since 1 --until "} {
+		s.remove(role)
+		s.says(0, "undelete --archive "+archive+" "+period+after.Format(time.RFC3339)+atOnce, "unknown time after the backup")
+		s.want(true, role)
+	}
+}
+
+func TestAdviceOutlivesAnArchiveThatCatchesUp(t *testing.T) {
+	s := newStage(t)
+	const a, b = "clusterroles/a", "clusterroles/b"
+	s.put(a)
+	s.put(b)
+	archive := s.newArchive()
+	s.remove(a)
+	last := s.remove(b)
+	advice := s.printed(s.says(0, "undelete --archive "+archive), "bring back the newest")
+	s.capture(archive, last)
+	s.says(0, advice+atOnce)
+	s.want(true, a, b)
+}

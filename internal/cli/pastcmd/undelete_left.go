@@ -147,6 +147,7 @@ func (u *undeleter) same() rerun.Line {
 		if !u.running && u.filter.Until == 0 {
 			until++ // what was deleted after the backup
 		}
+		until = u.deletions.Lasting(until)
 		return line.Without("--at").Set("--since", rerun.From(&since)).Set("--until", rerun.From(&until))
 	case u.revision > 0 && (!u.moment.Time().IsZero() || u.fellBack && u.at == ""):
 		return line.Set("--at", rerun.From(&u.revision))
@@ -194,6 +195,9 @@ func (u *undeleter) restCommand() command.Command {
 			args = append(args, "--all") // or one type would need a name
 		}
 		return u.again(append(args, "--at", strconv.FormatInt(u.deletions.To, 10))...)
+	}
+	if u.deletions != nil {
+		until = u.deletions.Lasting(until)
 	}
 	return u.again(append(args, "--since", strconv.FormatInt(since, 10), "--until", strconv.FormatInt(until, 10))...)
 }

@@ -194,19 +194,17 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 		if u.choice != nil && len(u.choice.Unknown) > 0 {
 			name = u.choice.Unknown[0]
 		}
-		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions, name.Name))
+		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions.Nearest(name.Name)))
 	}
 	return cli.WithHints(err, append(u.meantHint(), command.Textf("see what was deleted: %s", u.again()), older)...)
 }
 
-// didYouMean returns the end of an error's text: the deleted objects with a name like one of these, if there are any.
-func (u *undeleter) didYouMean(deletions *accident.Log, typed ...string) string {
+// didYouMean returns the end of an error's text: the deleted objects with a name like the user's, if there are any.
+func (u *undeleter) didYouMean(near []registry.Object) string {
 	var names []string
-	for _, name := range typed {
-		for _, o := range deletions.Nearest(name) {
-			if !slices.Contains(names, o.String()) {
-				names, u.meant = append(names, o.String()), append(u.meant, o)
-			}
+	for _, o := range near {
+		if !slices.Contains(names, o.String()) {
+			names, u.meant = append(names, o.String()), append(u.meant, o)
 		}
 	}
 	if len(names) == 0 {
@@ -236,7 +234,17 @@ func (u *undeleter) withNearest(ctx context.Context, cause error) error {
 	if err != nil {
 		return cause
 	}
-	return fmt.Errorf("%w%s", cause, u.didYouMean(deletions, names...))
+	typed := func(o registry.Object) bool {
+		return o.ResourceName() == u.target.ResourceName() && o.Namespace == u.target.Namespace && slices.Contains(names, o.Name)
+	}
+	var meant []registry.Object
+	for _, name := range names {
+		near := deletions.Nearest(name)
+		if !slices.ContainsFunc(near, func(o registry.Object) bool { return typed(o) && o.Name == name }) { // or else it is spelled right
+			meant = append(meant, slices.DeleteFunc(near, typed)...)
+		}
+	}
+	return fmt.Errorf("%w%s", cause, u.didYouMean(meant))
 }
 
 // again returns an undelete that reads the same source.

@@ -28,7 +28,8 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 		}
 		return u.sinceWhen(ctx, err)
 	})
-	if searches && named && errors.Is(err, past.ErrNotDeleted) {
+	lacks := errors.Is(err, past.ErrNotDeleted) || errors.Is(err, undelete.ErrTerminating) && !u.waiting && u.waited == nil
+	if searches && named && lacks {
 		if plan, stuckErr := u.planStuck(ctx); plan != nil || stuckErr != nil {
 			return plan, stuckErr
 		}

@@ -112,7 +112,7 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 		if len(segments) == 0 {
 			continue
 		}
-		if first := segments[0]; found.From == 0 && first.Name == p.Cover()[0].Name && (from.revision > 0 && from.revision < int64(first.First) || from.hasTime() && from.at.Before(p.Bases[0].Time)) {
+		if first := segments[0]; found.From == 0 && first.Name == p.Cover()[0].Name && (from.revision > 0 && from.revision < int64(first.First) || from.hasTime() && len(p.Bases) > 0 && from.at.Before(p.Bases[0].Time)) {
 			a.notice("note: the archive's changes begin at revision %d, so earlier ones are not shown; the command at reads its bases too", first.First)
 		}
 		found.From, found.To = cmp.Or(found.From, int64(segments[0].First)), int64(segments[len(segments)-1].Last)

@@ -17,7 +17,7 @@ const lookBack = time.Hour
 type Stretch struct {
 	*State
 	// First and Last are the revisions of the first and the last change between the moments. Without a moment, they are 0.
-	// For a time after the end of a backup, they are one more than its last revision.
+	// For a time after the end of a backup, they are one more than its last revision, or Last is 0.
 	First, Last int64
 	Running     bool // the source is the running etcd
 }
@@ -174,7 +174,11 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	if err != nil {
 		return nil, err
 	}
-	if latest, _ := t.contents.Latest(); to.revision > int64(latest) {
+	last, latest := t.contents.Latest()
+	if from.at.After(latest) {
+		from = AtRevision(int64(last) + 1)
+	}
+	if to.revision > int64(last) || to.at.After(latest) {
 		to = Moment{}
 	}
 	r, err := t.planRange(ctx, from, to, lookBack)
@@ -185,11 +189,8 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	if !to.IsZero() {
 		stretch.Last = int64(plan.Revision)
 	}
-	if _, latest := t.contents.Latest(); to.at.After(latest) {
-		stretch.Last++
-	}
 	further := restore.When{Latest: true} // what began before the end goes on after it
-	if _, latest := t.contents.Latest(); latest.Sub(r.end) > 2*lookBack {
+	if latest.Sub(r.end) > 2*lookBack {
 		further = restore.When{Time: r.end.Add(2 * lookBack), Now: time.Now()}
 	}
 	if longer, err := restore.PlanArchive(ctx, t.Archive, t.contents, further); err == nil && longer.Revision > plan.Revision {

@@ -29,7 +29,7 @@ func (d *deletion) object() Object {
 
 // Accident is deletions that were made one after the other, with all that followed from them.
 type Accident struct {
-	// Since and Until are the revisions of the first and the last of them.
+	// Since and Until are the revisions of the first and the last of them. After a backup, they only enclose them.
 	Since int64     `json:"since"`
 	Until int64     `json:"until"`
 	At    time.Time `json:"at,omitzero"` // by the cluster's clock
@@ -106,7 +106,7 @@ func (l *Log) Accidents(f Filter) Listing {
 	})
 	for _, group := range slices.Backward(l.inGroups(roots)) {
 		first := group[0].began
-		a := Accident{Since: first, Until: group[len(group)-1].began, At: l.TimeOf(first), Later: first > l.To}
+		a := Accident{Since: first, Until: l.Lasting(group[len(group)-1].began), At: l.TimeOf(first), Later: first > l.To}
 		var absent []*deletion
 		for _, root := range group {
 			absent = append(absent, slices.DeleteFunc(byRoot[root], func(d *deletion) bool {

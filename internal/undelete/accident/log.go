@@ -88,6 +88,15 @@ type Log struct {
 	bytes     int
 }
 
+// Lasting returns the end of a period, for a command that runs later. By then an archive may have the deletions that are now
+// after its end, with their real revisions.
+func (l *Log) Lasting(until int64) int64 {
+	if until > l.To {
+		return max(until, l.seen)
+	}
+	return until
+}
+
 // Read reads the deletions in then. now is the running etcd. If then is a backup, all that it has and now hasn't counts as
 // deleted just after its end. prefix is that of all keys, with the last slash. If since is set, the log begins shortly before
 // that revision: a long history is hard work for etcd.
