@@ -72,7 +72,7 @@ func buildKubernetes(ctx context.Context, log io.Writer, dir string) error {
 	for _, name := range []string{"kubeadm", "kubectl", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		packages = append(packages, "k8s.io/kubernetes/cmd/"+name)
 	}
-	if err := goBuild(ctx, "", versionFlags(), dir+"/", packages...); err != nil {
+	if err := goBuild(ctx, "", optimised, versionFlags(), dir+"/", packages...); err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintf(log, "built in %s\n", time.Since(started).Round(time.Second))
@@ -85,26 +85,26 @@ func buildEtcd(ctx context.Context, log io.Writer, sub, dir string) error {
 	if sub != "" {
 		_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", sub)
 	}
-	if err := goBuild(ctx, sub, "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
+	if err := goBuild(ctx, sub, optimised, "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
 		return err
 	}
-	return goBuild(ctx, sub, "-s -w", filepath.Join(dir, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
+	return goBuild(ctx, sub, optimised, "-s -w", filepath.Join(dir, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
 }
 
 // buildEtcd3512 builds etcd and etcdctl from their modules: conda-forge and Debian 12 have no etcd 3.5.
 func buildEtcd3512(ctx context.Context, log io.Writer, dir string) error {
 	_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", Etcd3512)
-	if err := goBuild(ctx, string(Etcd3512), "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
+	if err := goBuild(ctx, string(Etcd3512), optimised, "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
 		return err
 	}
-	return goBuild(ctx, string(Etcd3512), "-s -w", filepath.Join(dir, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
+	return goBuild(ctx, string(Etcd3512), optimised, "-s -w", filepath.Join(dir, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
 }
 
 // buildServer builds a storage server from the module in test/cluster/tools/sub.
 func buildServer(set Set, sub, program string) func(ctx context.Context, log io.Writer, dir string) error {
 	return func(ctx context.Context, log io.Writer, dir string) error {
 		_, _ = fmt.Fprintf(log, "building %s (once; a minute or two)\n", set)
-		return goBuild(ctx, sub, "-s -w", dir+"/", program)
+		return goBuild(ctx, sub, unoptimised, "-s -w", dir+"/", program)
 	}
 }
 
@@ -121,16 +121,25 @@ func versionFlags() string {
 	return strings.Join(flags, " ")
 }
 
+// gcflags are flags for the compiler. None makes debug information, which the linker would only throw away.
+type gcflags string
+
+const (
+	optimised gcflags = "all=-dwarf=false"
+	// unoptimised is for programs that take longer to compile than all tests run them.
+	unoptimised gcflags = "all=-dwarf=false -N -l"
+)
+
 // goBuild builds packages of the tools module (or the module sub below it) to output.
-func goBuild(ctx context.Context, sub, ldflags, output string, packages ...string) error {
+func goBuild(ctx context.Context, sub string, compiler gcflags, ldflags, output string, packages ...string) error {
 	root, err := ModuleDir(ctx)
 	if err != nil {
 		return err
 	}
-	args := append([]string{"-n", "5", "go", "build", "-trimpath", "-ldflags", ldflags, "-o", output}, packages...)
+	args := append([]string{"-n", "5", "go", "build", "-trimpath", "-gcflags", string(compiler), "-ldflags", ldflags, "-o", output}, packages...)
 	cmd := exec.CommandContext(ctx, "nice", args...)
 	cmd.Dir = filepath.Join(root, "test", "cluster", "tools", sub)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=", "GOGC=400") // the compiler spends less time on its garbage
 	if err = run(cmd); err != nil && notServed.MatchString(err.Error()) {
 		return fmt.Errorf("%w: %w", ErrNotServed, err)
 	}
