@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
 // addFlag changes etcd's manifest. The kubelet of a plane uses it at the next start.
@@ -109,7 +110,7 @@ func TestOneCauseIsNotAll(t *testing.T) {
 
 func TestProofOfOneCluster(t *testing.T) {
 	t.Parallel()
-	c, old := etcdtest.Start(t, 2, etcdtest.Options{Plain: true}), etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	c, old := etcdtest.Start(t, 2, etcdtest.Options{Plain: true, Configure: steady.Leader}), etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	sources := c.Sources()
 	for i := range sources {
 		sources[i].Name = c.Members[i].Name
