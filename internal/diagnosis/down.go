@@ -234,7 +234,7 @@ func (f Facts) bringBack() (cause string, fix command.Text) {
 	m := f.Members[at]
 	pod, exit := f.Pods[m.Source], f.Exits[m.Source]
 	switch {
-	case m.HiddenByKubelet(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0:
+	case m.Hidden(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0:
 		return "", fix
 	case m.Member == nil && pod == nil:
 		return m.Name + " is the address of no member", command.Textf("leave it out of --endpoints; or %s", addAgain("", nil))

@@ -19,6 +19,8 @@ const maxError = 160
 // describe explains to the user what is wrong with a member, or returns "".
 func describe(r *reading) string {
 	switch {
+	case errors.As(r.err, &slowCtlError{}):
+		return fmt.Sprintf("runs, but etcdctl in its pod gave no answer in %s", r.timeout)
 	case r.err != nil:
 		return explainShortly(r.err, r.timeout)
 	case r.status == nil:
@@ -103,7 +105,7 @@ func (v MemberView) HiddenByKubelet() bool {
 	return errors.As(v.Err, &tunnel) && tunnel.KubeletCutOff()
 }
 
-// PastKubelet is the advice for a member that is [MemberView.HiddenByKubelet].
+// PastKubelet is the advice for a member that is [MemberView.Hidden].
 func PastKubelet() command.Text {
 	return command.Textf("check etcd and the API server on its node; to ask etcd itself, run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 }

@@ -18,7 +18,7 @@ const DefaultQuota = 2 << 30
 // Observe asks all sources concurrently, each with its own timeout, and combines the answers. It
 // doesn't return an error: problems are in the overview.
 func Observe(ctx context.Context, sources []Source, timeout time.Duration) Overview {
-	readings := parallel.Map(sources, func(source Source) reading { return read(ctx, source, timeout) })
+	readings := parallel.Map(sources, func(source Source) reading { return readPatiently(ctx, source, timeout) })
 	statuses := make([]*Status, len(sources))
 	for i, r := range readings {
 		statuses[i] = r.status

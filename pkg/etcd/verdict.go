@@ -329,6 +329,8 @@ func (j *judgement) judgeMembers(members []MemberView) {
 			notAsked = append(notAsked, m.Name)
 		case m.HiddenByKubelet():
 			j.add(Degraded, LevelWarning, PastKubelet(), "%s can't be asked, because its kubelet has no API server", m.Name)
+		case m.HiddenByCtl():
+			j.add(Degraded, LevelWarning, PastKubelet(), "%s runs, but can't be asked, because etcdctl in its pod is too slow", m.Name)
 		case m.Status == nil:
 			down = append(down, m.Name)
 		case listed && m.Member == nil && !m.learner():

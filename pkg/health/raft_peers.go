@@ -49,7 +49,7 @@ func judgeFollowers(f *Facts, limits Limits, o *outcome) {
 func judgeFollower(leader, m Member, its etcd.Progress, behind uint64, limits Limits, o *outcome) {
 	text := fmt.Sprintf("%s is %d entries behind the leader, in %s", m.Name(), behind, its.State)
 	switch {
-	case m.silent() != "":
+	case m.silent() != "" && !m.View.HiddenByCtl():
 		o.shows("%s: it is down", text)
 		return
 	case m.View.Member.Learner && (behind > 0 || its.State != "StateReplicate"):
@@ -130,7 +130,7 @@ func judgePeers(f *Facts, limits Limits, o *outcome) {
 		for _, peer := range peersOf(m.Member, listed) {
 			switch {
 			case m.Value[peer.View.Member.ID.String()] != 0:
-			case peer.silent() != "":
+			case peer.silent() != "" && !peer.View.HiddenByCtl():
 				o.shows("%s is not connected to %s, which is down", m.Name(), peer.Name())
 			default:
 				o.warn("%s is not connected to %s", m.Name(), peer.Name())

@@ -182,9 +182,9 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	}
 }
 
-// unlessHidden returns the advice for a member that is down, unless only its kubelet keeps it from answering.
+// unlessHidden returns the advice for a member that is down, unless only the way to it fails.
 func (m Member) unlessHidden(down command.Text) command.Text {
-	if m.View.HiddenByKubelet() {
+	if m.View.Hidden() {
 		return etcd.PastKubelet()
 	}
 	return down

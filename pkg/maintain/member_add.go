@@ -139,7 +139,7 @@ func (p *memberPlanner) spareForAdd() {
 // startOrRemove is the advice when a voter that is down keeps a new member out.
 func (p *memberPlanner) startOrRemove() command.Text {
 	at := slices.IndexFunc(p.list, func(v etcd.MemberView) bool {
-		return v.Status == nil && !v.NotAsked && !v.HiddenByKubelet() && !v.Member.Learner
+		return v.Status == nil && !v.NotAsked && !v.Hidden() && !v.Member.Learner
 	})
 	if at < 0 {
 		return othersFirst

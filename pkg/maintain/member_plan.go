@@ -160,6 +160,8 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 	p := newMemberPlanner(overview)
 	p.steady()
 	switch {
+	case view.HiddenByCtl() && !options.Force:
+		p.refuse(replaceAnyway, "%s answers on its metrics port: it is not lost, but etcdctl in its pod is too slow", listName(view))
 	case view.Status == nil || options.Force:
 	case view.Agreement != etcd.Agrees:
 		p.refuse(view.Repair(), "%s answers: it is not lost, but it has other data than most members", listName(view))

@@ -140,7 +140,7 @@ func recheck(overview etcd.Overview, step MemberStep) []Refusal {
 	case step.Action == ActionAdd:
 		p.add(NewMember{Name: step.Member, PeerURLs: step.PeerURLs, Voter: !step.Learner})
 	case step.Action == ActionRemove && ok && view.Member != nil:
-		if step.Lost && view.Status != nil {
+		if step.Lost && (view.Status != nil || view.HiddenByCtl()) {
 			p.refuse(replaceAnyway, "%s answers again: it is not lost", step.Member)
 		}
 		p.remove(view)
