@@ -20,7 +20,7 @@ const maxError = 160
 func describe(r *reading) string {
 	switch {
 	case errors.As(r.err, &slowCtlError{}):
-		return fmt.Sprintf("runs, but etcdctl in its pod gave no answer in %s", r.timeout)
+		return fmt.Sprintf("runs, but no answer came in %s from its pod's etcdctl", r.timeout)
 	case r.err != nil:
 		return explainShortly(r.err, r.timeout)
 	case r.status == nil:
