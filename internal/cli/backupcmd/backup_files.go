@@ -58,12 +58,15 @@ func (o *Options) filesToSave(ctx context.Context, c *connect.Cluster, member st
 		if c.Members[i].Client == nil {
 			return nil
 		}
-		if node, pods, ok := kubeadmPods(ctx, c.Members[i].Client.Raw()); ok {
+		kv := c.Members[i].Client.Raw()
+		if node, pods, ok := kubeadmPods(ctx, kv); ok {
 			return saveForPods(node, pods)
 		}
+		if system := distro.ByKey(func(key string) bool { return storedValue(ctx, kv, key) != nil }); system.Known() {
+			return saveToken("", system)
+		}
 	case distro.Of(c.Distro).Rancher() && len(c.Pods) > 0:
-		system := facts.SystemOf(c.Cluster)
-		return &filesToSave{Node: c.Pods[0].Node, token: true, Command: tarLine([]string{"-czhf", filesTar, "-C", "/", system.Token()[1:], "etc/rancher/" + c.Distro})}
+		return saveToken(c.Pods[0].Node, facts.SystemOf(c.Cluster))
 	case c.Distro != "kubeadm" || c.Owner.Managed || c.Name != "main" || len(c.Pods) == 0:
 	case c.Node != nil:
 		if set, err := nodefiles.Collect(o.NodeRoot, c.Pods[0].Node, o.Now()); err == nil {
@@ -78,6 +81,11 @@ func (o *Options) filesToSave(ctx context.Context, c *connect.Cluster, member st
 		return saveForPods(node, list.Items)
 	}
 	return nil
+}
+
+// saveToken is for k3s and RKE2.
+func saveToken(node string, system distro.System) *filesToSave {
+	return &filesToSave{Node: node, token: true, Command: tarLine([]string{"-czhf", filesTar, "-C", "/", system.Token()[1:], "etc/rancher/" + string(system.ID)})}
 }
 
 // saveForPods takes the pods of a node, and looks only at the static ones.

@@ -46,6 +46,7 @@ func TestFilesToSaveByEndpoints(t *testing.T) {
 		want       filesToSave
 	}{
 		{"/registry/namespaces/kube-system", "{}", filesToSave{}},
+		{"/registry/configmaps/kube-system/kubeadm-config", `{"apiVersion": "v1", "kind": "ConfigMap", "data": {"ClusterConfiguration": "etcd: {external: {}}"}}`, filesToSave{}},
 		{"/registry/configmaps/kube-system/kubeadm-config", "{}", filesToSave{Command: usual, Unchecked: true}},
 		{systemPods + "kube-apiserver-node0", "k8s:enc:aescbc:v1:key1:x", filesToSave{Node: "node0", Command: usual, Unchecked: true}},
 		{systemPods + "kube-apiserver-node0", encryptingPod, filesToSave{Node: "node0", Command: usual + " 'opt/my keys/enc.yaml'"}},
@@ -67,6 +68,11 @@ func TestFilesToSaveByEndpoints(t *testing.T) {
 	etcdtest.Put(t, server.Client, "/registry/minions/node0", `{"apiVersion": "v1", "kind": "Node", "metadata": {"annotations": {"cluster.x-k8s.io/cluster-name": "a"}}}`)
 	if got := o.filesToSave(t.Context(), c, ""); got != nil {
 		t.Errorf("for Cluster API: %+v", got)
+	}
+	etcdtest.Put(t, server.Client, "k3s/apiaddresses", "[]")
+	want := filesToSave{token: true, Command: "umask 077 && tar -czhf node-files.tgz -C / var/lib/rancher/k3s/server/token etc/rancher/k3s"}
+	if got := o.filesToSave(t.Context(), c, ""); got == nil || *got != want {
+		t.Errorf("for k3s: got %+v, want %+v", got, want)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -19,16 +20,11 @@ const (
 )
 
 // kubeadmPods reads from etcd, which needs no quorum for it, one control plane node's name and its static pods. ok is
-// false unless it is seen that kubeadm has made the cluster, and Cluster API doesn't own it. node and pods are empty if
-// they can't be read.
+// false unless it is seen that kubeadm has made the cluster and its etcd, and Cluster API doesn't own it. node and pods
+// are empty if they can't be read.
 func kubeadmPods(ctx context.Context, kv clientv3.KV) (node string, pods []corev1.Pod, ok bool) {
-	get := func(key string) []byte {
-		if r, err := kv.Get(ctx, key, clientv3.WithSerializable()); err == nil && len(r.Kvs) > 0 {
-			return r.Kvs[0].Value
-		}
-		return nil
-	}
-	if get("/registry/configmaps/kube-system/kubeadm-config") == nil {
+	get := func(key string) []byte { return storedValue(ctx, kv, key) }
+	if config := get("/registry/configmaps/kube-system/kubeadm-config"); config == nil || fitting.ExternalEtcd(config).Known() {
 		return "", nil, false
 	}
 	keys, err := kv.Get(ctx, systemPods, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(maxSystemPods))
@@ -58,4 +54,12 @@ func kubeadmPods(ctx context.Context, kv clientv3.KV) (node string, pods []corev
 		}
 	}
 	return node, pods, true
+}
+
+// storedValue returns nil if the key is missing, or can't be read.
+func storedValue(ctx context.Context, kv clientv3.KV, key string) []byte {
+	if r, err := kv.Get(ctx, key, clientv3.WithSerializable()); err == nil && len(r.Kvs) > 0 {
+		return r.Kvs[0].Value
+	}
+	return nil
 }
