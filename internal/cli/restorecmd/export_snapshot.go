@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // exportedSnapshot is the result of export --from-file.
@@ -60,6 +61,7 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 		views.Fact(s, "from", "%s", result.From)
 		if result.RaisedTo != 0 {
 			views.Fact(s, "raised to", "revision %d; earlier ones count as compacted", result.RaisedTo)
+			views.Fact(s, "note", "that must be above the cluster's revision: add %d to --bump-revision for each restore since this snapshot was taken", restore.DefaultBump)
 		}
 		views.Warnings(s, result.Warnings)
 		viewExportedSteps(s, system, steps)
