@@ -147,7 +147,7 @@ func (l *FollowLog) pruned(p *store.Pruning) {
 	if p.Empty() {
 		return
 	}
-	l.Line(time.Now(), "pruned", fmt.Sprintf("%d objects, %s", len(p.Names), render.Bytes(p.Bytes)), map[string]any{"objects": len(p.Names), "bytes": p.Bytes})
+	l.Line(time.Now(), "pruned", fmt.Sprintf("%s, %s", etcd.Count(len(p.Names), "object"), render.Bytes(p.Bytes)), map[string]any{"objects": len(p.Names), "bytes": p.Bytes})
 }
 
 // Line prints one event, as text or as JSON with fields.

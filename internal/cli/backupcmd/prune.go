@@ -95,7 +95,7 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	}
 	err = o.keep.pruner.Apply(ctx, a, plan, func(p *store.Pruning) {
 		if !p.Empty() {
-			o.Noticef("deleted %d objects, %s", len(p.Names), render.Bytes(p.Bytes))
+			o.Noticef("deleted %s, %s", etcd.Count(len(p.Names), "object"), render.Bytes(p.Bytes))
 		}
 	})
 	return withDamageHint(err)

@@ -133,7 +133,7 @@ func viewMoment(s *render.Screen, p *source.Plan, now time.Time) {
 	if base.Info.Last > p.Revision {
 		views.Fact(s, "rewound", "from the base's revision %d: leases that were revoked since are not known", base.Info.Last)
 	}
-	views.Fact(s, "reads", "%d objects, %s", 1+len(p.Chain.Segments), render.Bytes(p.Bytes))
+	views.Fact(s, "reads", "%s, %s", etcd.Count(1+len(p.Chain.Segments), "object"), render.Bytes(p.Bytes))
 }
 
 // momentText returns a time in UTC, in local time, and how long ago it was.

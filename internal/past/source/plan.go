@@ -126,7 +126,7 @@ func (p *Plan) write(ctx context.Context, to *os.File) (*snapshot.File, *Made, e
 	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
 	var changes restore.Changes
 	if n := len(p.Chain.Segments); n > 0 {
-		p.spec.notice("applying %d segments up to revision %d", n, p.Revision)
+		p.spec.notice("applying %s up to revision %d", etcd.Count(n, "segment"), p.Revision)
 		changes = reading.Next
 	}
 	result, err := restore.Advance(ctx, base, int64(p.Revision), changes, len(p.Chain.Base.Info.Identity.Members))
