@@ -22,7 +22,8 @@ const (
 	encryptingPod = `{"apiVersion": "v1", "kind": "Pod", "metadata": {"annotations": {"kubernetes.io/config.mirror": "1"}}, "spec": {
 		"containers": [{"command": ["kube-apiserver", "--encryption-provider-config=/in/enc.yaml"], "volumeMounts": [{"name": "v", "mountPath": "/in"}]}],
 		"volumes": [{"name": "v", "hostPath": {"path": "/opt/my keys"}}]}}`
-	plainTar = "umask 077 && tar -czhf node-files.tgz '--exclude=*.log' --exclude=etc/kubernetes/tmp --exclude=etc/kubernetes/recover -C / etc/kubernetes"
+	podWithTwoEtcds = `{"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"args": ["--etcd-servers=https://a:2379,https://b:2379"]}]}}`
+	plainTar        = "umask 077 && tar -czhf node-files.tgz '--exclude=*.log' --exclude=etc/kubernetes/tmp --exclude=etc/kubernetes/recover -C / etc/kubernetes"
 )
 
 func filesOptions() *Options {
@@ -46,9 +47,10 @@ func TestFilesToSaveByEndpoints(t *testing.T) {
 		want       filesToSave
 	}{
 		{"/registry/namespaces/kube-system", "{}", filesToSave{}},
-		{"/registry/configmaps/kube-system/kubeadm-config", `{"apiVersion": "v1", "kind": "ConfigMap", "data": {"ClusterConfiguration": "etcd: {external: {}}"}}`, filesToSave{}},
 		{"/registry/configmaps/kube-system/kubeadm-config", "{}", filesToSave{Command: usual, Unchecked: true}},
 		{systemPods + "kube-apiserver-node0", "k8s:enc:aescbc:v1:key1:x", filesToSave{Node: "node0", Command: usual, Unchecked: true}},
+		{systemPods + "kube-apiserver-node0", podWithTwoEtcds, filesToSave{}},
+		{systemPods + "etcd-node0", "{}", filesToSave{Node: "node0", Command: usual, Unchecked: true}},
 		{systemPods + "kube-apiserver-node0", encryptingPod, filesToSave{Node: "node0", Command: usual + " 'opt/my keys/enc.yaml'"}},
 	} {
 		etcdtest.Put(t, server.Client, step.key, step.value)

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -20,11 +20,11 @@ const (
 )
 
 // kubeadmPods reads from etcd, which needs no quorum for it, one control plane node's name and its static pods. ok is
-// false unless it is seen that kubeadm has made the cluster and its etcd, and Cluster API doesn't own it. node and pods
-// are empty if they can't be read.
+// false unless it is seen that kubeadm has made the cluster; also if Cluster API owns it, or its etcd is external. node
+// and pods are empty if they can't be read.
 func kubeadmPods(ctx context.Context, kv clientv3.KV) (node string, pods []corev1.Pod, ok bool) {
 	get := func(key string) []byte { return storedValue(ctx, kv, key) }
-	if config := get("/registry/configmaps/kube-system/kubeadm-config"); config == nil || fitting.ExternalEtcd(config).Known() {
+	if get("/registry/configmaps/kube-system/kubeadm-config") == nil {
 		return "", nil, false
 	}
 	keys, err := kv.Get(ctx, systemPods, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(maxSystemPods))
@@ -38,6 +38,9 @@ func kubeadmPods(ctx context.Context, kv clientv3.KV) (node string, pods []corev
 	}
 	if node == "" {
 		return "", nil, true
+	}
+	if get(systemPods+"etcd-"+node) == nil && roster.EtcdOf(get(systemPods+"kube-apiserver-"+node)).Known() {
+		return "", nil, false
 	}
 	if meta, err := registry.Metadata(get("/registry/minions/" + node)); err == nil {
 		if _, owned := discover.ClusterAPIOwner(meta.Annotations); owned {

@@ -66,15 +66,15 @@ func OriginOf(ctx context.Context, file io.ReaderAt, size int64) (origin Origin)
 		if pods["etcd-"+node] != nil {
 			return Origin{}
 		}
-		if s := etcdOf(pods[name]); s.Known() {
+		if s := EtcdOf(pods[name]); s.Known() {
 			origin.System, origin.APINodes = s, append(origin.APINodes, node)
 		}
 	}
 	return origin
 }
 
-// etcdOf returns the distribution whose etcd an API server's pod uses, if that is no pod beside it.
-func etcdOf(value []byte) distro.System {
+// EtcdOf returns the distribution whose etcd an API server's pod uses, if that is no pod beside it.
+func EtcdOf(value []byte) distro.System {
 	object, err := registry.Decode(value)
 	var pod corev1.Pod
 	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &pod) != nil || len(pod.Spec.Containers) == 0 {

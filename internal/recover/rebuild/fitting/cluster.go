@@ -106,19 +106,14 @@ func (b *backup) externalEtcd(ctx context.Context) (distro.System, error) {
 	if err != nil || kv == nil {
 		return distro.System{}, err
 	}
-	return ExternalEtcd(kv.Value), nil
-}
-
-// ExternalEtcd returns the system of the external etcd that the stored value of kubeadm-config names, or zero.
-func ExternalEtcd(value []byte) distro.System {
 	var config struct {
 		Etcd struct{ External *struct{ CertFile string } }
 	}
-	configMap, _ := decode[corev1.ConfigMap](value) // it is empty if it is encrypted
+	configMap, _ := decode[corev1.ConfigMap](kv.Value) // it is empty if it is encrypted
 	if readable := yaml.Unmarshal([]byte(configMap.Data["ClusterConfiguration"]), &config) == nil; !readable || config.Etcd.External == nil {
-		return distro.System{}
+		return distro.System{}, nil
 	}
-	return distro.System{ID: cmp.Or(distro.ByPath(config.Etcd.External.CertFile).ID, distro.External)}
+	return distro.System{ID: cmp.Or(distro.ByPath(config.Etcd.External.CertFile).ID, distro.External)}, nil
 }
 
 // publishedCA returns the bundle in cluster-info. Nothing updates it when the CA is replaced.
