@@ -253,6 +253,10 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if plan.Bump > 0 && !o.bumpGiven && max(from.Highest(), found.highest) == 0 {
+		o.NoticeWrapped("note: if the cluster was restored since this backup, its revision may be above the new one: "+
+			"give --bump-revision %d, and %d more for each further restore", 2*restore.DefaultBump, restore.DefaultBump)
+	}
 	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
 	o.compareAgents(ctx, from, found)
 	name := cmp.Or(from.Label, plan.Snapshot.Path)

@@ -25,12 +25,12 @@ import (
 const raisedFile = "raised.db"
 
 // ownersSteps returns how a distribution restores a state with its own tools. sourceArgs name that state for export.
-func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []string, now time.Time) []runbook.Step {
+func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []string, bump int64, now time.Time) []runbook.Step {
 	file := raisedFile
 	if _, err := os.Lstat(file); err == nil { // export overwrites nothing
 		file = "raised-" + strconv.FormatInt(now.Unix(), 10) + ".db"
 	}
-	export := slices.Concat([]string{"export"}, sourceArgs, []string{"--bump-revision", strconv.Itoa(restore.DefaultBump), "-f", file})
+	export := slices.Concat([]string{"export"}, sourceArgs, []string{"--bump-revision", strconv.FormatInt(bump, 10), "-f", file})
 	return system.RestoreSteps(distro.Restore{Machines: machines, File: file, Export: command.New(command.Nothing, export...).String(), At: now})
 }
 
@@ -73,7 +73,8 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 	switch {
 	case !system.Plain() && !whole: // its only etcd is that of Kubernetes
 	case !system.Plain():
-		done.Next = ownersSteps(system, machines, o.exportArgs(from, plan), o.now())
+		bump := plan.NewRevision - max(plan.Snapshot.Contents.Revision, from.Highest()) // export knows only the backup's revisions
+		done.Next = ownersSteps(system, machines, o.exportArgs(from, plan), max(bump, restore.DefaultBump), o.now())
 	case plan.Snapshot.Contents.Partial && system.DataDir == "": // the usual paths are those of the main etcd
 	default:
 		layout := restore.StepOptions{DataDir: system.Data()}
@@ -145,7 +146,7 @@ func exportedSteps(ctx context.Context, path string, raised bool, sourceArgs []s
 	}
 	machines := machinesOf(origin.System, members, nil)
 	if !raised {
-		return origin.System, ownersSteps(origin.System, machines, sourceArgs, now)
+		return origin.System, ownersSteps(origin.System, machines, sourceArgs, restore.DefaultBump, now)
 	}
 	return origin.System, origin.RestoreSteps(distro.Restore{Machines: machines, File: path, At: now})
 }

@@ -1,0 +1,87 @@
+package restorecmd
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/server/v3/embed"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+func succeed(t *testing.T, line string) (stdout, stderr string) {
+	t.Helper()
+	code, stdout, stderr := upkeep(t.Context(), line, nil)
+	if code != 0 {
+		t.Fatalf("%s: code %d\n%s%s", line, code, stdout, stderr)
+	}
+	return stdout, stderr
+}
+
+// outdatedRKE2 returns a snapshot at revision 4 of an etcd that has reached revision 6.
+func outdatedRKE2(t *testing.T) (file, endpoint string) {
+	t.Helper()
+	var config *embed.Config
+	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true, Configure: func(its *embed.Config) { config = its }})
+	c.Members[0].Stop()
+	config.Name = "server0-0123abcd"
+	c.Members[0].Start()
+	put := func(keys ...string) {
+		for _, key := range keys {
+			if _, err := c.Open(0).Raw().Put(t.Context(), key, "k8s\x00"); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	file, endpoint = filepath.Join(t.TempDir(), "snapshot.db"), c.Members[0].ClientURL
+	put("rke2/apiaddresses", "/registry/namespaces/default", "/registry/namespaces/kube-system")
+	succeed(t, "backup -f "+file+" --endpoints "+endpoint)
+	put("/registry/namespaces/a", "/registry/namespaces/b")
+	return file, endpoint
+}
+
+func TestRestoreSaysWhenTheClustersRevisionIsUnknown(t *testing.T) {
+	t.Parallel()
+	file, endpoint := outdatedRKE2(t)
+	other := etcdtest.StartServer(t)
+	other.Put(t, "no/kubernetes", "here")
+	for args, want := range map[string]bool{
+		file:                                     true,
+		file + " --dry-run -o json":              true,
+		file + " --bump-revision 2000000000":     false,
+		file + " --live --endpoints " + endpoint: false,
+		other.Save(t):                            false,
+	} {
+		_, stderr := succeed(t, "restore "+args+" --out-dir "+filepath.Join(t.TempDir(), "out"))
+		if strings.Contains(stderr, "--bump-revision 2000000000") != want {
+			t.Errorf("restore %s: want the advice: %t\n%s", args, want, stderr)
+		}
+	}
+}
+
+func TestThePrintedExportReachesTheRestoredRevision(t *testing.T) {
+	t.Parallel()
+	file, endpoint := outdatedRKE2(t)
+	for flags, want := range map[string]int64{
+		"":                               restore.DefaultBump + 4,
+		"--bump-revision 0":              restore.DefaultBump + 4,
+		"--bump-revision 2000000000":     2*restore.DefaultBump + 4,
+		"--live --endpoints " + endpoint: restore.DefaultBump + 6,
+	} {
+		dir := t.TempDir()
+		stdout, _ := succeed(t, "restore "+file+" --out-dir "+filepath.Join(dir, "out")+" "+flags)
+		raised := filepath.Join(dir, raisedFile)
+		succeed(t, regexp.MustCompile(`export --from-file .* -f `).FindString(stdout)+raised)
+		got, err := snapshot.Open(t.Context(), raised)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.Contents.Revision != want {
+			t.Errorf("restore %s: the exported revision is %d, want %d", flags, got.Contents.Revision, want)
+		}
+	}
+}
