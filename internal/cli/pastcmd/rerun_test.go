@@ -2,6 +2,7 @@ package pastcmd
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -170,4 +171,24 @@ func TestAdviceOutlivesAnArchiveThatCatchesUp(t *testing.T) {
 	s.capture(archive, last)
 	s.says(0, advice+atOnce)
 	s.want(true, a, b)
+}
+
+func TestHistoryOfATimelineWithoutABase(t *testing.T) {
+	s := newStage(t)
+	const path = "configmaps/default/a"
+	archive := s.newArchive()
+	s.put(path)
+	s.capture(archive, s.remove(path))
+	bases, err := filepath.Glob(filepath.Join(archive, "*", "*", "*", "base-*"))
+	if err != nil || len(bases) == 0 {
+		t.Fatalf("no base in %s: %v", archive, err)
+	}
+	for _, base := range bases {
+		if err := os.Remove(base); err != nil {
+			t.Fatal(err)
+		}
+	}
+	history := "history cm/a --since 1h --archive " + archive
+	s.says(1, history, "no full backup")
+	s.says(0, history+" --timeline "+filepath.Base(filepath.Dir(bases[0])), "created", "deleted")
 }
