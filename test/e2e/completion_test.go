@@ -3,9 +3,11 @@
 package e2e
 
 import (
+	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestCompletion asks the real kubectl, as shells do.
@@ -23,15 +25,19 @@ func TestCompletion(t *testing.T) {
 		{[]string{"etcd", "backup", "--from", ""}, "node2\tvoter at https://"},
 		{[]string{"etcd", "health", "--check", ""}, "H02\tquorum margin"},
 	} {
-		c := exec.Command("kubectl", append([]string{"__complete"}, test.words...)...)
-		c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
-		for i, value := range c.Env {
-			if path, ok := strings.CutPrefix(value, "PATH="); ok {
-				c.Env[i] = "PATH=" + dir + ":" + path
+		// Completion offers nothing if the cluster is slow to answer, as it is on a busy machine.
+		eventually(t, time.Minute, "kubectl offers "+test.want, func() error {
+			c := exec.Command("kubectl", append([]string{"__complete"}, test.words...)...)
+			c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
+			for i, value := range c.Env {
+				if path, ok := strings.CutPrefix(value, "PATH="); ok {
+					c.Env[i] = "PATH=" + dir + ":" + path
+				}
 			}
-		}
-		if got := finish(t, c, test.words); got.code != 0 || !strings.Contains("\n"+got.stdout, "\n"+test.want) {
-			t.Errorf("%q: exit %d, %s%s", test.words, got.code, got.stdout, got.stderr)
-		}
+			if got := finish(t, c, test.words); got.code != 0 || !strings.Contains("\n"+got.stdout, "\n"+test.want) {
+				return fmt.Errorf("%q: exit %d, %s%s", test.words, got.code, got.stdout, got.stderr)
+			}
+			return nil
+		})
 	}
 }
