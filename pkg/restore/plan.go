@@ -49,7 +49,8 @@ type Options struct {
 	// ScratchDir is for the working copy; empty means next to the target.
 	ScratchDir string
 	// Token is the value of --initial-cluster-token; empty means a new, unique one. Members that
-	// are built by separate plans find each other only if they have the same token.
+	// are built by separate plans find each other only if they have the same token. One that the first of
+	// those plans made also decides the revision, in place of Bump and HighestKnown.
 	Token string
 	// Consume lets Run make the temporary file that the snapshot is in a member's database, if it is on that disk.
 	Consume bool
@@ -82,7 +83,7 @@ func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	if p.Token == "" {
 		p.Token = NewToken()
 	}
-	for _, step := range []func(Options) error{p.setMembers, p.setBuild, p.setRevision, p.setVersion} {
+	for _, step := range []func(Options) error{p.setMembers, p.setBuild, p.setSharedRevision, p.setVersion} {
 		if err := step(options); err != nil {
 			return nil, err
 		}

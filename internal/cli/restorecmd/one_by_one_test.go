@@ -1,0 +1,72 @@
+package restorecmd
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+type oneMember struct {
+	Plan struct {
+		Token       string
+		NewRevision int64
+		Warnings    []string
+	}
+	OtherMembers []other
+}
+
+func restoreOne(t *testing.T, line string) (got oneMember) {
+	t.Helper()
+	stdout, _ := succeed(t, line+" -o json")
+	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func TestMembersRestoredOneByOneHaveOneRevision(t *testing.T) {
+	t.Parallel()
+	c, dir := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}), t.TempDir()
+	archive := " --archive " + filepath.Join(dir, "archive")
+	grow := func(namespaces ...string) {
+		for _, name := range namespaces {
+			if _, err := c.Open(0).Raw().Put(t.Context(), "/registry/namespaces/"+name, "k8s\x00"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		succeed(t, "backup --no-encryption --archive-name a --endpoints "+c.Members[0].ClientURL+archive)
+	}
+	member := func(name string) string {
+		return "restore --initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2,c=http://127.0.0.1:3,d=http://127.0.0.1:4" +
+			archive + " --member " + name + " --data-dir " + filepath.Join(dir, name)
+	}
+	grow("default", "kube-system", "a", "b", "c")
+	first := restoreOne(t, member("a")+" --to-revision 4")
+	grow("d", "e")
+	token := " --initial-cluster-token " + first.Plan.Token
+
+	for how, got := range map[string]oneMember{
+		"the first member":    first,
+		"the printed command": restoreOne(t, strings.Join(first.OtherMembers[0].Command[2:], " ")),
+		"the token alone":     restoreOne(t, member("c")+" --to-revision 4"+token),
+	} {
+		if want := int64(restore.DefaultBump + 6); got.Plan.NewRevision != want || got.Plan.Token != first.Plan.Token {
+			t.Errorf("%s: %+v, want revision %d and the token %s", how, got.Plan, want, first.Plan.Token)
+		}
+	}
+
+	code, _, stderr := upkeep(t.Context(), member("d")+" --latest"+token, nil)
+	if _, err := os.Stat(filepath.Join(dir, "d")); code != 1 || err == nil || !strings.Contains(stderr, "from revision 4") {
+		t.Fatalf("another moment with the same token: code %d, its folder: %v\n%s", code, err, stderr)
+	}
+
+	own := restoreOne(t, member("d")+" --to-revision 4 --initial-cluster-token mine").Plan
+	if own.Token != "mine" || !strings.Contains(strings.Join(own.Warnings, "\n"), "all members need revision 1000000008") {
+		t.Errorf("the user's own token: %+v", own)
+	}
+}
