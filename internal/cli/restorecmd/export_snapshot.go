@@ -55,13 +55,16 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 	if err := file.Commit(); err != nil {
 		return err
 	}
+	if result.RaisedTo != 0 {
+		o.NoticeWrapped("note: revision %d must be above the cluster's, which each restore since this snapshot has raised by %d or more; "+
+			"if it is not, give a larger --bump-revision", result.RaisedTo, restore.DefaultBump)
+	}
 	system, steps := exportedSteps(ctx, o.file, result.RaisedTo != 0, []string{"--from-file", o.file}, o.now())
 	return o.Print(render.Object{Kind: "SnapshotExport", Name: filepath.Base(o.file), Value: result}, func(s *render.Screen) {
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": snapshot of revision %d in %s", result.Revision, o.file), Tone: render.Strong})
 		views.Fact(s, "from", "%s", result.From)
 		if result.RaisedTo != 0 {
 			views.Fact(s, "raised to", "revision %d; earlier ones count as compacted", result.RaisedTo)
-			views.Fact(s, "note", "that must be above the cluster's revision: add %d to --bump-revision for each restore since this snapshot was taken", restore.DefaultBump)
 		}
 		views.Warnings(s, result.Warnings)
 		viewExportedSteps(s, system, steps)

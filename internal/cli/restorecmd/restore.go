@@ -253,7 +253,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if plan.Bump > 0 && !o.bumpGiven && max(from.Highest(), found.highest) == 0 {
+	if plan.Bump > 0 && !o.bumpGiven && max(from.Highest(), found.highest) < plan.Snapshot.Contents.Revision {
 		o.NoticeWrapped("note: if the cluster was restored since this backup, its revision may be above the new one: "+
 			"give --bump-revision %d, and %d more for each further restore", 2*restore.DefaultBump, restore.DefaultBump)
 	}

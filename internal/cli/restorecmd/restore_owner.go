@@ -73,8 +73,9 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 	switch {
 	case !system.Plain() && !whole: // its only etcd is that of Kubernetes
 	case !system.Plain():
-		bump := plan.NewRevision - max(plan.Snapshot.Contents.Revision, from.Highest()) // export knows only the backup's revisions
-		done.Next = ownersSteps(system, machines, o.exportArgs(from, plan), max(bump, restore.DefaultBump), o.now())
+		goal := max(plan.NewRevision, max(plan.Snapshot.Contents.Revision, from.Highest(), found.highest)+restore.DefaultBump)
+		args, start := o.exportArgs(from, plan)
+		done.Next = ownersSteps(system, machines, args, max(goal-start, 1), o.now()) // with 0, export would ask for a raise
 	case plan.Snapshot.Contents.Partial && system.DataDir == "": // the usual paths are those of the main etcd
 	default:
 		layout := restore.StepOptions{DataDir: system.Data()}
@@ -93,13 +94,14 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 	}
 }
 
-// exportArgs returns the flags with which export reads the restored state. Where it lacks some, it reads what was just built.
-func (o *restoreOptions) exportArgs(from *source.Restorable, plan *restore.Plan) []string {
+// exportArgs returns the flags with which export reads the restored state, and the revision that it raises from. Where it lacks
+// some, it reads what was just built.
+func (o *restoreOptions) exportArgs(from *source.Restorable, plan *restore.Plan) (args []string, start int64) {
 	info, err := os.Stat(o.fromFile)
 	if from.Plan != nil || err == nil && info.Mode().IsRegular() && !o.skipHashCheck {
-		return o.sourceArgs(from, o.spec.Archive.AsGiven(), func(path string) string { return path })
+		return o.sourceArgs(from, o.spec.Archive.AsGiven(), func(path string) string { return path }), max(plan.Snapshot.Contents.Revision, from.Highest())
 	}
-	return []string{"--from-file", plan.Build[0].Dir}
+	return []string{"--from-file", plan.Build[0].Dir}, plan.NewRevision
 }
 
 // viewOwnersWay shows the next steps on a distribution with a row.

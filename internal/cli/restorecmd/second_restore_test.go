@@ -49,11 +49,16 @@ func TestRestoreSaysWhenTheClustersRevisionIsUnknown(t *testing.T) {
 	file, endpoint := outdatedRKE2(t)
 	other := etcdtest.StartServer(t)
 	other.Put(t, "no/kubernetes", "here")
+	empty := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Members[0].ClientURL
+	archive := "--archive " + filepath.Join(t.TempDir(), "archive")
+	succeed(t, "backup "+archive+" --no-encryption --archive-name a --endpoints "+endpoint)
 	for args, want := range map[string]bool{
 		file:                                     true,
 		file + " --dry-run -o json":              true,
 		file + " --bump-revision 2000000000":     false,
 		file + " --live --endpoints " + endpoint: false,
+		file + " --live --endpoints " + empty:    true,
+		archive + " --latest":                    false,
 		other.Save(t):                            false,
 	} {
 		_, stderr := succeed(t, "restore "+args+" --out-dir "+filepath.Join(t.TempDir(), "out"))
@@ -66,22 +71,42 @@ func TestRestoreSaysWhenTheClustersRevisionIsUnknown(t *testing.T) {
 func TestThePrintedExportReachesTheRestoredRevision(t *testing.T) {
 	t.Parallel()
 	file, endpoint := outdatedRKE2(t)
+	live, archive := " --live --endpoints "+endpoint, "--archive "+filepath.Join(t.TempDir(), "archive")
+	succeed(t, "backup "+archive+" --no-encryption --archive-name a --endpoints "+endpoint)
+	built := file + " --skip-hash-check" // export has no such flag, so it reads the folder that restore has built
 	for flags, want := range map[string]int64{
-		"":                               restore.DefaultBump + 4,
-		"--bump-revision 0":              restore.DefaultBump + 4,
-		"--bump-revision 2000000000":     2*restore.DefaultBump + 4,
-		"--live --endpoints " + endpoint: restore.DefaultBump + 6,
+		file:                                  restore.DefaultBump + 4,
+		file + " --bump-revision 0":           restore.DefaultBump + 4,
+		file + " --bump-revision 2000000000":  2*restore.DefaultBump + 4,
+		file + live:                           restore.DefaultBump + 6,
+		file + live + " --bump-revision 0":    restore.DefaultBump + 6,
+		built:                                 restore.DefaultBump + 5,
+		built + " --bump-revision 0":          restore.DefaultBump + 4,
+		built + " --bump-revision 2000000000": 2*restore.DefaultBump + 5,
+		archive + " --to-revision 4":          restore.DefaultBump + 6,
+		archive + " --to-revision 4 --bump-revision 2000000000": 2*restore.DefaultBump + 6,
 	} {
 		dir := t.TempDir()
-		stdout, _ := succeed(t, "restore "+file+" --out-dir "+filepath.Join(dir, "out")+" "+flags)
+		stdout, _ := succeed(t, "restore --out-dir "+filepath.Join(dir, "out")+" "+flags)
 		raised := filepath.Join(dir, raisedFile)
-		succeed(t, regexp.MustCompile(`export --from-file .* -f `).FindString(stdout)+raised)
+		succeed(t, regexp.MustCompile(`export --.* -f `).FindString(stdout)+raised)
 		got, err := snapshot.Open(t.Context(), raised)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got.Contents.Revision != want {
 			t.Errorf("restore %s: the exported revision is %d, want %d", flags, got.Contents.Revision, want)
+		}
+	}
+}
+
+func TestExportRemindsOfEarlierRestoresInEveryFormat(t *testing.T) {
+	t.Parallel()
+	file, _ := outdatedRKE2(t)
+	for flags, want := range map[string]bool{"": false, "--bump-revision 10": true, "--bump-revision 10 -o json": true} {
+		_, stderr := succeed(t, "export --from-file "+file+" -f "+filepath.Join(t.TempDir(), raisedFile)+" "+flags)
+		if strings.Contains(stderr, "must be above the cluster's") != want {
+			t.Errorf("export %s: want the reminder: %t\n%s", flags, want, stderr)
 		}
 	}
 }
