@@ -20,6 +20,10 @@ type oneMember struct {
 	OtherMembers []other
 }
 
+func (m oneMember) warns(text string) bool {
+	return strings.Contains(strings.Join(m.Plan.Warnings, "\n"), text)
+}
+
 func restoreOne(t *testing.T, line string) (got oneMember) {
 	t.Helper()
 	stdout, _ := succeed(t, line+" -o json")
@@ -55,7 +59,7 @@ func TestMembersRestoredOneByOneHaveOneRevision(t *testing.T) {
 		"the printed command": restoreOne(t, strings.Join(first.OtherMembers[0].Command[2:], " ")),
 		"the token alone":     restoreOne(t, member("c")+" --to-revision 4"+token),
 	} {
-		if want := int64(restore.DefaultBump + 6); got.Plan.NewRevision != want || got.Plan.Token != first.Plan.Token {
+		if want := int64(restore.DefaultBump + 6); got.Plan.NewRevision != want || got.Plan.Token != first.Plan.Token || got.warns("the token") {
 			t.Errorf("%s: %+v, want revision %d and the token %s", how, got.Plan, want, first.Plan.Token)
 		}
 	}
@@ -65,8 +69,43 @@ func TestMembersRestoredOneByOneHaveOneRevision(t *testing.T) {
 		t.Fatalf("another moment with the same token: code %d, its folder: %v\n%s", code, err, stderr)
 	}
 
-	own := restoreOne(t, member("d")+" --to-revision 4 --initial-cluster-token mine").Plan
-	if own.Token != "mine" || !strings.Contains(strings.Join(own.Warnings, "\n"), "all members need revision 1000000008") {
+	all := restoreOne(t, "restore --to-revision 4 --bump-revision 7 --out-dir "+filepath.Join(dir, "all")+archive+token)
+	if all.Plan.NewRevision != first.Plan.NewRevision || !all.warns("not --bump-revision") {
+		t.Errorf("another raise with the same token: %+v", all)
+	}
+
+	own := restoreOne(t, member("d")+" --to-revision 4 --initial-cluster-token mine")
+	if own.Plan.Token != "mine" || !own.warns("all members need revision 1000000008") {
 		t.Errorf("the user's own token: %+v", own)
+	}
+}
+
+func TestMembersRestoredOneByOneHaveOneTimeline(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	archive := " --archive " + filepath.Join(dir, "archive")
+	for _, own := range []string{"older", "newer"} {
+		c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+		for _, name := range []string{"default", "kube-system", own} {
+			if _, err := c.Open(0).Raw().Put(t.Context(), "/registry/namespaces/"+name, "k8s\x00"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		backup := "backup --endpoints " + c.Members[0].ClientURL
+		succeed(t, backup+" --no-encryption --archive-name a"+archive)
+		succeed(t, backup+" -f "+filepath.Join(dir, own))
+	}
+	const two = "restore --initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2 --data-dir "
+	first := restoreOne(t, two+filepath.Join(dir, "a")+" --member a --latest"+archive)
+	if got := restoreOne(t, strings.Join(first.OtherMembers[0].Command[2:], " ")); got.warns("another backup") {
+		t.Errorf("the printed command: %+v", got)
+	}
+	got := restoreOne(t, two+filepath.Join(dir, "b")+" --member b --initial-cluster-token "+first.Plan.Token+" "+filepath.Join(dir, "older"))
+	if !got.warns("another backup of revision 4") {
+		t.Errorf("other keys at the same revision: %+v", got)
+	}
+	stdout, _ := succeed(t, "restore --latest --out-dir "+filepath.Join(dir, "all")+archive)
+	if _, printed, _ := strings.Cut(stdout, "kubectl etcd recover"); !strings.Contains(printed, "--timeline") {
+		t.Errorf("the printed recover names no timeline:\n%s", stdout)
 	}
 }

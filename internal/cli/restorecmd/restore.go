@@ -355,7 +355,11 @@ func (o *restoreOptions) completeLayout(layout *restore.StepOptions, plan *resto
 // inPlace returns the command that restores the same state on the control plane nodes, without data
 // directories and steps.
 func (o *restoreOptions) inPlace(from *source.Restorable) command.Command {
-	way, args := o.KubeFlags(), o.sourceArgs(from, o.spec.Archive.AsGiven(), func(path string) string { return path })
+	archive := o.spec.Archive.AsGiven()
+	if from.Plan != nil && len(from.Plan.Later) == 0 { // with --timeline, recover would not say that it undoes the later ones
+		archive = from.Plan.Pinned(archive)
+	}
+	way, args := o.KubeFlags(), o.sourceArgs(from, archive, func(path string) string { return path })
 	if o.fromFile != "" {
 		args = args[1:] // the file is recover's argument
 		if info, err := os.Stat(o.fromFile); o.fromFile == "-" || err == nil && info.Mode().Type() == os.ModeNamedPipe {

@@ -99,7 +99,8 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 func (o *restoreOptions) exportArgs(from *source.Restorable, plan *restore.Plan) (args []string, start int64) {
 	info, err := os.Stat(o.fromFile)
 	if from.Plan != nil || err == nil && info.Mode().IsRegular() && !o.skipHashCheck {
-		return o.sourceArgs(from, o.spec.Archive.AsGiven(), func(path string) string { return path }), max(plan.Snapshot.Contents.Revision, from.Highest())
+		args = o.sourceArgs(from, from.Plan.Pinned(o.spec.Archive.AsGiven()), func(path string) string { return path })
+		return args, max(plan.Snapshot.Contents.Revision, from.Highest())
 	}
 	return []string{"--from-file", plan.Build[0].Dir}, plan.NewRevision
 }

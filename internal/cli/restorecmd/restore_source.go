@@ -117,7 +117,7 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Arch
 
 // sourceArgsElsewhere is sourceArgs for another machine, which has neither this folder nor this environment.
 func (o *restoreOptions) sourceArgsElsewhere(from *source.Restorable) []string {
-	argv := o.sourceArgs(from, o.spec.Archive, absolute)
+	argv := o.sourceArgs(from, from.Plan.Pinned(o.spec.Archive), absolute)
 	if at := slices.Index(argv, "--archive"); at >= 0 && from.Plan != nil {
 		argv[at+1] = from.Plan.Location()
 	}

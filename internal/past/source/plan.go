@@ -60,6 +60,14 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	return p, nil
 }
 
+// Pinned returns a with the plan's timeline if there are several, because they may differ in the same revision.
+func (p *Plan) Pinned(a Archive) Archive {
+	if p != nil && len(p.timeline.all) > 1 {
+		a.Timeline = p.Timeline.ID
+	}
+	return a
+}
+
 // Close closes the archive.
 func (p *Plan) Close() error { return p.timeline.Close() }
 
