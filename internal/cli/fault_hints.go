@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
@@ -243,6 +244,7 @@ var PlainRules = rules{
 		command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node")),
 	is(recover.ErrPartial, "use a backup of the main etcd; to restore the one for Events: %s", command.New(command.Nothing, "restore", "FILE", "--live", "--etcd", "events")),
 	is(remote.ErrProgram, "build this version for the nodes, with GOOS=linux, CGO_ENABLED=0 and their GOARCH (amd64 or arm64) in the environment, and pass that file: %s", rerun.Set("--program", rerun.File)),
+	is(wait.ErrSilent, "check the node's load and the connection to it, then run this again: %s", SameAgain),
 	is(nodeprogram.ErrDynamic, "build it again with CGO_ENABLED=0 in the environment, and pass that file: %s", rerun.Set("--program", rerun.File)),
 	is(agent.ErrHelm, "change it with helm upgrade, or remove it with helm uninstall"),
 	is(agent.ErrFolderNode, "start that node; or start a new archive on another one: %s", rerun.Set("--node", rerun.Node)),

@@ -10,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -23,6 +25,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
+
+// fetchSilence is how long a node may send nothing of a snapshot. It includes the start of a pod.
+const fetchSilence = 3 * time.Minute
 
 // AddYesToFetch adds --yes and -y to a command whose only question is whether it may fetch a snapshot from a node.
 func AddYesToFetch(flags *pflag.FlagSet) {
@@ -109,7 +114,7 @@ func (f *fetcher) bySSH(ctx context.Context, k *connect.Kubernetes, name string,
 	}
 	for _, host := range SSHHosts(hosts).Targets(pods) {
 		out := &startedWriter{Writer: w, start: func() { f.Noticef("fetching %s from %s", name, host.Name) }}
-		failed := host.Shell(ctx, native.DefaultScript(name), nil, out)
+		failed := host.Shell.UnlessSilent(fetchSilence)(ctx, native.DefaultScript(name), nil, out)
 		if failed == nil || out.started || ctx.Err() != nil {
 			return failed
 		}
@@ -186,7 +191,7 @@ func (f *fetcher) throughPod(ctx context.Context, k *connect.Kubernetes, pod dis
 		return err
 	}
 	f.Noticef("fetching the snapshot from %s, through a temporary pod", pod.Node)
-	if err = shell.Run(ctx, script, nil, w); errors.Is(err, relay.ErrNotStarted) {
+	if err = node.Shell(shell.Run).UnlessSilent(fetchSilence)(ctx, script, nil, w); errors.Is(err, relay.ErrNotStarted) {
 		return WithHints(err, copySnapshot)
 	}
 	return err

@@ -74,6 +74,13 @@ func (s Shell) Ask(ctx context.Context, script string, stdin io.Reader) (answer 
 	return text[bytes.LastIndexByte(text, '\n')+1:], err
 }
 
+// UnlessSilent returns a Shell that runs its scripts with [wait.UnlessSilent].
+func (s Shell) UnlessSilent(limit time.Duration) Shell {
+	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		return wait.UnlessSilent(ctx, limit, stdin, stdout, func(ctx context.Context, in io.Reader, out io.Writer) error { return s(ctx, script, in, out) })
+	}
+}
+
 // bounded keeps the last MiB of what a node has written.
 type bounded struct{ text []byte }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
@@ -90,7 +91,7 @@ var sentinels = map[string]error{
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
 	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "planning.ErrGivenUp": planning.ErrGivenUp,
-	"nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
+	"wait.ErrSilent": wait.ErrSilent, "nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,
 	"dial.ErrOwnMachine": dial.ErrOwnMachine, "dial.ErrPagesElsewhere": dial.ErrPagesElsewhere,

@@ -29,6 +29,8 @@ type Exec struct {
 const (
 	execPage  = 200       // number of keys in one request
 	maxAnswer = 512 << 20 // bytes
+
+	execSilence = 3 * time.Minute // after which etcdctl is given up
 )
 
 // kvJSON is a key as etcdctl prints it with -w json; bytes are in base64.
@@ -79,7 +81,13 @@ func (e Exec) txn(ctx context.Context, compares, operations []string) (answer tx
 		input = input[1:]
 	}
 	out := &bounded{left: maxAnswer}
-	if err := e.Run(ctx, strings.NewReader(input), out, "txn", "-w", "json"); err != nil {
+	err = wait.UnlessSilent(ctx, execSilence, strings.NewReader(input), out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+		return e.Run(ctx, stdin, stdout, "txn", "-w", "json")
+	})
+	if errors.Is(err, wait.ErrSilent) && len(compares) > 0 { // only writes compare
+		err = fmt.Errorf("%w, so it is not known whether etcd has taken the write", err)
+	}
+	if err != nil {
 		return answer, err
 	}
 	if err := json.Unmarshal(out.Bytes(), &answer); err != nil {

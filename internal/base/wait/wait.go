@@ -1,4 +1,5 @@
-// Package wait has the pause that a context ends. To poll a condition, use k8s.io/apimachinery/pkg/util/wait.
+// Package wait has the pause that a context ends, and the limit for a silent command. To poll a condition, use
+// k8s.io/apimachinery/pkg/util/wait.
 package wait
 
 import (

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -132,7 +133,13 @@ func (p *Program) send(ctx context.Context, shell node.Shell, b *build, found fo
 		if err != nil {
 			return err
 		}
-		if err := shell(ctx, "sum="+b.sha256+"; file="+command.Quote(found.path)+"; "+copyScript, bytes.NewReader(packed), io.Discard); err != nil {
+		err = shell.UnlessSilent(answerLimit)(ctx, "sum="+b.sha256+"; file="+command.Quote(found.path)+"; "+copyScript, bytes.NewReader(packed), io.Discard)
+		if errors.Is(err, wait.ErrSilent) {
+			if now, _ := look(ctx, shell, found.path); now.sha256 == b.sha256 { // only the answer was lost
+				err = nil
+			}
+		}
+		if err != nil {
 			return err
 		}
 	}

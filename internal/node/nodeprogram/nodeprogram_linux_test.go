@@ -12,8 +12,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
@@ -61,6 +63,29 @@ func TestCopy(t *testing.T) {
 	got, _ := os.ReadFile(file)
 	if want, _ := os.ReadFile("/bin/true"); copies != 2 || !bytes.Equal(got, want) {
 		t.Errorf("%d transfers, want the first and one for the damaged copy; it has %d bytes of %d", copies, len(got), len(want))
+	}
+}
+
+func TestCopyWhoseEndIsNeverReported(t *testing.T) {
+	for arrives, want := range map[bool]error{true: nil, false: wait.ErrSilent} {
+		synctest.Test(t, func(t *testing.T) {
+			program, err := nodeprogram.Finder{Self: "/bin/true"}.Load(t.Context(), "", nil)
+			must(t, err)
+			shell, _ := local(t)
+			silent := func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+				if stdin == nil {
+					return shell(ctx, script, nil, stdout)
+				}
+				if arrives {
+					must(t, shell(ctx, script, stdin, stdout))
+				}
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			if err := program.Copy(t.Context(), silent, func() {}); !errors.Is(err, want) {
+				t.Errorf("the file arrives: %t: %v, want %v", arrives, err, want)
+			}
+		})
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -52,7 +53,10 @@ func (n *Node) Send(ctx context.Context, b Backup) (*recover.Review, error) {
 	}()
 	review := &recover.Review{}
 	err := n.call(ctx, request{Op: opReceive, Backup: &b}, r, review)
-	_ = r.Close() // it never fails
+	_ = r.Close()                       // it never fails
+	if errors.Is(err, wait.ErrSilent) { // it may have all of it, unencrypted
+		err = errors.Join(err, n.Discard(ctx))
+	}
 	if err := <-written; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return nil, err
 	}

@@ -31,6 +31,9 @@ var ErrProgram = nodeprogram.ErrBuild
 // answerLimit is how long a node may take to answer a short request. It includes the start of a pod.
 const answerLimit = 3 * time.Minute
 
+// workLimit is how long a node may be silent. It takes the longest to verify a large backup on a slow disk.
+const workLimit = 30 * time.Minute
+
 // Shell runs a script as root on one node. stdin may be nil.
 type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
 
@@ -103,7 +106,7 @@ func (n *Node) ask(ctx context.Context, r request, answer any) error {
 
 // call runs [Serve] on the node, and decodes its answer, unless answer is nil.
 func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
-	line, err := n.shell.Ask(ctx, r.script(), stdin)
+	line, err := n.shell.UnlessSilent(workLimit).Ask(ctx, r.script(), stdin)
 	if err != nil {
 		return withCodes(err, line)
 	}

@@ -59,8 +59,15 @@ func Run(ctx context.Context, jobs []Job, notice func(string)) (*recover.Proof, 
 func (n *Node) startLead(ctx context.Context, notice func(string)) (ended bool, err error) {
 	var answer leadAnswer
 	node.Patience{Limit: straggler, Notice: notice}.Reconnect(ctx, n.Member, func() bool {
-		err = n.call(ctx, request{Op: opStart, Job: n.job}, nil, &answer)
-		return err == nil
+		for began := time.Now(); time.Since(began) < workLimit; { // a plan that takes long looks like an answer that was lost
+			asked := time.Now()
+			if err = n.ask(ctx, request{Op: opStart, Job: n.job}, &answer); err == nil || ctx.Err() != nil || time.Since(asked) < answerLimit {
+				return err == nil
+			}
+			notice(n.Member + ": still waiting for its plan")
+		}
+		err = fmt.Errorf("%w for %s", wait.ErrSilent, workLimit)
+		return true // no further try
 	})
 	if err == nil && answer.Error != "" {
 		return false, answer.err()

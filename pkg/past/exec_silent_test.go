@@ -1,0 +1,27 @@
+package past
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+)
+
+func TestASilentEtcdctlIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := Exec{Run: func(ctx context.Context, _ io.Reader, _ io.Writer, _ ...string) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}}
+		if _, _, err := silent.Bounds(t.Context()); !errors.Is(err, wait.ErrSilent) || strings.Contains(err.Error(), "not known") {
+			t.Errorf("a read: %v", err)
+		}
+		if err := silent.Remove(t.Context(), KeyValue{Key: "k"}); !errors.Is(err, wait.ErrSilent) || !strings.Contains(err.Error(), "not known") {
+			t.Errorf("a write: %v", err)
+		}
+	})
+}
