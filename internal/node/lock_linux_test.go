@@ -8,9 +8,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
-// There are more questions than the kernel queues connections for a socket.
+// There are more questions than the kernel queues connections for a socket. The test runs alone: a process that another
+// test starts has a copy of the socket until it executes its program.
 func TestHeldSeesOnlyAHolder(t *testing.T) {
-	t.Parallel()
 	lock := node.Lock("test/" + rand.Text())
 	want := func(held bool) {
 		var askers sync.WaitGroup

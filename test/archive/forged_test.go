@@ -244,15 +244,18 @@ func longSegment(t *testing.T, signer ed25519.PrivateKey) (a *archived, long sto
 		o.Archive = a.open(store.Keys{Recipients: []age.Recipient{a.identity.Recipient()}, Signer: signer})
 	})
 	f.base()
-	f.reached(w.puts(t, client, 20))
-	f.reached(w.puts(t, client, 2))
-	f.stop()
-	_, list := a.timelines()
-	for _, s := range list[0].Segments {
-		if s.Last-s.First > long.Last-long.First {
-			long = s
+	var list []*store.Contents
+	for try := 0; try < 10 && long.Last-long.First < 5; try++ { // a busy machine makes few writes between two flushes
+		f.reached(w.puts(t, client, 20))
+		_, list = a.timelines()
+		for _, s := range list[0].Segments {
+			if s.Last-s.First > long.Last-long.First {
+				long = s
+			}
 		}
 	}
+	f.reached(w.puts(t, client, 2))
+	f.stop()
 	if long.Last-long.First < 5 || w[int64(long.Last)+1].IsZero() {
 		t.Fatalf("segments %v, want a long one and one after it", list[0].Segments)
 	}
