@@ -193,7 +193,7 @@ func TestSeveralClusters(t *testing.T) {
 	c.prefix = "/green/"
 	c.put("namespaces/kube-system", registrytest.Stored(t, &corev1.Namespace{}))
 	c.put("pods/shop/large", make([]byte, 1<<20))
-	for _, where := range [][]string{c.reach(), {c.Save(t)}} {
+	for _, where := range [][]string{append(c.reach(), "--timeout=1m"), {c.Save(t)}} { // it limits the search for prefixes
 		rows := topJSON(t, where...).Rows
 		if rows[0].Group != (top.Group{Cluster: "/green/", Resource: "pods"}) || rows[1].Group != (top.Group{Cluster: "/blue/", Resource: "pods"}) {
 			t.Errorf("%q: %+v", where, rows)
