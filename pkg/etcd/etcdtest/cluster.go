@@ -191,6 +191,7 @@ func (c *Cluster) AddLearner() *Member {
 	defer cancel()
 	_, err := c.Open(c.Leader()).Raw().MemberAddAsLearner(ctx, []string{m.PeerURL})
 	must(c.t, "add learner", err)
+	c.catchUp() // the learner asks any member for the list
 	c.Members = append(c.Members, m)
 	m.config.InitialCluster = c.initialCluster()
 	m.start()
@@ -209,6 +210,7 @@ func (c *Cluster) Prepare() *Member {
 // ready. Without waiting, a request to the server could make it panic, which ends the test.
 func (c *Cluster) Join(m *Member, initialCluster string) {
 	c.t.Helper()
+	c.catchUp()
 	m.config.InitialCluster = initialCluster
 	m.start()
 	m.awaitReady()
