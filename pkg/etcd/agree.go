@@ -92,25 +92,35 @@ func samplesOf(statuses []*Status) []sample {
 	return samples
 }
 
-// Compare returns the agreement of each source. statuses are their answers, or nil. If those don't fit together, it asks
-// again, because a write may have come in between.
+// maxRounds is how often members whose answers don't fit together are asked again.
+const maxRounds = 5
+
+// Compare returns the agreement of each source. statuses are their answers, or nil. One answer of each only raises a
+// suspicion, because a write may have come in between. Two prove a difference that the raft entries between them can't
+// explain, and even a request for the alarms is such an entry. So it asks again while the suspicion lasts.
 func Compare(ctx context.Context, sources []Source, statuses []*Status, timeout time.Duration) []Agreement {
-	samples := samplesOf(statuses)
-	agreements, conflicts := vote(samples)
-	if !conflicts {
-		return agreements
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var asked sync.WaitGroup
-	for i, source := range sources {
-		if statuses[i] != nil {
-			asked.Go(func() { samples[i].after, _ = source.status(ctx) }) // without an answer, it isn't compared
+	samples := samplesOf(statuses)
+	for range maxRounds {
+		if _, conflicts := vote(samples); !conflicts {
+			break
+		}
+		var asked sync.WaitGroup
+		for i, source := range sources {
+			if samples[i].before != nil {
+				asked.Go(func() { samples[i].after, _ = source.status(ctx) }) // without an answer, it isn't compared
+			}
+		}
+		asked.Wait()
+		if agreements, _ := vote(samples); slices.ContainsFunc(agreements, func(a Agreement) bool { return a != Agrees }) {
+			return agreements
+		}
+		for i := range samples {
+			samples[i].before = samples[i].after
 		}
 	}
-	asked.Wait()
-	agreements, _ = vote(samples)
-	return agreements
+	return make([]Agreement, len(statuses))
 }
 
 // Check returns the agreement of sources[i], before something is read from it. It doesn't wait for the rest once a
