@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,30 +98,35 @@ const maxRounds = 5
 
 // Compare returns the agreement of each source. statuses are their answers, or nil. One answer of each only raises a
 // suspicion, because a write may have come in between. Two prove a difference that the raft entries between them can't
-// explain, and even a request for the alarms is such an entry. So it asks again while the suspicion lasts.
+// explain, and even a request for the alarms is such an entry. So it asks again until all that it suspects is proven.
 func Compare(ctx context.Context, sources []Source, statuses []*Status, timeout time.Duration) []Agreement {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	samples := samplesOf(statuses)
+	latest, proven := slices.Clone(statuses), make([]Agreement, len(statuses))
 	for range maxRounds {
-		if _, conflicts := vote(samples); !conflicts {
+		samples := samplesOf(latest)
+		if suspected, conflicts := vote(samples); !conflicts || ctx.Err() != nil || someDiffer(proven) && slices.Equal(suspected, proven) {
 			break
 		}
 		var asked sync.WaitGroup
 		for i, source := range sources {
-			if samples[i].before != nil {
-				asked.Go(func() { samples[i].after, _ = source.status(ctx) }) // without an answer, it isn't compared
+			if latest[i] != nil {
+				asked.Go(func() {
+					samples[i].after, _ = source.status(ctx) // without an answer, it isn't compared in this round
+					latest[i] = cmp.Or(samples[i].after, latest[i])
+				})
 			}
 		}
 		asked.Wait()
-		if agreements, _ := vote(samples); slices.ContainsFunc(agreements, func(a Agreement) bool { return a != Agrees }) {
-			return agreements
-		}
-		for i := range samples {
-			samples[i].before = samples[i].after
+		if agreements, _ := vote(samples); someDiffer(agreements) {
+			proven = agreements
 		}
 	}
-	return make([]Agreement, len(statuses))
+	return proven
+}
+
+func someDiffer(agreements []Agreement) bool {
+	return slices.ContainsFunc(agreements, func(a Agreement) bool { return a != Agrees })
 }
 
 // Check returns the agreement of sources[i], before something is read from it. It doesn't wait for the rest once a

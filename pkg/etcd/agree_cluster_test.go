@@ -2,7 +2,7 @@ package etcd_test
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -34,6 +34,7 @@ type writtenTo struct {
 	etcd.Reader
 	status etcd.Status
 	writes []uint8 // the last one repeats
+	fails  int     // so many requests fail first
 	asked  int
 }
 
@@ -43,36 +44,45 @@ func (w *writtenTo) Status(context.Context) (etcd.Status, error) {
 	w.status.Revision += int64(n)
 	w.status.RaftIndex += uint64(n)
 	w.status.RaftApplied += uint64(n)
+	if w.asked <= w.fails {
+		return etcd.Status{}, context.DeadlineExceeded
+	}
 	return w.status, nil
 }
 
 func TestCompareDuringWrites(t *testing.T) {
 	t.Parallel()
+	const agree, outvoted = `["" "" ""]`, `["outvoted" "" ""]`
 	for name, test := range map[string]struct {
-		lost, stale int64 // revisions that the first member lacks, and that only its first answer lacks
-		writes      []uint8
-		want        etcd.Agreement
-		asked       int
+		lost   [3]int64 // revisions that each member lacks
+		stale  int64    // revisions that only the first answer of the first member lacks
+		fails  int      // of the last member
+		writes []uint8
+		want   string
+		asked  int
 	}{
-		"no difference":              {0, 0, []uint8{9}, etcd.Agrees, 0},
-		"an answer that took long":   {0, 5, []uint8{0}, etcd.Agrees, 1},
-		"a large difference":         {10, 0, []uint8{3}, etcd.Outvoted, 1},
-		"a small one, and a pause":   {1, 0, []uint8{9, 9, 0}, etcd.Outvoted, 3},
-		"a small one is never shown": {1, 0, []uint8{9}, etcd.Agrees, 5},
+		"no difference":             {writes: []uint8{9}, want: agree},
+		"an answer that took long":  {stale: 5, writes: []uint8{0}, want: agree, asked: 1},
+		"a large difference":        {lost: [3]int64{10}, writes: []uint8{3}, want: outvoted, asked: 1},
+		"a small one, and a pause":  {lost: [3]int64{1}, writes: []uint8{9, 9, 0}, want: outvoted, asked: 3},
+		"a small one, and no pause": {lost: [3]int64{1}, writes: []uint8{9}, want: agree, asked: 5},
+		"a large and a small one":   {lost: [3]int64{10, 1}, writes: []uint8{3, 0}, want: `["disputed" "disputed" "disputed"]`, asked: 2},
+		"the third fails once":      {lost: [3]int64{1}, fails: 1, writes: []uint8{0}, want: outvoted, asked: 2},
+		"the third is gone":         {lost: [3]int64{1}, fails: 9, writes: []uint8{0}, want: `["disputed" "disputed" ""]`, asked: 5},
 	} {
 		var members [3]writtenTo
 		var sources []etcd.Source
 		var first []*etcd.Status
 		for i := range etcd.ID(len(members)) {
-			status := etcd.Status{MemberID: i + 1, Revision: 43, RaftIndex: 50, RaftApplied: 50}
+			status := etcd.Status{MemberID: i + 1, Revision: 43 - test.lost[i], RaftIndex: 50, RaftApplied: 50}
 			members[i] = writtenTo{status: status, writes: test.writes}
 			sources, first = append(sources, etcd.Source{Reader: &members[i]}), append(first, &status)
 		}
-		members[0].status.Revision -= test.lost
-		first[0].Revision -= test.lost + test.stale
-		got := etcd.Compare(t.Context(), sources, first, deadline)
-		if !slices.Equal(got, []etcd.Agreement{test.want, etcd.Agrees, etcd.Agrees}) || members[0].asked != test.asked {
-			t.Errorf("%s: %q after %d more answers, want %q after %d", name, got, members[0].asked, test.want, test.asked)
+		members[2].fails = test.fails
+		first[0].Revision -= test.stale
+		got := fmt.Sprintf("%q", etcd.Compare(t.Context(), sources, first, deadline))
+		if got != test.want || members[0].asked != test.asked {
+			t.Errorf("%s: %s after %d more answers, want %s after %d", name, got, members[0].asked, test.want, test.asked)
 		}
 	}
 }
