@@ -283,6 +283,8 @@ func TestSweep(t *testing.T) {
 	}
 	unbounded := pod("no-deadline", corev1.PodRunning, 24*time.Hour, ours)
 	unbounded.Spec.ActiveDeadlineSeconds = nil
+	rejected, forgotten := pod("just-rejected", corev1.PodFailed, time.Second, ours), pod("rejected", corev1.PodFailed, readTime, ours)
+	rejected.Status.Reason, forgotten.Status.Reason = "OutOfcpu", "OutOfcpu"
 	k, _, options := startWith(t)
 	k.clock = now
 	for _, p := range []*corev1.Pod{
@@ -293,7 +295,7 @@ func TestSweep(t *testing.T) {
 		pod("living", corev1.PodRunning, time.Minute, ours),
 		pod("just-due", corev1.PodRunning, 3630*time.Second+leeway, ours),
 		pod("starting", corev1.PodPending, time.Second, ours),
-		unbounded,
+		unbounded, rejected, forgotten,
 		pod("somebody-else", corev1.PodSucceeded, 24*time.Hour, map[string]string{nameLabel: podName}),
 	} {
 		k.add(p)
@@ -302,7 +304,7 @@ func TestSweep(t *testing.T) {
 	if err := r.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"just-due", "living", "no-deadline", "somebody-else", "starting"}
+	want := []string{"just-due", "just-rejected", "living", "no-deadline", "somebody-else", "starting"}
 	if diff := cmp.Diff(want, k.names()); diff != "" {
 		t.Errorf("left (-want +got):\n%s", diff)
 	}

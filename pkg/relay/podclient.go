@@ -140,7 +140,13 @@ type podState struct {
 	running, final bool   // a final state doesn't change any more
 	reason         string // why the pod does not run
 	notPulled      bool
+	outOfCPU       bool
 }
+
+// outOfCPUError means that the kubelet has rejected a pod, because other pods have requested the node's processors.
+type outOfCPUError string
+
+func (e outOfCPUError) Error() string { return string(e) }
 
 func (s podState) err() error {
 	if s.running {
@@ -148,6 +154,9 @@ func (s podState) err() error {
 	}
 	if s.notPulled {
 		return nodeprogram.NotPulledError(s.reason)
+	}
+	if s.outOfCPU {
+		return outOfCPUError(s.reason)
 	}
 	return errors.New(s.reason)
 }
@@ -165,6 +174,7 @@ func describe(pod *corev1.Pod) podState {
 		final:   pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded,
 		reason:  strings.TrimSpace(pod.Status.Reason + " " + pod.Status.Message),
 	}
+	s.outOfCPU = pod.Status.Reason == "OutOfcpu" // pkg/kubelet/lifecycle/predicate.go
 	for _, status := range pod.Status.ContainerStatuses {
 		switch {
 		case status.State.Waiting != nil:

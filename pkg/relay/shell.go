@@ -10,6 +10,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 // ShellName is the beginning of the name of a Shell's pod.
@@ -17,6 +19,10 @@ const ShellName = "kubectl-etcd-recover"
 
 // shellLife is the time after which the kubelet stops a shell's pod, even if its caller has died.
 const shellLife = time.Hour
+
+// shellCPU is what a shell's pod requests: as much as kubeadm's etcd. Without a request, a busy node gives it so little
+// time that a transfer stalls.
+const shellCPU = "100m"
 
 // ErrNoShell is ErrNotStarted for the pod of a Shell.
 var ErrNoShell error = noShellError{}
@@ -59,6 +65,16 @@ func (s *Shell) start(ctx context.Context) (*instance, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
 	k := newPodClient(s.Client, s.Logger)
+	i, err := s.pod(ctx, k, corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(shellCPU)})
+	if _, full := errors.AsType[outOfCPUError](err); full || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
+		k.log.Info("trying without a request of CPU", "error", err) // a quota or a LimitRange may not allow it either
+		return s.pod(ctx, k, nil)
+	}
+	return i, err
+}
+
+// pod waits for the pod in use. If that has ended, it starts a new one with these requests.
+func (s *Shell) pod(ctx context.Context, k podClient, requests corev1.ResourceList) (*instance, error) {
 	if len(s.pods) > 0 {
 		i := s.pods[len(s.pods)-1]
 		pod, err := k.get(ctx, i)
@@ -75,7 +91,7 @@ func (s *Shell) start(ctx context.Context) (*instance, error) {
 	pod := idlePod(i.name, ShellName, place, s.Image, s.Pull, shellLife)
 	pod.Spec.HostPID, pod.Spec.HostNetwork, pod.Spec.Volumes = true, true, nil
 	c := &pod.Spec.Containers[0]
-	c.VolumeMounts, c.Resources = nil, corev1.ResourceRequirements{}
+	c.VolumeMounts, c.Resources = nil, corev1.ResourceRequirements{Requests: requests}
 	c.SecurityContext = &corev1.SecurityContext{Privileged: new(true), RunAsUser: new(int64)}
 	err := k.create(ctx, i, pod)
 	if !isRefusal(err) {

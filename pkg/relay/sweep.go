@@ -16,6 +16,9 @@ import (
 // start, and sweep from its creation.
 const leeway = 2 * time.Minute
 
+// readTime is how long after its creation a rejected pod is kept.
+const readTime = 30 * time.Second
+
 // sweep deletes pods that earlier runs left behind: those that have ended, and those that are past
 // their deadline. It keeps pods that somebody may still use. now is the time on the API server's
 // clock, like the pods' creation times.
@@ -40,6 +43,9 @@ func sweep(ctx context.Context, client Client, namespace string, now time.Time) 
 func isLeft(pod *corev1.Pod, now time.Time) bool {
 	if pod.DeletionTimestamp != nil {
 		return false // it is being deleted
+	}
+	if pod.Status.Reason != "" && now.Sub(pod.CreationTimestamp.Time) < readTime {
+		return false // the kubelet has rejected it, and its caller has yet to read why
 	}
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return true

@@ -28,7 +28,7 @@ const (
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
 	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings"
-	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage HealthOfASlowDisk"
+	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage HealthOfASlowDisk CopyToACrowdedNode"
 
 	// What only make test-release runs.
 	recoverRare = "RecoverSurvivor RecoverAnotherLayout RecoverAfterForceNewCluster RecoverAWalDirFromAPackedSnapshot Recovery"
