@@ -33,6 +33,7 @@ func Checks() []Check {
 func (c Check) run(facts *Facts, limits Limits) Result {
 	o := outcome{level: Unmeasured, system: facts.System}
 	c.judge(facts, limits, &o)
+	o.weighDoubts(facts, c.ID)
 	result := Result{
 		ID: c.ID, Title: c.Title, Category: c.Category, Source: sourceFor(c, facts.System),
 		Level: o.level, Summary: o.summary, Evidence: o.evidence, Unmeasured: o.unmeasured,
@@ -56,6 +57,7 @@ type outcome struct {
 	summary    string
 	evidence   []string
 	unmeasured []string
+	doubted    []string // the members that were passed to doubt
 	remedy     command.Text
 	leads      bool // the last finding became the summary
 	fixed      bool // the last fix became the remedy
@@ -110,6 +112,30 @@ func (o *outcome) unknown(what, reason string) {
 	}
 	if !slices.Contains(o.unmeasured, text) {
 		o.unmeasured = append(o.unmeasured, text)
+	}
+}
+
+// doubt is like unknown, for a member that may be left out because it has the fault. The others can't make the check ok.
+func (o *outcome) doubt(m Member, reason string) {
+	o.unknown(m.Name(), reason)
+	if !slices.Contains(o.doubted, m.Name()) {
+		o.doubted = append(o.doubted, m.Name())
+	}
+}
+
+// weighDoubts turns an ok into a finding if a member is in doubt. So is a running voter that was too slow for this check.
+func (o *outcome) weighDoubts(f *Facts, id string) {
+	for _, m := range f.voters() {
+		if m.silent() == "" && slices.Contains(o.unmeasured, m.Name()+": "+tooLate) {
+			o.doubt(m, tooLate)
+		}
+	}
+	if len(o.doubted) > 0 && o.level == OK {
+		o.shows("the others: %s", o.summary)
+		o.info("this check has left out %s, so it has not passed", strings.Join(o.doubted, ", "))
+		if o.remedy.IsZero() {
+			o.fix("measure again: %s", command.New(command.Cluster, "health", "--check", id, "--sample", "30s"))
+		}
 	}
 }
 

@@ -66,7 +66,7 @@ type Result struct {
 	// Evidence has the measured numbers and further findings, one per line.
 	Evidence []string `json:"evidence,omitempty"`
 	// Unmeasured says what could not be measured and why, one per line. The result may still be
-	// ok for the other members.
+	// ok for the other members, unless the gap itself hints at a fault.
 	Unmeasured []string `json:"unmeasured,omitempty"`
 	Source     string   `json:"source"`
 	// Remedy is the command or the step that fixes the problem. It is empty if there is none.

@@ -143,8 +143,16 @@ func judgeHashes(f *Facts, _ Limits, o *outcome) {
 		o.unknown("", "needs --deep: a hash reads every key")
 		return
 	}
+	if len(f.voters()) == 1 {
+		o.unknown("", "there is one voter, and no other has a hash to compare")
+		return
+	}
 	at := map[hashPoint][]Member{}
-	for _, m := range having(f.voters(), o, func(m Member) string { return missing(m, m.Hash, m.Hash.Value.HashRevision == 0) }) {
+	for _, m := range f.voters() {
+		if why := missing(m, m.Hash, m.Hash.Value.HashRevision == 0); why != "" {
+			o.doubt(m, why)
+			continue
+		}
 		hash := m.Hash.Value
 		point := hashPoint{hash.HashRevision, hash.CompactRevision}
 		at[point] = append(at[point], m)
@@ -153,7 +161,7 @@ func judgeHashes(f *Facts, _ Limits, o *outcome) {
 	for _, p := range sortedPoints(at) {
 		for _, m := range at[p] {
 			if p != point || len(compared) < 2 {
-				o.unknown(m.Name(), fmt.Sprintf("no other has a hash of revision %d, compacted at %d (--deep again)", p.revision, p.compacted))
+				o.doubt(m, fmt.Sprintf("no other has a hash of revision %d, compacted at %d (--deep again after the next compaction)", p.revision, p.compacted))
 			}
 		}
 	}
@@ -192,6 +200,7 @@ func judgeSameHash(members []Member, revision int64, o *outcome) {
 	}
 	if len(hashes) == 1 {
 		o.ok("%d members hold the same data at revision %d", len(members), revision)
+		o.fix("compare again when all voters answer, and after the next compaction: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep")) // shown if one is in doubt
 		return
 	}
 	showEach(o, "hash", hashes)

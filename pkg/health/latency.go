@@ -143,10 +143,13 @@ func (f *Facts) judgeSlowness(s slowness, o *outcome) {
 				reason = s.absent
 			}
 			o.unknown(m.Name(), reason)
+			if median, _ := m.now.Quantile(0.5, nil, s.metric, s.labels...); (timing{Quantile: median}).seconds() >= min(s.warning, s.critical) {
+				o.doubt(m.Member, reason) // a slow disk causes few observations
+			}
 			continue
 		}
 		if p99.Value.old && p99.Value.seconds() >= min(s.warning, s.critical) {
-			o.unknown(m.Name(), fmt.Sprintf("p99 %s of %s %s, which may be from long ago; measure now with --sample 30s", p99.Value, s.what, sinceStart))
+			o.doubt(m.Member, fmt.Sprintf("p99 %s of %s %s, which may be from long ago; measure now with --sample 30s", p99.Value, s.what, sinceStart))
 			continue
 		}
 		o.shows("%s: p99 %s of %d %s %s", m.Name(), p99.Value, p99.Value.Count, s.what, p99.Value.when)

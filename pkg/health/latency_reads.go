@@ -18,12 +18,17 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 	for _, m := range f.Members {
 		reads := m.Reads.Value
 		few := min(len(reads.Linearizable), len(reads.Serializable))
-		if why := missing(m, m.Reads, len(reads.Linearizable)+len(reads.Serializable) == 0); why != "" {
+		why := missing(m, m.Reads, len(reads.Linearizable)+len(reads.Serializable) == 0)
+		if why == "" && few < enoughReads {
+			why = fmt.Sprintf("only %d reads of a kind came back, of %d that are needed", few, enoughReads)
+		}
+		switch {
+		case why == "":
+		case m.silent() != "" || m.View.Status.Learner: // a learner serves no linearizable reads
 			o.unknown(m.Name(), why)
 			continue
-		}
-		if few < enoughReads {
-			o.unknown(m.Name(), fmt.Sprintf("only %d reads of a kind came back, of %d that are needed", few, enoughReads))
+		default:
+			o.doubt(m, why)
 			continue
 		}
 		o.shows("%s: linearizable p50 %s, p99 %s; serializable p50 %s, p99 %s, fastest %s", m.Name(),

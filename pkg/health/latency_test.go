@@ -188,13 +188,15 @@ func diskCases() []checkCase {
 			change: sampled(1, took(fsync, "", observed{90000, 0.0005}), took(fsync, "", observed{90029, 0.0005}, observed{1, 0.3}))},
 		{id: "H30", name: "too few for a median", level: OK, says: "WAL fsyncs since it started",
 			change: sampled(1, took(fsync, "", observed{90000, 0.0005}), took(fsync, "", observed{90000, 0.0005}, observed{9, 0.3}))},
-		{id: "H30", name: "too few at all", level: OK, says: "etcd-node1: only 50 observations since it started",
+		{id: "H30", name: "too few at all, and fast", level: OK, says: "etcd-node1: only 50 observations since it started",
+			change: sampled(1, took(fsync, ""), took(fsync, "", observed{50, 0.002}))},
+		{id: "H30", name: "too few at all", level: Info, fix: "--sample 30s", says: "etcd-node1: only 50 observations since it started",
 			change: sampled(1, took(fsync, ""), took(fsync, "", observed{50, 2}))},
 		{id: "H30", name: "an incident long ago, and few in the sample", level: OK, says: "of 30 WAL fsyncs in the last 10s",
 			change: sampled(1, took(fsync, "", observed{5000, 2}), took(fsync, "", observed{5000, 2}, observed{30, 0.002}))},
 		{id: "H30", name: "slow all the time, and very few in the sample", level: Critical, says: "(etcd-node1)",
 			change: sampled(1, took(fsync, "", observed{5000, 2}), took(fsync, "", observed{5004, 2}))},
-		{id: "H30", name: "one look", level: OK, says: "WAL fsyncs since it started, which may be from long ago", change: func(f *Facts) {
+		{id: "H30", name: "one look", level: Info, says: "WAL fsyncs since it started, which may be from long ago", change: func(f *Facts) {
 			set(f, 1, lines(took(fsync, "", observed{5000, 0.002}, observed{1000, 0.012}))...)
 			oneLook(f)
 		}},
@@ -238,9 +240,11 @@ func readCases() []checkCase {
 		{id: "H33", name: "slow", change: reads(1, slow, fast), level: Warning, says: "takes 148ms at most, not counting the network from here (etcd-node1)"},
 		{id: "H33", name: "far away", change: reads(1, slow, times(40, 149*time.Millisecond)), level: OK, says: "takes 1ms at most"},
 		{id: "H33", name: "one slow read is none", change: reads(1, oneSlow, fast), level: OK, says: "p99 3s"},
-		{id: "H33", name: "too few", change: reads(1, slow[:29], fast), level: OK, says: "etcd-node1: only 29 reads"},
-		{id: "H33", name: "no linearizable one", change: reads(1, nil, fast), level: OK, says: "etcd-node1: only 0 reads"},
+		{id: "H33", name: "too few", change: reads(1, slow[:29], fast), level: Info, says: "etcd-node1: only 29 reads"},
+		{id: "H33", name: "no linearizable one", change: reads(1, nil, fast), level: Info, says: "etcd-node1: only 0 reads"},
 		{id: "H33", name: "silence hides nothing", change: both(func(f *Facts) { kill(f, 0) }, reads(1, slow, fast)), level: Warning, says: "etcd-node0: it does not answer"},
+		{id: "H33", name: "the reads of one time out", level: Info, says: "etcd-node1: timed out", change: func(f *Facts) { f.Members[1].Reads = Unknown[Reads]("timed out") }},
+		{id: "H33", name: "a learner has no linearizable one", change: both(asLearner(2), reads(2, nil, fast)), level: OK, says: "etcd-node2: only 0 reads"},
 		{id: "H33", name: "none", change: noReads, level: Unmeasured, says: "connection refused"},
 
 		{id: "H36", name: "none", change: resize(3), level: OK, says: "no slow or failed read index in the last 10s"},

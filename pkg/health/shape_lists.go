@@ -70,7 +70,7 @@ func judgeLists(f *Facts, _ Limits, o *outcome) {
 			continue // a learner refuses to list the members
 		}
 		if !m.List.Known() {
-			o.unknown(m.Name(), m.List.Reason)
+			o.doubt(m, m.List.Reason)
 			continue
 		}
 		key := describeList(m.List.Value)

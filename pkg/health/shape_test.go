@@ -131,6 +131,7 @@ func shapeCases() []checkCase {
 			f.Members[1].List.Value[0].Learner = true
 		}},
 		{id: "H07", name: "one is silent", level: OK, says: "etcd-node1: no answer in 5s", change: func(f *Facts) { kill(f, 1) }},
+		{id: "H07", name: "one runs, but gives no list", level: Info, says: "has left out etcd-node1", change: func(f *Facts) { f.Members[1].List = Unknown[[]etcd.Member]("it fails") }},
 		{id: "H07", name: "all are", change: killAll, level: Unmeasured, says: "no answer"},
 
 		{id: "H08", name: "one", change: resize(3), level: OK, says: "one cluster, c1"},
