@@ -15,6 +15,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -210,7 +211,7 @@ func finish(t *testing.T, c *exec.Cmd, args []string) result {
 func begin(t *testing.T, c *exec.Cmd, args []string) (wait func() result) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	c.Stderr = &stderr
+	c.Stderr = io.MultiWriter(&stderr, cmp.Or(c.Stderr, io.Discard))
 	if c.Stdout == nil {
 		c.Stdout = &stdout
 	}

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,7 +36,15 @@ func recoverCommand(ssh, args string) *exec.Cmd {
 
 func recoverWith(t *testing.T, args string, code int) result {
 	t.Helper()
-	got := finish(t, recoverCommand(sshFolder(t), args), []string{"recover", args})
+	return recoverWatched(t, args, code, io.Discard)
+}
+
+// recoverWatched also passes on the command's messages while it runs.
+func recoverWatched(t *testing.T, args string, code int, messages io.Writer) result {
+	t.Helper()
+	c := recoverCommand(sshFolder(t), args)
+	c.Stderr = messages
+	got := finish(t, c, []string{"recover", args})
 	t.Logf("recover %s, %s:\n%s%s", args, got.took.Round(time.Second), got.stderr, got.stdout)
 	got.wantExit(t, code)
 	return got
@@ -44,12 +53,18 @@ func recoverWith(t *testing.T, args string, code int) result {
 // recoverAsDocumented runs a block of docs/recovery.md, with pairs of placeholders and their values.
 func recoverAsDocumented(t *testing.T, args string, pairs ...string) result {
 	t.Helper()
+	got := recoverWith(t, documentedRecovery(t, args, pairs...), 0)
+	wantRecovered(t, got.stdout)
+	return got
+}
+
+// documentedRecovery returns the arguments of such a block.
+func documentedRecovery(t *testing.T, args string, pairs ...string) string {
+	t.Helper()
 	if !strings.Contains(docs.Recovery, "```sh\nkubectl etcd recover "+args+"\n```") {
 		t.Errorf("docs/recovery.md has no block with %s", args)
 	}
-	got := recoverWith(t, strings.NewReplacer(pairs...).Replace(args)+" --yes", 0)
-	wantRecovered(t, got.stdout)
-	return got
+	return strings.NewReplacer(pairs...).Replace(args) + " --yes"
 }
 
 // TestRecoverByPods goes back to before a deletion with only a kubeconfig, under load, and forward again. In between, a
@@ -156,7 +171,7 @@ func TestRecoverAllLost(t *testing.T) {
 	}
 	kubectl(t, "rollout", "status", "-n", "default", "deployment/sleeper")
 	stayed, snapshot := container(), takeBackup(t).Path
-	w.grace = 30 // so that an overlap is likely, whichever kubelet is first
+	w.grace = 600 // so that it still runs when recover looks for it, however slowly the API servers start
 	w.change()
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 
@@ -167,7 +182,10 @@ func TestRecoverAllLost(t *testing.T) {
 		_, err := node(t, "node0").Run(t.Context(), "grep -qa /registry/namespaces/default /var/lib/etcd/member/snap/db")
 		return err
 	})
-	recoverAsDocumented(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot).wantStderr(t, "to a new or unreachable node", "to stop pods")
+	args := documentedRecovery(t, "snapshot.db --ssh root@{node}", "snapshot.db", snapshot)
+	got := recoverWatched(t, args, 0, w.releaseAfter("to stop pods", 20*time.Second))
+	wantRecovered(t, got.stdout)
+	got.wantStderr(t, "to a new or unreachable node", "to stop pods")
 	wantConfigMap(t, "before", true)
 	wantConfigMap(t, "after", false)
 	w.want(original)

@@ -3,9 +3,11 @@
 package e2e
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,7 +32,8 @@ spec:
       containers: [{name: sleeper, image: ` + cluster.BusyboxImage + `, imagePullPolicy: Never, command: [/bin/busybox, sleep, "98765"]}]
 `
 
-// writer is a StatefulSet on a node. Its pod keeps writing its UID into a folder that all nodes share.
+// writer is a StatefulSet on a node. Its pod keeps writing its UID into a folder that all nodes share. Told to
+// stop, it goes on for its grace period, or until the folder has the file release.
 const writer = `apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: writer, namespace: default}
@@ -45,7 +48,7 @@ spec:
       containers:
       - name: writer
         image: ` + cluster.BusyboxImage + `
-        command: [/bin/sh, -c, 'while :; do echo $NODE/$POD >>/disk/writers; sleep 0.3; done']
+        command: [/bin/sh, -c, 'trap told=1 TERM; until [ "$told" ] && [ -e /disk/release ]; do echo $NODE/$POD >>/disk/writers; sleep 0.3; done']
         env:
         - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
@@ -80,6 +83,7 @@ func startWorkload(t *testing.T) *workload {
 			return errors.Join(err, w.checkSleepers(0))
 		})
 	})
+	t.Cleanup(w.release)
 	t.Cleanup(underLoad(t))
 	w.want(original)
 	return w
@@ -95,6 +99,27 @@ func (w *workload) change() {
 	kubectl(w.t, "patch", "-n", "default", "statefulset/writer", "-p",
 		fmt.Sprintf(`{"spec":{"template":{"spec":{"nodeName":%q,"terminationGracePeriodSeconds":%d}}}}`, changed.node, w.grace))
 	w.want(changed)
+}
+
+// release lets the StatefulSet's pod stop as soon as it is told to.
+func (w *workload) release() {
+	_ = os.WriteFile(filepath.Join(w.volume, "release"), nil, 0o600) // if this fails, want sees two pods
+}
+
+// releaseAfter returns a writer for a command's messages. Some time after it has got the text, the StatefulSet's pod may stop.
+func (w *workload) releaseAfter(text string, delay time.Duration) io.Writer {
+	messages, sink := io.Pipe()
+	w.t.Cleanup(func() { _ = sink.Close() })
+	go func() {
+		for lines := bufio.NewScanner(messages); lines.Scan(); {
+			if strings.Contains(lines.Text(), text) {
+				time.AfterFunc(delay, w.release)
+				break
+			}
+		}
+		_, _ = io.Copy(io.Discard, messages)
+	}()
+	return sink
 }
 
 // want waits for a state. No two pods may ever have written to the volume at the same time.
