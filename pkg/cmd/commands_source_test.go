@@ -149,7 +149,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values := map[string][]string{
 		// Placeholders for values that only the user knows.
 		"NAME": {"node9"}, "ID": {member.ID().String()}, "KEY": {recipient}, "WRITER": {writer}, "FILE": {dir + "/file"}, "DIR": {dir + "/data"},
-		"NAMESPACE": {"tenant"}, "TYPE/NAME": {"namespace/tenant"}, "URL": {"https://10.0.0.9:2380"}, "ids": {"H01,H30"}, "URL,URL": {member.ClientURL}, "https://HOST:2379": {member.ClientURL}, "LOCATION": {dir + "/archive"},
+		"NAMESPACE": {"tenant"}, "TYPE/NAME": {"namespace/tenant"}, "URL": {"https://10.0.0.9:2380"}, "ids": {"H01,H30"}, "id": {"H30"}, "URL,URL": {member.ClientURL}, "https://HOST:2379": {member.ClientURL}, "LOCATION": {dir + "/archive"},
 		"archive-key.txt": {dir + "/new-key"}, "second-key.txt": {dir + "/second-key"}, "snapshot.db": {dir + "/new.db"}, "restored": {dir + "/restored"},
 		// Values that the program fills in.
 		"view.Argument()": {member.Name}, "m.View.Argument()": {member.Name}, "p.member.View.Argument()": {member.Name}, "down[0]": {member.Name}, "odd": {member.Name}, `limits.seconds("db-growth-sample").String()`: {"1m0s"}, "m.ID().String()": {member.ID().String()}, "m.View.Member.ID.String()": {member.ID().String()}, "p.member.View.Member.ID.String()": {member.ID().String()},
