@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -72,12 +73,25 @@ func times(n int, each time.Duration) []time.Duration { return slices.Repeat([]t
 
 // metrics parses metrics in Prometheus' text format.
 func metrics(page string, at time.Time) *etcd.Metrics {
-	m, err := etcd.ReadMetrics(strings.NewReader(page), at)
-	if err != nil {
-		panic(err)
+	parsed.Lock()
+	defer parsed.Unlock()
+	if parsed.pages[page] == nil {
+		m, err := etcd.ReadMetrics(strings.NewReader(page), at)
+		if err != nil {
+			panic(err)
+		}
+		parsed.pages[page] = m
 	}
-	return m
+	m := *parsed.pages[page]
+	m.At = at
+	return &m
 }
+
+// parsed keeps the results of metrics. Most cases use the same pages, and parsing takes longer than judging.
+var parsed = struct {
+	sync.Mutex
+	pages map[string]*etcd.Metrics
+}{pages: map[string]*etcd.Metrics{}}
 
 // set adds lines like "etcd_server_has_leader 0" to a member's latest metrics. It replaces existing series.
 func set(f *Facts, member int, lines ...string) {

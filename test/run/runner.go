@@ -37,7 +37,7 @@ var errTests = errors.New("tests have failed")
 // run runs all calls of the steps, even after a failure, and reports whether all have passed. Those that can't run beside
 // others come first and take turns, because a cluster that shares few cores with the compiler misses its time limits.
 func (r *runner) run(plan []step) bool {
-	var alone, beside []job
+	var alone, beside, short []job
 	for _, s := range plan {
 		for _, c := range s.calls {
 			switch {
@@ -48,6 +48,8 @@ func (r *runner) run(plan []step) bool {
 				}
 			case c.k3s && r.noK3s != nil:
 				r.results.skip(r.noK3s.Error(), "step "+s.name)
+			case c.beside && s.suite == always:
+				short = append(short, job{s.name, c})
 			case c.beside:
 				beside = append(beside, job{s.name, c})
 			default:
@@ -55,6 +57,7 @@ func (r *runner) run(plan []step) bool {
 			}
 		}
 	}
+	beside = append(beside, short...) // a long step that starts last would leave the other lanes empty
 	if len(alone)+len(beside) == 0 {
 		r.results.fail("run", errors.New("every step was skipped"))
 	}

@@ -31,7 +31,7 @@ func packageSteps() []step {
 		})},
 		// With the race detector they mostly compute, and more at a time would only make them miss the product's time limits.
 		{name: "race", about: "the product's packages with the race detector", calls: recoverApart(call{
-			flags: []string{"-race", "-p=2", "-parallel=4"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true,
+			flags: []string{"-race", plainFlate, "-p=2", "-parallel=4"}, packages: []string{"./cmd/...", "./internal/...", "./pkg/..."}, cached: true,
 		})},
 		{name: "tools", about: "the tests that need helm, kubectl, Prometheus, a storage server or root", calls: []call{
 			{flags: []string{"-tags=tools", "-parallel=8", "-run=^TestTool"}, packages: toolPackages(), cluster: true, servers: true},
@@ -42,6 +42,10 @@ func packageSteps() []step {
 		}},
 	}
 }
+
+// plainFlate leaves the inner loops of gzip without the race detector. Several tests compress their own program for a node,
+// which otherwise takes over a minute each time. The gzip.Writer around them is still watched.
+const plainFlate = "-gcflags=github.com/klauspost/compress/flate=-race=false"
 
 // recoverApart runs pkg/recover after the other packages of a call. Its tests start dozens of processes, beside which the
 // etcds of another package miss their time limits.
