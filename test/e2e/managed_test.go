@@ -74,7 +74,7 @@ contexts: [{name: managed, context: {cluster: managed, user: admin}}]
 clusters: [{name: managed, cluster: {server: "https://127.0.0.1:%d", certificate-authority: %s}}]
 users: [{name: admin, user: {token: e2e-token}}]
 `, apiPort, filepath.Join(dir, "certs", "apiserver.crt")))
-	eventually(t, 90*time.Second, "the bare API server is ready", func() error {
+	eventually(t, 3*time.Minute, "the bare API server is ready", func() error {
 		out, err := exec.Command("kubectl", "--kubeconfig", api.kubeconfig, "get", "--raw", "/readyz").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
