@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -186,6 +187,27 @@ func TestMeets(t *testing.T) {
 	summary := l.expect(t, true, "both: pass TestMeets", step{name: "both", calls: []call{meets, meets}})
 	if strings.Count(summary, "step both took ") != 1 {
 		t.Errorf("want the time of the step once:\n%s", summary)
+	}
+}
+
+func TestLongJourneysStartFirst(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	beside := l.tests("Journey", true)
+	beside.beside = true
+	l.expect(t, true, "pass TestJourney",
+		step{name: "short", suite: always, calls: []call{beside}},
+		step{name: "long", suite: all, calls: []call{beside}},
+		step{name: "alone", suite: all, calls: []call{alone(beside)}},
+	)
+	var order []string
+	for line := range strings.Lines(l.out.String()) {
+		if name, _, passed := strings.Cut(line, ": pass TestJourney"); passed {
+			order = append(order, strings.TrimSpace(name))
+		}
+	}
+	if want := []string{"alone", "long", "short"}; !slices.Equal(order, want) {
+		t.Errorf("the steps ran in the order %q, want %q", order, want)
 	}
 }
 
