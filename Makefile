@@ -1,5 +1,11 @@
 # Every target can be repeated. The test cluster needs root on Linux.
 MODULE  := github.com/kubectl-etcd/kubectl-etcd
+# For the targets that start a cluster, VERSION on the command line is that of Kubernetes, not of the program.
+ifeq ($(origin VERSION) $(if $(filter cluster test-cluster test-all demo-cluster accidents,$(MAKECMDGOALS)),cluster),command line cluster)
+export KUBECTL_ETCD_KUBERNETES := $(VERSION)
+override undefine VERSION
+MAKEOVERRIDES := $(filter-out VERSION=%,$(MAKEOVERRIDES))
+endif
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 # The output of make image, NAME@sha256:DIGEST. With it, --relay needs no --relay-image.
 RELAY_IMAGE ?=
@@ -35,10 +41,10 @@ docs: build test-cluster-tool ## draw the pictures in docs/images from real runs
 test: ## run the tests that need only Go
 	go run ./test/run
 
-test-cluster: ## run the main journeys on a real control plane; needs root on Debian or Ubuntu
+test-cluster: ## run the main journeys on a real control plane; needs root on Debian or Ubuntu (VERSION=1.30 or 1.34)
 	go run ./test/run -steps cluster
 
-test-changed: ## run the tests of CI: those two, the race detector, and the journeys that the changed files select
+test-changed: ## run the tests of CI: those two, and the races and journeys of what has changed; needs micromamba
 	go run ./test/run -ci
 
 test-all: ## run the tests for every day, or only some steps of any target (STEPS=race,recover)
@@ -104,7 +110,7 @@ push-image: ## push the image from dist to its registry, with docker's login (VE
 test-cluster-tool:
 	@go build -o $(TESTCLUSTER) ./test/cluster/cmd/testcluster
 
-cluster: test-cluster-tool ## start a real control plane and leave it running (NODES=3, CLUSTER=name, KIND=k3s or external, WORKERS=1, ENCRYPTED=1 encrypts Secrets, EVENTS=1 adds an etcd for events)
+cluster: test-cluster-tool ## start a real control plane and leave it running (NODES=3, VERSION=1.30 or 1.34, CLUSTER=name, KIND=k3s or external, WORKERS=1, ENCRYPTED=1 encrypts Secrets, EVENTS=1 adds an etcd for events)
 	@$(TESTCLUSTER) up --cluster '$(CLUSTER)' --nodes '$(NODES)' $(if $(KIND),--kind '$(KIND)') $(if $(WORKERS),--workers '$(WORKERS)') $(if $(ENCRYPTED),--encrypted) $(if $(EVENTS),--events)
 
 cluster-kubeconfig: test-cluster-tool ## print the path of its kubeconfig (make -s)

@@ -23,7 +23,7 @@ import (
 // throughEtcdctl returns members that have no client.
 func throughEtcdctl(t *testing.T, c *etcdtest.Cluster) (m Members) {
 	t.Helper()
-	dir, err := binaries.Ensure(t.Context(), io.Discard, binaries.Kubernetes)
+	dir, err := binaries.Ensure(t.Context(), io.Discard, binaries.Etcd37)
 	if err != nil {
 		t.Fatal(err)
 	}

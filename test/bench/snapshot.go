@@ -34,11 +34,11 @@ func (s sample) rate() float64 { return float64(s.bytes) / 1e6 / s.wall.Seconds(
 // with etcdctl over kubectl port-forward. The plugin does more: it checks the sha256, counts keys
 // and computes two hashes.
 func benchSnapshot(ctx context.Context, c *cluster.Cluster, plugin string, mib, rounds int) error {
-	kubernetes, err := binaries.Ensure(ctx, os.Stderr, binaries.Kubernetes)
+	etcd37, err := binaries.Ensure(ctx, os.Stderr, binaries.Etcd37)
 	if err != nil {
 		return err
 	}
-	b := bench{cluster: c, plugin: plugin, etcdctl: filepath.Join(kubernetes, "etcdctl")}
+	b := bench{cluster: c, plugin: plugin, etcdctl: filepath.Join(etcd37, "etcdctl")}
 	if err := b.fill(ctx, mib); err != nil {
 		return err
 	}

@@ -40,14 +40,14 @@ const (
 	required = "{image: '" + image + "', archive: '" + location + "', recipients: [" + recipient + "], clusterUID: " + clusterUID + "}"
 )
 
-// Helm returns the path of helm, and builds it first if necessary.
+// Helm returns the path of helm, and fetches it first if necessary.
 func Helm(t testing.TB) string {
 	t.Helper()
 	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Helm)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return filepath.Join(dir, "helm")
+	return filepath.Join(dir, "bin", "helm")
 }
 
 // Dir returns the folder of the chart.

@@ -37,16 +37,16 @@ func bakedDirs() []string {
 // the cluster first if necessary. k3s has none, and starts from its supplies.
 func baked(ctx context.Context, o Options) (string, error) {
 	if o.Kind == K3s {
-		_, _, err := k3sSupplies(ctx, o.Log)
+		_, _, err := k3sSupplies(ctx, o.Log, o.release)
 		return "", err
 	}
-	if _, err := fetchSupplies(ctx, o.Log); err != nil {
+	if _, err := fetchSupplies(ctx, o.Log, o.release); err != nil {
 		return "", err
 	}
 	if o.Kind == External {
 		return "", nil
 	}
-	recipe := sha256.Sum256([]byte(binaries.KubernetesVersion + etcdTag + initTemplate + joinTemplate + startupPatch + bakedRevision))
+	recipe := sha256.Sum256([]byte(o.release.Kubernetes + etcdTag(o.release) + initTemplate + joinTemplate + startupPatch + bakedRevision))
 	name := fmt.Sprintf("%d-%x", o.Nodes, recipe[:4])
 	if o.Events {
 		name = "events-" + name
@@ -57,7 +57,7 @@ func baked(ctx context.Context, o Options) (string, error) {
 	}
 	return binaries.Cached(ctx, name, func(ctx context.Context, dir string) error {
 		_, _ = fmt.Fprintf(o.Log, "making a control plane of %d with kubeadm (once; about a minute)\n", o.Nodes)
-		return bake(ctx, dir, Options{Name: "baking-" + filepath.Base(name), Nodes: o.Nodes, Events: o.Events})
+		return bake(ctx, dir, Options{Name: "baking-" + filepath.Base(name), Nodes: o.Nodes, Events: o.Events, release: o.release})
 	})
 }
 

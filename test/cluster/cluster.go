@@ -32,6 +32,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/internal/flock"
 )
 
@@ -46,6 +47,10 @@ type Options struct {
 	Name  string // a-z, 0-9 and -; clusters of different names run side by side
 	Kind  Kind   // empty means Kubeadm
 	Nodes int    // control planes, 1 to 9; zero means 1
+	// Version is that of Kubernetes, such as "1.30". Empty means what [binaries.FindRelease] selects. k3s brings its own.
+	Version string
+	// InMemory keeps the members' data on tmpfs, so that no other writer on this machine can stall them. k3s ignores it.
+	InMemory bool
 	// Workers is the number of worker nodes, worker0 …, at most 9. Each runs a pod with its name, in the default namespace.
 	Workers int
 	// Encrypted makes the API servers encrypt Secrets with "key1" (see [Node.SetEncryptionKeys]).
@@ -56,11 +61,14 @@ type Options struct {
 	// that save tests time.
 	DefaultTimings bool
 	Log            io.Writer // gets a line for each slow step; may be nil
+
+	release binaries.Release // of Version
 }
 
 // Cluster is a cluster on this machine.
 type Cluster struct {
 	state       state
+	release     binaries.Release
 	dir         string
 	hierarchies hierarchies
 	machines    []*Node // all that the cluster ever had
@@ -101,7 +109,11 @@ func (o Options) checked(ctx context.Context) (Options, error) {
 	if err := o.checkKind(); err != nil {
 		return o, err
 	}
-	o.Nodes = max(o.Nodes, 1)
+	release, err := binaries.FindRelease(o.Version)
+	if err != nil {
+		return o, err
+	}
+	o.release, o.Nodes = release, max(o.Nodes, 1)
 	if o.Nodes > 9 {
 		return o, fmt.Errorf("%d nodes are more than 9", o.Nodes)
 	}
@@ -150,6 +162,9 @@ func (c *Cluster) Node(name string) (*Node, error) {
 	return nil, fmt.Errorf("find node %q of cluster %s: it has %s", name, c.state.Name, strings.Join(names, ", "))
 }
 
+// Release returns the versions of Kubernetes and etcd, in the kinds Kubeadm and External.
+func (c *Cluster) Release() binaries.Release { return c.release }
+
 // Dir returns the folder of everything that the cluster writes.
 func (c *Cluster) Dir() string { return c.dir }
 
@@ -181,7 +196,12 @@ func load(dir string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{state: s, dir: dir, hierarchies: h}
+	c := &Cluster{state: s, dir: dir, hierarchies: h, release: binaries.Releases()[0]}
+	for _, r := range binaries.Releases() { // a cluster of a release that is no longer listed can still be removed
+		if r.Kubernetes == s.Version {
+			c.release = r
+		}
+	}
 	for i := range s.Nodes {
 		c.newMachine(fmt.Sprintf("node%d", i))
 	}
@@ -220,6 +240,9 @@ func (c *Cluster) again(ctx context.Context, o Options) (*Cluster, error) {
 	if c.Kind() != o.Kind {
 		return nil, fmt.Errorf("start cluster %s: it is up already, of the kind %s; take it down first", o.Name, c.Kind())
 	}
+	if c.release != o.release {
+		return nil, fmt.Errorf("start cluster %s: it is up already, with Kubernetes %s; take it down first", o.Name, c.release.Minor())
+	}
 	if workers := len(c.having(worker)); len(c.nodes) != o.Nodes || workers != o.Workers || c.state.Events != o.Events || c.state.Encrypted != o.Encrypted {
 		return nil, fmt.Errorf("start cluster %s: it is up already, with %d nodes, %d workers, etcd for events: %t and encryption: %t; take it down first",
 			o.Name, len(c.nodes), workers, c.state.Events, c.state.Encrypted)
@@ -256,7 +279,10 @@ func claim(ctx context.Context, clusters string, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = claimSlot(clusters, state{Name: o.Name, Kind: o.Kind, Nodes: o.Nodes, Events: o.Events, Encrypted: o.Encrypted, Boot: bootID()})
+	_, err = claimSlot(clusters, state{
+		Name: o.Name, Kind: o.Kind, Nodes: o.Nodes, Version: o.release.Kubernetes,
+		InMemory: o.InMemory && o.Kind != K3s, Events: o.Events, Encrypted: o.Encrypted, Boot: bootID(),
+	})
 	if err := errors.Join(err, lock.Remove()); err != nil {
 		return nil, err
 	}
@@ -271,6 +297,9 @@ func (c *Cluster) build(ctx context.Context, original string, o Options) error {
 	began := time.Now()
 	say := func(format string, args ...any) {
 		_, _ = fmt.Fprintf(o.Log, "[%5.1fs] %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
+	}
+	if err := c.onAll(ctx, (*Node).mountMemory); err != nil {
+		return err
 	}
 	if o.Kind == External {
 		return c.buildExternal(ctx, say)
@@ -365,6 +394,9 @@ func removeLocked(ctx context.Context, dir string) error {
 	defer cancel()
 	for _, n := range c.machines {
 		if err := n.halt(ctx); err != nil {
+			return err
+		}
+		if err := n.unmountMemory(); err != nil {
 			return err
 		}
 	}

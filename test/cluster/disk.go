@@ -28,6 +28,9 @@ func (h hierarchies) writeLimit(disk string, writes int) (file, line string) {
 // SlowDisk limits part's processes to a number of writes per second to the node's disk; 0 removes
 // the limit. A new container starts without a limit.
 func (n *Node) SlowDisk(part Part, writes int) error {
+	if n.cluster.state.InMemory {
+		return fmt.Errorf("slow the disk of %s of %s: the cluster keeps its data in memory", part, n.Name)
+	}
 	pids, err := n.processes(part)
 	if err != nil {
 		return err

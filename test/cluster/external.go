@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
 // The kind External has the files, names, owners and modes of kubespray's role etcd. Each control plane node has a
@@ -136,7 +134,7 @@ func (n *Node) installEtcd(ctx context.Context) error {
 	err = t.Execute(&env, struct {
 		Host           *Node
 		Version, Peers string
-	}{n, binaries.EtcdVersion, strings.Join(peers, ",")})
+	}{n, n.cluster.release.EtcdVersion(), strings.Join(peers, ",")})
 	if err != nil {
 		return err
 	}

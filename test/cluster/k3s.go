@@ -55,8 +55,8 @@ disable: [coredns, servicelb, traefik, local-storage, metrics-server]
 `
 
 // k3sSupplies returns the folder with the program k3s and the folder with its images.
-func k3sSupplies(ctx context.Context, log io.Writer) (program, images string, err error) {
-	s, err := fetchSupplies(ctx, log)
+func k3sSupplies(ctx context.Context, log io.Writer, release binaries.Release) (program, images string, err error) {
+	s, err := fetchSupplies(ctx, log, release)
 	if err != nil {
 		return "", "", err
 	}
@@ -114,7 +114,7 @@ func (c *Cluster) buildK3s(ctx context.Context, log io.Writer) error {
 
 // installK3s starts k3s as a service, and doesn't wait for it.
 func (n *Node) installK3s(ctx context.Context, config string) error {
-	program, images, err := k3sSupplies(ctx, io.Discard) // cached since Up
+	program, images, err := k3sSupplies(ctx, io.Discard, n.cluster.release) // cached since Up
 	if err != nil {
 		return err
 	}

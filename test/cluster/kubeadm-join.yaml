@@ -1,4 +1,4 @@
-apiVersion: kubeadm.k8s.io/v1beta4
+apiVersion: {{.API}}
 kind: JoinConfiguration
 # By token alone, a node waits 10 s for the controller-manager to sign for the cluster.
 discovery: {file: {kubeConfigPath: {{.Discovery}}}, tlsBootstrapToken: {{.Token}}}
@@ -12,5 +12,5 @@ nodeRegistration: {{template "registration" .}}
   ignorePreflightErrors: [all]
   # No taint: on control-plane nodes alone, test pods have nowhere else to go.
   taints: []
-  kubeletExtraArgs: [{name: node-ip, value: {{.Node.IP}}}]
+  kubeletExtraArgs: {{.Args "node-ip" .Node.IP}}
 {{- end}}

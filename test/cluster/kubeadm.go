@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"text/template"
 
+	"k8s.io/apimachinery/pkg/util/version"
+
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
@@ -38,19 +40,40 @@ type kubeadmConfig struct {
 	Patches        string // folder on the node
 	Discovery      string // file on the node
 	Endpoint       string // the address of the load balancer for nodes
-	Kubernetes     string // "1.37.2"
+	Release        binaries.Release
 	EtcdTag        string
 	Token          string // bootstrap token
 	CertificateKey string // decrypts what --upload-certs left in the cluster
 }
 
-func newKubeadmConfig() kubeadmConfig {
+// Has reports whether the release of Kubernetes is this one, such as "1.31", or newer.
+func (k kubeadmConfig) Has(minor string) bool {
+	return version.MustParseGeneric(k.Release.Kubernetes).AtLeast(version.MustParseGeneric(minor))
+}
+
+// API returns the newest version of kubeadm's configuration that the release reads.
+func (k kubeadmConfig) API() string {
+	if k.Has("1.31") {
+		return "kubeadm.k8s.io/v1beta4"
+	}
+	return "kubeadm.k8s.io/v1beta3"
+}
+
+// Args returns extra arguments that consist of one flag. They are a map in v1beta3, and a list in v1beta4.
+func (k kubeadmConfig) Args(name, value string) string {
+	if k.Has("1.31") {
+		return fmt.Sprintf("[{name: %s, value: %s}]", name, value)
+	}
+	return fmt.Sprintf("{%s: %s}", name, value)
+}
+
+func newKubeadmConfig(release binaries.Release) kubeadmConfig {
 	return kubeadmConfig{
 		Endpoint:       endpoint,
 		Patches:        patchesDir,
 		Discovery:      discoveryFile,
-		Kubernetes:     binaries.KubernetesVersion,
-		EtcdTag:        etcdTag,
+		Release:        release,
+		EtcdTag:        etcdTag(release),
 		Token:          randomHex(3) + "." + randomHex(8),
 		CertificateKey: randomHex(32),
 	}
@@ -65,7 +88,7 @@ func randomHex(bytes int) string {
 // controlPlanes runs kubeadm init on the first node, and then join on the others, one by one,
 // because etcd accepts only one new member at a time.
 func (c *Cluster) controlPlanes(ctx context.Context) error {
-	config := newKubeadmConfig()
+	config := newKubeadmConfig(c.release)
 	if err := config.init(ctx, c.nodes[0]); err != nil {
 		return fmt.Errorf("init control plane: %w", err)
 	}

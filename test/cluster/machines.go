@@ -78,6 +78,9 @@ func (c *Cluster) startMachine(ctx context.Context, name string, r role) (*Node,
 	if err := c.assign(r, n); err != nil { // first, so that Remove finds it
 		return nil, err
 	}
+	if err := n.mountMemory(ctx); err != nil {
+		return nil, err
+	}
 	if err := n.createNetwork(ctx); err != nil {
 		return nil, err
 	}
@@ -125,7 +128,7 @@ func (n *Node) Destroy(ctx context.Context) error {
 	if err := n.Stop(ctx, Machine); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(n.Dir()); err != nil {
+	if err := errors.Join(n.unmountMemory(), os.RemoveAll(n.Dir())); err != nil {
 		return fmt.Errorf("destroy %s: %w", n.Name, err)
 	}
 	return n.cluster.assign(destroyed, n)

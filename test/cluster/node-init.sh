@@ -23,7 +23,7 @@ hostname "$NODE"
 # node needs of it is seen from /mnt.
 mkdir_bind() {
 	mkdir -p "$2"
-	mount --bind "$1" "$2"
+	mount --rbind "$1" "$2" # with the members' data, which may be on tmpfs
 }
 mount -t tmpfs -o mode=755 tmpfs /mnt
 mkdir_bind "$NODE_DIR" /mnt/node
@@ -33,7 +33,7 @@ cd /
 
 # Nothing is created in the host's /etc, /var and /opt: the node writes to
 # overlays, and to plain directories where an overlay will not do (containerd
-# puts overlays there itself, etcd wants a real disk).
+# puts overlays there itself, etcd wants a file system of its own).
 for dir in etc var opt; do
 	mkdir -p /mnt/node/overlay/$dir /mnt/node/work/$dir
 	mount -t overlay overlay -o lowerdir=/$dir,upperdir=/mnt/node/overlay/$dir,workdir=/mnt/node/work/$dir /$dir

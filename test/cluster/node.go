@@ -92,7 +92,7 @@ func tailOf(file string) string {
 // launch starts node-init.sh as process 1 of new namespaces. setsid forks, so the process outlives
 // this one and doesn't have to be waited for.
 func (n *Node) launch(ctx context.Context) error {
-	supplies, err := fetchSupplies(ctx, io.Discard) // cached since Up
+	supplies, err := fetchSupplies(ctx, io.Discard, n.cluster.release) // cached since Up
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,10 @@ type state struct {
 	Name  string `json:"name"`
 	Kind  Kind   `json:"kind,omitempty"`
 	Nodes int    `json:"nodes"`
+	// Version is that of Kubernetes, with its patch level.
+	Version string `json:"version,omitempty"`
+	// InMemory means that the members' data directories are on tmpfs.
+	InMemory bool `json:"inMemory,omitempty"`
 	// Added has the names of the machines that came after those nodes.
 	Added []string `json:"added,omitempty"`
 	// Roles has the machines that are not control plane nodes.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
@@ -21,8 +22,6 @@ import (
 var seedScript string
 
 const (
-	etcdTag = binaries.EtcdVersion + "-0"
-
 	// PauseImage runs a program that does nothing. It is on every node.
 	PauseImage = "registry.k8s.io/pause:" + binaries.PauseVersion
 
@@ -33,17 +32,21 @@ const (
 	imagesRevision = "1"
 )
 
+// etcdTag returns the tag of a release's etcd image.
+func etcdTag(r binaries.Release) string { return r.EtcdVersion() + "-0" }
+
 // supplies are the folders in the cache that nodes are made of.
 type supplies struct {
+	release            binaries.Release
 	kubernetes, debian string
 	// containerd is the state directory of a containerd that has every image.
 	containerd string
 }
 
-func fetchSupplies(ctx context.Context, log io.Writer) (supplies, error) {
-	var s supplies
+func fetchSupplies(ctx context.Context, log io.Writer, release binaries.Release) (supplies, error) {
+	s := supplies{release: release}
 	var err error
-	if s.kubernetes, err = binaries.Ensure(ctx, log, binaries.Kubernetes); err != nil {
+	if s.kubernetes, err = release.Programs(ctx, log); err != nil {
 		return s, err
 	}
 	if s.debian, err = binaries.Ensure(ctx, log, binaries.Debian); err != nil {
@@ -106,13 +109,16 @@ func writeImages(ctx context.Context, dir string, s supplies, pause string) erro
 	if err != nil {
 		return err
 	}
-	images := append(controlPlaneImages(s.kubernetes), busybox, image.Image{
-		Ref:        PauseImage,
-		Files:      []image.File{{Source: filepath.Join(pause, "pause"), Path: "/pause"}},
-		Entrypoint: []string{"/pause"},
-	})
+	images := append(s.controlPlaneImages(), busybox)
+	for _, ref := range slices.Compact([]string{PauseImage, "registry.k8s.io/pause:" + s.release.Pause}) {
+		images = append(images, image.Image{
+			Ref:        ref,
+			Files:      []image.File{{Source: filepath.Join(pause, "pause"), Path: "/pause"}},
+			Entrypoint: []string{"/pause"},
+		})
+	}
 	for _, im := range images {
-		name, _, _ := strings.Cut(filepath.Base(im.Ref), ":")
+		name := strings.ReplaceAll(filepath.Base(im.Ref), ":", "-")
 		if err := writeImage(filepath.Join(dir, name+".tar"), im); err != nil {
 			return err
 		}
@@ -121,18 +127,25 @@ func writeImages(ctx context.Context, dir string, s supplies, pause string) erro
 }
 
 // controlPlaneImages returns the images of kubeadm's static pods.
-func controlPlaneImages(kubernetes string) []image.Image {
+func (s supplies) controlPlaneImages() []image.Image {
 	at := func(name string) image.File {
-		return image.File{Source: filepath.Join(kubernetes, name), Path: "/usr/local/bin/" + name}
+		return image.File{Source: filepath.Join(s.kubernetes, name), Path: "/usr/local/bin/" + name}
 	}
 	images := []image.Image{{
-		Ref:   "registry.k8s.io/etcd:" + etcdTag,
+		Ref:   "registry.k8s.io/etcd:" + etcdTag(s.release),
 		Files: []image.File{at("etcd"), at("etcdctl"), at("etcdutl")},
 	}}
+	var loaders []image.File
+	if s.release.Kubernetes != binaries.KubernetesVersion { // conda-forge's programs need one, but no library
+		found, _ := filepath.Glob("/lib*/ld-linux-*.so.*") // the pattern is valid
+		for _, loader := range found {
+			loaders = append(loaders, image.File{Source: loader, Path: loader})
+		}
+	}
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		images = append(images, image.Image{
-			Ref:   "registry.k8s.io/" + name + ":v" + binaries.KubernetesVersion,
-			Files: []image.File{at(name)},
+			Ref:   "registry.k8s.io/" + name + ":v" + s.release.Kubernetes,
+			Files: append([]image.File{at(name)}, loaders...),
 		})
 	}
 	return images

@@ -35,7 +35,7 @@ func defaultKubeletTimings(file string) error {
 	if err := yaml.Unmarshal(text, &config); err != nil {
 		return err
 	}
-	for _, setting := range []string{"syncFrequency", "fileCheckFrequency", "crashLoopBackOff", "authorization"} {
+	for _, setting := range []string{"syncFrequency", "fileCheckFrequency", "crashLoopBackOff", "featureGates", "authorization"} {
 		delete(config, setting)
 	}
 	if text, err = yaml.Marshal(config); err != nil {

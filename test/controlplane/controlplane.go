@@ -40,14 +40,16 @@ func Oldest() Release { return Release{binaries.Server129, binaries.Client129} }
 // Middle returns a release between the oldest and that of the test cluster.
 func Middle() Release { return Release{binaries.Server133, binaries.Client133} }
 
-// Newest returns the release of the test cluster.
-func Newest() Release { return Release{binaries.Kubernetes, binaries.Kubernetes} }
+// Selected returns the release of the test cluster, which [binaries.ReleaseEnv] selects.
+func Selected() Release { return Release{} }
 
 // folder returns the folder with the programs of one of the release's sets.
 func (r Release) folder(t testing.TB, set binaries.Set) string {
 	t.Helper()
-	if r == Newest() {
-		return programs(t, set)
+	if r == Selected() {
+		dir, err := binaries.Programs(t.Context(), t.Output())
+		must(t, err)
+		return dir
 	}
 	return filepath.Join(programs(t, set), "bin")
 }
@@ -98,7 +100,7 @@ func Start(t testing.TB, release Release, apiServerFlags ...string) *ControlPlan
 // Etcd is the programs of a control plane's etcd.
 type Etcd struct {
 	Server, Ctl string
-	// Substitute means that the module proxy doesn't serve [binaries.Etcd3512], so they are of newer releases.
+	// Substitute means that the module proxy doesn't serve [binaries.Etcd3512], so they are of a newer release.
 	Substitute bool
 }
 
@@ -115,7 +117,8 @@ func EtcdPrograms(t testing.TB) Etcd {
 		}
 		notServed.Store(true)
 	}
-	return Etcd{Server: filepath.Join(programs(t, binaries.Etcd35), "etcd"), Ctl: filepath.Join(programs(t, binaries.Kubernetes), "etcdctl"), Substitute: true}
+	dir := programs(t, binaries.Etcd35)
+	return Etcd{Server: filepath.Join(dir, "etcd"), Ctl: filepath.Join(dir, "etcdctl"), Substitute: true}
 }
 
 // StartEtcd starts only the etcd of a control plane, and returns its URL.

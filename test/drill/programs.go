@@ -40,7 +40,7 @@ func findPrograms(ctx context.Context, log io.Writer, product string, drills []c
 	}
 	sum := sha256.Sum256(content)
 	p.Sum = sum[:]
-	dir, err := binaries.Ensure(ctx, log, binaries.Kubernetes)
+	dir, err := binaries.Ensure(ctx, log, binaries.Etcd37)
 	if err != nil {
 		return p, err
 	}

@@ -41,7 +41,7 @@ type backupReport struct {
 
 func binaryDir(t *testing.T) string {
 	t.Helper()
-	dir, err := binaries.Ensure(t.Context(), os.Stderr, binaries.Kubernetes)
+	dir, err := binaries.Programs(t.Context(), os.Stderr)
 	if err != nil {
 		t.Fatal(err)
 	}

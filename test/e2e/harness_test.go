@@ -41,6 +41,7 @@ var (
 var (
 	racePlugin = flag.Bool("race-plugin", false, "build the plugin with the race detector")
 	noShared   = flag.Bool("no-shared", false, "start no shared cluster, because the selected journeys have their own")
+	onDisk     = flag.Bool("disk", false, "keep the members' data on disk instead of tmpfs, for the journeys that measure disks")
 )
 
 func TestMain(m *testing.M) {
@@ -65,7 +66,7 @@ func runAll(m *testing.M) int {
 	if out, err := build.CombinedOutput(); err != nil {
 		return fail(fmt.Errorf("build the plugin: %w: %s", err, out))
 	}
-	kubernetes, err := binaries.Ensure(ctx, os.Stderr, binaries.Kubernetes) // its kubectl, if this machine has none
+	kubernetes, err := binaries.Programs(ctx, os.Stderr) // its kubectl, if this machine has none
 	if err != nil {
 		return fail(err)
 	}
@@ -133,12 +134,13 @@ func programEnv(t *testing.T) []string {
 }
 
 func sharedOptions() cluster.Options {
-	return cluster.Options{Name: cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), Nodes: 3, Log: os.Stderr}
+	return cluster.Options{Name: cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), Nodes: 3, InMemory: !*onDisk, Log: os.Stderr}
 }
 
 // useOwnCluster replaces the shared cluster with a new one, until the test ends.
 func useOwnCluster(t *testing.T, options cluster.Options) {
 	t.Helper()
+	options.InMemory = !*onDisk
 	own, err := cluster.Up(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)

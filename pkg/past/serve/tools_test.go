@@ -21,7 +21,7 @@ import (
 // kubectl returns the path of the test cluster's kubectl, and builds it first if necessary.
 func kubectl(t *testing.T) string {
 	t.Helper()
-	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Kubernetes)
+	dir, err := binaries.Programs(t.Context(), t.Output())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,26 +31,23 @@ type Set string
 
 // The sets.
 const (
-	// Kubernetes: kube-apiserver, kubelet, kubeadm, kubectl, kube-controller-manager,
-	// kube-scheduler, etcd, etcdctl, etcdutl; static, from test/cluster/tools.
-	Kubernetes Set = "k8s-" + KubernetesVersion + "-etcd-" + EtcdVersion
 	// K3s has k3s, which is also containerd, ctr, crictl and kubectl under those names. It needs gcc.
 	K3s Set = "k3s-" + K3sVersion
 	// Etcd34 has etcd from Debian 12's package.
 	Etcd34 Set = "etcd-3.4.23"
-	// Etcd35 and Etcd36 have etcd and etcdutl of older releases.
-	Etcd35 Set = "etcd-3.5.35"
-	Etcd36 Set = "etcd-3.6.16"
-	// Etcd3512 has etcd and etcdctl of the release that kubeadm 1.29.4 installs.
+	// Etcd3512 to Etcd37 have etcd, etcdctl and etcdutl. 3.5.12 is the release that kubeadm 1.29.4 and 1.30.3 install.
 	Etcd3512 Set = "etcd-3.5.12"
+	Etcd35   Set = "etcd-3.5.35"
+	Etcd36   Set = "etcd-3.6.16"
+	Etcd37   Set = "etcd-" + EtcdVersion
 	// Server129 and Server133 have bin/kube-apiserver and bin/kube-controller-manager of older releases, and
 	// Client129 and Client133 have bin/kubectl. They need micromamba.
-	Server129 Set = "kubernetes-server-1.29.4"
-	Client129 Set = "kubernetes-client-1.29.4"
-	Server133 Set = "kubernetes-server-1.33.4"
-	Client133 Set = "kubernetes-client-1.33.4"
+	Server129 Set = condaServer + "1.29.4"
+	Client129 Set = condaClient + "1.29.4"
+	Server133 Set = condaServer + "1.33.4"
+	Client133 Set = condaClient + "1.33.4"
 	// Server134 is the release after Server133. Both also have bin/kube-scheduler, bin/kubeadm and bin/kubelet.
-	Server134 Set = "kubernetes-server-1.34.3"
+	Server134 Set = condaServer + "1.34.3"
 	// VersityGW has versitygw, an S3 server that stores its objects in a folder.
 	VersityGW Set = "versitygw-1.8.0"
 	// FakeGCS has fake-gcs-server, an emulator of Google Cloud Storage.
@@ -67,31 +64,13 @@ const (
 	SSHD Set = "sshd"
 	// QEMU has usr/bin/qemu-ARCH-static, which run a program for another processor. It is unpacked like Debian.
 	QEMU Set = "qemu-user"
-	// Helm has helm.
-	Helm Set = "helm-4.3.2"
+	// Helm has bin/helm. It needs micromamba.
+	Helm Set = "kubernetes-helm-4.2.0"
 	// Prometheus has usr/bin/prometheus and usr/bin/promtool, unpacked like Debian.
 	Prometheus Set = "prometheus"
 	// Pause has the program that keeps a pod's namespaces open.
 	Pause Set = "pause-" + PauseVersion
 )
-
-// CacheDir returns the folder of the cache and creates it: $KUBECTL_ETCD_CACHE, or kubectl-etcd in
-// the user's cache directory.
-func CacheDir() (string, error) {
-	dir := os.Getenv("KUBECTL_ETCD_CACHE")
-	if dir == "" {
-		user, err := os.UserCacheDir()
-		if err != nil {
-			return "", fmt.Errorf("find a cache directory (set KUBECTL_ETCD_CACHE): %w", err)
-		}
-		dir = filepath.Join(user, "kubectl-etcd")
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return "", fmt.Errorf("resolve cache directory: %w", err)
-	}
-	return dir, os.MkdirAll(dir, 0o755)
-}
 
 // Ensure returns the folder of a set, and builds it first if necessary. If two callers need the
 // same set, the second waits for the first. Slow steps are reported to log, one line each.
@@ -119,12 +98,9 @@ func Built(set Set) bool {
 	return err == nil && isDir(filepath.Join(cache, "bin", folder))
 }
 
-// Etcd returns the folder with etcd and etcdutl of one version: "3.4.23" (without etcdutl),
-// "3.5.35", "3.6.16" or EtcdVersion.
+// Etcd returns the folder with etcd, etcdctl and etcdutl of one version: "3.4.23" (only etcd),
+// "3.5.12", "3.5.35", "3.6.16" or EtcdVersion.
 func Etcd(ctx context.Context, log io.Writer, version string) (string, error) {
-	if version == EtcdVersion {
-		return Ensure(ctx, log, Kubernetes)
-	}
 	return Ensure(ctx, log, Set("etcd-"+version))
 }
 

@@ -18,7 +18,6 @@ func TestVersionsAreThoseOfTheTools(t *testing.T) {
 	for _, c := range []struct{ module, line string }{
 		{"../tools/go.mod", "k8s.io/kubernetes v" + KubernetesVersion},
 		{"../tools/go.mod", "go.etcd.io/etcd/server/v3 v" + EtcdVersion},
-		{"../tools/helm/go.mod", "helm.sh/helm/v4 v" + strings.TrimPrefix(string(Helm), "helm-")},
 		{"../tools/etcd-3.5/go.mod", "go.etcd.io/etcd/server/v3 v" + strings.TrimPrefix(string(Etcd35), "etcd-")},
 		{"../tools/etcd-3.5.12/go.mod", "go.etcd.io/etcd/server/v3 v" + strings.TrimPrefix(string(Etcd3512), "etcd-")},
 		{"../tools/etcd-3.6/go.mod", "go.etcd.io/etcd/server/v3 v" + strings.TrimPrefix(string(Etcd36), "etcd-")},
@@ -83,6 +82,27 @@ func TestEnsureRefusesUnknownSets(t *testing.T) {
 	t.Setenv("KUBECTL_ETCD_CACHE", t.TempDir())
 	if _, err := Etcd(t.Context(), io.Discard, "3.4.1"); err == nil || !strings.Contains(err.Error(), "etcd-3.4.1") {
 		t.Errorf("error = %v, want one that names the set", err)
+	}
+}
+
+func TestFindRelease(t *testing.T) {
+	for _, test := range []struct{ asked, variable, want string }{
+		{"", "", KubernetesVersion + " " + EtcdVersion},
+		{"1.30", "", "1.30.3 3.5.12"},
+		{"1.30.3", "1.34", "1.30.3 3.5.12"},
+		{"", "1.34", "1.34.3 3.6.16"},
+		{"1.3", "", `no Kubernetes "1.3"; choose from 1.37, 1.34, 1.30`},
+		{"", "v1.30", `no Kubernetes "v1.30"`},
+	} {
+		t.Setenv(ReleaseEnv, test.variable)
+		r, err := FindRelease(test.asked)
+		got := r.Kubernetes + " " + r.EtcdVersion()
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, test.want) {
+			t.Errorf("%+v: %s", test, got)
+		}
 	}
 }
 

@@ -63,6 +63,9 @@ func unpackPrometheus(ctx context.Context, log io.Writer, dir string) error {
 // folder returns the set's name in the cache. The contents of Debian depend on the machine's
 // release and architecture.
 func (s Set) folder() (string, error) {
+	if s == Etcd3512 || s == Etcd35 || s == Etcd36 {
+		return string(s) + "-whole", nil // a cache may have a folder with the plain name, which lacks a program
+	}
 	if s != Debian {
 		return string(s), nil
 	}

@@ -20,29 +20,25 @@ const module = "github.com/kubectl-etcd/kubectl-etcd"
 // builder returns the function that fills the folder of a set.
 func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) error, error) {
 	switch set {
-	case Kubernetes:
-		return buildKubernetes, nil
 	case K3s:
 		return buildK3s, nil
 	case Etcd34:
 		return unpackEtcd34, nil
-	case Etcd35:
-		return func(ctx context.Context, log io.Writer, dir string) error {
-			return buildEtcd(ctx, log, "etcd-3.5", dir)
-		}, nil
-	case Etcd36:
-		return func(ctx context.Context, log io.Writer, dir string) error {
-			return buildEtcd(ctx, log, "etcd-3.6", dir)
-		}, nil
 	case Etcd3512:
-		return buildEtcd3512, nil
+		return buildEtcd(set, "etcd-3.5.12"), nil
+	case Etcd35:
+		return buildEtcd(set, "etcd-3.5"), nil
+	case Etcd36:
+		return buildEtcd(set, "etcd-3.6"), nil
+	case Etcd37:
+		return buildEtcd(set, ""), nil
 	case VersityGW:
 		return buildServer(VersityGW, "versitygw", "github.com/versity/versitygw/cmd/versitygw"), nil
 	case FakeGCS:
 		return buildServer(FakeGCS, "fake-gcs-server", "github.com/fsouza/fake-gcs-server"), nil
 	case Azurite:
 		return installAzurite, nil
-	case MinIO, SeaweedFS, Server129, Client129, Server133, Client133, Server134:
+	case MinIO, SeaweedFS, Helm:
 		return installConda(set), nil
 	case QEMU:
 		return unpackQEMU, nil
@@ -52,23 +48,21 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return func(ctx context.Context, log io.Writer, dir string) error {
 			return unpack(ctx, log, dir, "openssh-server", "libwrap0", "libnsl2", "libtirpc3")
 		}, nil
-	case Helm:
-		return buildServer(Helm, "helm", "helm.sh/helm/v4/cmd/helm"), nil
 	case Prometheus:
 		return unpackPrometheus, nil
 	case Pause:
 		return compilePause, nil
 	}
+	if strings.HasPrefix(string(set), condaServer) || strings.HasPrefix(string(set), condaClient) {
+		return installConda(set), nil
+	}
 	return nil, fmt.Errorf("make %s: no such set of binaries", set)
 }
 
 func buildKubernetes(ctx context.Context, log io.Writer, dir string) error {
-	_, _ = fmt.Fprintf(log, "building Kubernetes %s and etcd %s (once; about 10 minutes on 2 cores)\n", KubernetesVersion, EtcdVersion)
+	_, _ = fmt.Fprintf(log, "building Kubernetes %s (once; about 15 minutes on 2 cores)\n", KubernetesVersion)
 	started := time.Now()
-	if err := buildEtcd(ctx, log, "", dir); err != nil {
-		return err
-	}
-	packages := []string{"go.etcd.io/etcd/etcdctl/v3"}
+	var packages []string
 	for _, name := range []string{"kubeadm", "kubectl", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		packages = append(packages, "k8s.io/kubernetes/cmd/"+name)
 	}
@@ -79,25 +73,18 @@ func buildKubernetes(ctx context.Context, log io.Writer, dir string) error {
 	return nil
 }
 
-// buildEtcd builds etcd and etcdutl from the module in test/cluster/tools/sub. The server's main
-// package is the root of its module, whose name ends in v3, so the output must be named.
-func buildEtcd(ctx context.Context, log io.Writer, sub, dir string) error {
-	if sub != "" {
-		_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", sub)
+// buildEtcd builds etcd, etcdctl and etcdutl from the module in test/cluster/tools/sub: conda-forge and Debian 12 have
+// nothing newer than 3.4. Each main package is the root of its module, whose name ends in v3, so the output must be named.
+func buildEtcd(set Set, sub string) func(ctx context.Context, log io.Writer, dir string) error {
+	return func(ctx context.Context, log io.Writer, dir string) error {
+		_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", set)
+		for program, module := range map[string]string{"etcd": "server", "etcdctl": "etcdctl", "etcdutl": "etcdutl"} {
+			if err := goBuild(ctx, sub, optimised, "-s -w", filepath.Join(dir, program), "go.etcd.io/etcd/"+module+"/v3"); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	if err := goBuild(ctx, sub, optimised, "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
-		return err
-	}
-	return goBuild(ctx, sub, optimised, "-s -w", filepath.Join(dir, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
-}
-
-// buildEtcd3512 builds etcd and etcdctl from their modules: conda-forge and Debian 12 have no etcd 3.5.
-func buildEtcd3512(ctx context.Context, log io.Writer, dir string) error {
-	_, _ = fmt.Fprintf(log, "building %s (once; about a minute)\n", Etcd3512)
-	if err := goBuild(ctx, string(Etcd3512), optimised, "-s -w", filepath.Join(dir, "etcd"), "go.etcd.io/etcd/server/v3"); err != nil {
-		return err
-	}
-	return goBuild(ctx, string(Etcd3512), optimised, "-s -w", filepath.Join(dir, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
 }
 
 // buildServer builds a storage server from the module in test/cluster/tools/sub.

@@ -35,7 +35,7 @@ type cluster struct {
 
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{ControlPlane: controlplane.Start(t, controlplane.Newest())}
+	c := &cluster{ControlPlane: controlplane.Start(t, controlplane.Selected())}
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
 	must(t, err)
 	config.QPS, config.Timeout, config.WarningHandler = -1, time.Minute, rest.NoWarnings{}

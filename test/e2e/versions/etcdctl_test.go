@@ -22,7 +22,7 @@ import (
 // TestPastThroughEtcdctl: through the real etcdctl every revision, every change and every written
 // byte is what a client of etcd sees.
 func TestPastThroughEtcdctl(t *testing.T) {
-	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Kubernetes)
+	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Etcd37)
 	if err != nil {
 		t.Fatal(err)
 	}

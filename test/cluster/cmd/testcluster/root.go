@@ -17,6 +17,8 @@ import (
 
 const kindUsage = "kubeadm (the default), k3s, or external: kubeadm with etcd outside of Kubernetes"
 
+const versionUsage = "version of Kubernetes, such as 1.30; by default $" + binaries.ReleaseEnv + ", or else the newest"
+
 // options are the flags of all commands.
 type options struct{ name string }
 
@@ -68,8 +70,10 @@ func newUpCommand(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar((*string)(&want.Kind), "kind", "", kindUsage)
+	c.Flags().StringVar(&want.Version, "version", "", versionUsage)
 	c.Flags().IntVar(&want.Nodes, "nodes", 1, "control planes")
 	c.Flags().IntVar(&want.Workers, "workers", 0, "worker nodes, each with a pod")
+	c.Flags().BoolVar(&want.InMemory, "in-memory", false, "keep the members' data on tmpfs")
 	c.Flags().BoolVar(&want.Encrypted, "encrypted", false, "encrypt Secrets at rest")
 	c.Flags().BoolVar(&want.Events, "events", false, "keep Kubernetes' Events in an etcd of their own")
 	return c
@@ -85,6 +89,7 @@ func newPrepareCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar((*string)(&o.Kind), "kind", "", kindUsage)
+	c.Flags().StringVar(&o.Version, "version", "", versionUsage)
 	c.Flags().IntVar(&o.Nodes, "nodes", 1, "control planes")
 	return c
 }
@@ -113,7 +118,7 @@ func newProgramsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "programs", Short: "Print the folder with kubectl, etcdctl and the other programs of a node", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			dir, err := binaries.Ensure(c.Context(), c.ErrOrStderr(), binaries.Kubernetes)
+			dir, err := binaries.Programs(c.Context(), c.ErrOrStderr())
 			if err != nil {
 				return err
 			}
