@@ -25,7 +25,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # root has caches of its own
-      - name: install micromamba # for MinIO, SeaweedFS and older releases of Kubernetes; the runner has conda
+      - name: install micromamba # for helm, MinIO, SeaweedFS and older releases of Kubernetes; the runner has conda
         run: '"$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba'
       - name: test # as root, for the test cluster
         env:

@@ -16,19 +16,28 @@ jobs:
   linux:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    permissions:
+      contents: read
+      actions: read # to find the last commit that passed
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
-          fetch-depth: 0 # the linter compares with a release, and the tests with the commit before the change
+          fetch-depth: 0 # the linter compares with a release, and the tests with the last commit that passed
       - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
           go-version-file: go.mod
           cache: false # root has caches of its own
-      - name: lint and test # as root, for the test cluster
+      - name: install micromamba # for Kubernetes and helm; the runner has conda
+        run: '"$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba'
+      - name: find the last commit that passed # without one, every feature is tested
         env:
-          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-        run: sudo env "PATH=$PATH" "CI_BASE=$CI_BASE" .ci/run
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          passed=$(gh run list --workflow test.yaml --branch main --event push --status success --limit 1 --json headSha --jq '.[].headSha') || true
+          echo "CI_BASE=$passed" >>"$GITHUB_ENV"
+      - name: lint and test # as root, for the test cluster
+        run: sudo env "PATH=$PATH:$RUNNER_TEMP/micromamba/bin" "CI_BASE=$CI_BASE" .ci/run
 
   without-cluster:
     strategy:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"slices"
 	"strings"
 )
@@ -11,7 +12,7 @@ const (
 	mainBackups = "ArchiveJourney AgentJourney BackupOfARunningCluster QuickUndelete TopNeedsNothing NodesAreFenced"
 	mainOutages = "StatusNeedsNothing StatusThroughTheTunnel StatusWithOneNodeDown ReplaceMember OnNode QuickRecover"
 
-	// What CI runs if the code of a feature has changed.
+	// The core of each feature.
 	recoverCore  = "RecoverSnapshot RecoverBySSH RecoverFromTheAgent"
 	agentCore    = "AgentFailover"
 	undeleteCore = "UndeleteNamespace UndeleteSelected UndeleteCollector HistoryAndRevert AtShowsWhatTheServerShows"
@@ -28,72 +29,86 @@ const (
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
 	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings"
-	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage HealthOfASlowDisk CopyToACrowdedNode"
+	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage CopyToACrowdedNode"
+	slowDisk     = "HealthOfASlowDisk"
 
 	// What only make test-release runs.
 	recoverRare = "RecoverSurvivor RecoverAnotherLayout RecoverAfterForceNewCluster RecoverAWalDirFromAPackedSnapshot Recovery"
 	tuneRare    = "TuneApplyMeasured"
 )
 
+// featureSteps are the steps that CI selects by the changed files. It runs one journey of each. Long ones come first, so
+// that the lanes end together.
+func featureSteps() []step {
+	feature := func(name, about string, inCI call, calls []call, paths string) step {
+		only := func(fs.FS, change) ([]call, error) { return []call{inCI}, nil }
+		return step{name: name, about: about, suite: all, paths: strings.Fields(paths), calls: calls, inCI: only}
+	}
+	const (
+		judges   = " internal/diagnosis/ internal/etcd/ pkg/etcd/" // they decide what is wrong with etcd
+		podless  = " internal/distro/ pkg/connect/podless pkg/discover/localpodless test/e2e/tasks test/cluster/node-systemd test/cluster/systemd"
+		nodeWork = " internal/node/"
+	)
+	rebuild, agent := ownCluster(journeys("Rebuild")), journeys(agentCore)
+	return []step{
+		feature("rebuild", "a control plane that is lost for good, while a worker runs on", rebuild, []call{rebuild},
+			"internal/recover/rebuild/ internal/archive/nodefiles/ internal/cli/restorecmd/recover_rebuild pkg/recover/bare test/e2e/rebuild"),
+		feature("k3s", "a user's tasks on three real k3s servers",
+			withK3s(kubeconfigTasks("K3s")), []call{withK3s(ownCluster(journeys("K3s")))},
+			"pkg/discover/k3s test/e2e/k3s test/cluster/k3s test/cluster/binaries/k3s"+podless),
+		feature("tune", "tune --apply, with a member that fails and a command that is killed",
+			ownCluster(journeys("TuneApply")), []call{ownCluster(journeys(tuneCore))},
+			"internal/tune/ internal/maintain/ internal/cli/inspectcmd/tune_apply test/e2e/tune"+nodeWork),
+		feature("recover", "recover on each node and by SSH, with killed processes and undo", journeys("RecoverBySSH"), []call{journeys(recoverCore)},
+			"pkg/recover/ internal/recover/ internal/cli/restorecmd/recover test/e2e/recover"+nodeWork),
+		feature("external", "a user's tasks with etcd as a service, in kubespray's layout",
+			kubeconfigTasks("External"), []call{ownCluster(journeys("External")), ownCluster(journeys("ExternalRecover"))},
+			"test/e2e/external test/cluster/external"+podless),
+		feature("agent", "the agent's takeover", agent, []call{agent},
+			"pkg/agent/ internal/agent/ internal/cli/agentcmd/ pkg/backup/ pkg/capture/ test/e2e/agent"),
+		feature("undelete", "undelete, history, revert and at", journeys("UndeleteNamespace"), []call{journeys(undeleteCore)},
+			"pkg/undelete/ internal/undelete/ pkg/past/ internal/past/ pkg/registry/ internal/cli/pastcmd/ test/e2e/undelete"),
+		feature("maintain", "member, defrag, and a full etcd", journeys("FullNeedsOnlyAKubeconfig"), []call{journeys(maintainCore)},
+			"pkg/maintain/ internal/maintain/ internal/cli/maintaincmd/ test/e2e/member test/e2e/defrag"+judges),
+		feature("restore", "restore, and the steps that it prints", journeys("RestoreInPlace"), []call{journeys(restoreCore)},
+			"pkg/restore/ pkg/snapshot/ internal/cli/restorecmd/restore test/e2e/restore"),
+		feature("access", "the relay, the helper, and who is trusted", journeys("RelayServesWithoutACertificate"), []call{journeys(accessCore)},
+			"pkg/connect/ pkg/discover/ pkg/relay/ pkg/tunnel/ test/e2e/relay test/e2e/helper"),
+		feature("health", "health on a healthy and a damaged cluster", journeys("HealthWithOneMemberDown"), []call{alone(journeys(healthCore))},
+			"pkg/health/ internal/facts/ internal/distro/ internal/cli/inspectcmd/health test/e2e/health"+judges),
+	}
+}
+
 // journeySteps are the steps that run test/e2e. Within a suite, long ones come first, so that the lanes end together.
 func journeySteps() []step {
-	one := func(c call) []call { return []call{c} }
-	steps := []step{
-		{"cluster", "the main journeys on a real cluster", always, nil, []call{journeys(mainBackups), journeys(mainOutages)}},
-		{"k3s", "a user's tasks on three real k3s servers", distributions, []string{
-			"test/e2e/k3s", "test/cluster/k3s", "test/cluster/binaries/k3s",
-		}, one(withK3s(ownCluster(journeys("K3s"))))},
-		{"recover", "recover on each node and by SSH, with killed processes and undo", all, []string{
-			"pkg/recover/", "internal/recover/", "internal/node/", "internal/cli/restorecmd/recover", "test/e2e/recover",
-		}, one(journeys(recoverCore))},
-		{"external", "a user's tasks with etcd as a service, in kubespray's layout", distributions, []string{
-			"test/e2e/external", "test/e2e/tasks", "test/cluster/external", "test/cluster/node-systemd", "test/cluster/systemd",
-		}, []call{ownCluster(journeys("External")), ownCluster(journeys("ExternalRecover"))}},
-		{"rebuild", "a control plane that is lost for good, while a worker runs on", all, []string{
-			"internal/recover/rebuild/", "internal/archive/nodefiles/", "internal/cli/restorecmd/recover_rebuild", "pkg/recover/bare", "test/e2e/rebuild",
-		}, one(ownCluster(journeys("Rebuild")))},
-		{"agent", "the agent's takeover", all, []string{
-			"pkg/agent/", "internal/agent/", "internal/cli/agentcmd/", "pkg/backup/", "pkg/capture/", "test/e2e/agent",
-		}, one(journeys(agentCore))},
-		{"undelete", "undelete, history, revert and at", all, []string{
-			"pkg/undelete/", "internal/undelete/", "pkg/past/", "internal/past/", "pkg/registry/", "internal/cli/pastcmd/", "test/e2e/undelete",
-		}, one(journeys(undeleteCore))},
-		{"tune", "tune --apply, with a member that fails and a command that is killed", all, []string{
-			"internal/tune/", "internal/node/", "internal/maintain/", "internal/cli/inspectcmd/tune_apply", "test/e2e/tune",
-		}, one(ownCluster(journeys(tuneCore)))},
-		{"maintain", "member, defrag, and a full etcd", all, []string{
-			"pkg/maintain/", "internal/maintain/", "internal/cli/maintaincmd/", "test/e2e/member", "test/e2e/defrag",
-		}, one(journeys(maintainCore))},
-		{"restore", "restore, and the steps that it prints", all, []string{
-			"pkg/restore/", "pkg/snapshot/", "internal/cli/restorecmd/restore", "test/e2e/restore",
-		}, one(journeys(restoreCore))},
-		{"access", "the relay, the helper, and who is trusted", all, []string{
-			"pkg/connect/", "pkg/discover/", "pkg/relay/", "pkg/tunnel/", "test/e2e/relay", "test/e2e/helper",
-		}, one(journeys(accessCore))},
-		{"health", "health on a healthy and a damaged cluster", all, []string{
-			"pkg/health/", "internal/facts/", "internal/cli/inspectcmd/health", "test/e2e/health",
-		}, one(alone(journeys(healthCore)))},
-
-		{"recover-more", "recover through pods, after a power failure, with all data lost, and from a bad backup", all, nil, one(journeys(recoverMore))},
-		{"rebuild-more", "rebuilds after kubeadm reset: with a rotated key, refused, and killed at each step", all, nil, one(ownCluster(journeys("RebuildAfterReset")))},
-		{"interrupted", "a recovery with a fault after each step, and recoveries that give up", all, nil, one(journeys(interrupted))},
-		{"agent-more", "changes of the agent, its chart, and repairs of its cluster", all, nil, one(journeys(agentMore))},
-		{"undelete-more", "what is hard to bring back", all, nil, one(journeys(undeleteMore))},
-		{"examples", "every command in the help and the manual", all, nil, one(journeys(examples))},
-		{"emergencies", "every row of the README's first table, with no certificate", all, nil, one(ownCluster(journeys("Emergencies")))},
-		{"layouts", "clusters of one node, with an etcd for events, and with the default timings", all, nil, one(ownCluster(journeys(ownClusters)))},
-		{"measuring", "the journeys that measure round trips, disks and pauses", all, nil, one(alone(journeys(measuring)))},
-
-		{"recover-rare", "recover in unusual layouts, and by hand", release, nil, one(journeys(recoverRare))},
-		{"tune-rare", "tune --apply of measured timeouts", release, nil, one(ownCluster(journeys(tuneRare)))},
-		{"laptop", "a release from krew on a laptop with another processor, without its registry", release, nil, one(journeys("AnotherLaptop"))},
+	in := func(s suite, name, about string, calls ...call) step {
+		return step{name: name, about: about, suite: s, calls: calls}
 	}
+	steps := slices.Concat([]step{
+		in(always, "cluster", "the main journeys on a real cluster", journeys(mainBackups), journeys(mainOutages)),
+	}, featureSteps(), []step{
+		in(all, "kubernetes-1.30", "the main journeys, recover, tune --apply and the agent on Kubernetes 1.30 with etcd 3.5",
+			oldest(journeys("RecoverBySSH RecoverFromTheAgent AgentFailover")), oldest(ownCluster(journeys("TuneApply"))),
+			oldest(journeys(mainBackups)), oldest(journeys(mainOutages))),
+		in(all, "recover-more", "recover through pods, after a power failure, with all data lost, and from a bad backup", journeys(recoverMore)),
+		in(all, "rebuild-more", "rebuilds after kubeadm reset: with a rotated key, refused, and killed at each step", ownCluster(journeys("RebuildAfterReset"))),
+		in(all, "interrupted", "a recovery with a fault after each step, and recoveries that give up", journeys(interrupted)),
+		in(all, "agent-more", "changes of the agent, its chart, and repairs of its cluster", journeys(agentMore)),
+		in(all, "undelete-more", "what is hard to bring back", journeys(undeleteMore)),
+		in(all, "examples", "every command in the help and the manual", alone(journeys(examples))),
+		in(all, "emergencies", "every row of the README's first table, with no certificate", ownCluster(journeys("Emergencies"))),
+		in(all, "layouts", "clusters of one node, with an etcd for events, and with the default timings", ownCluster(journeys(ownClusters))),
+		in(all, "measuring", "the journeys that measure round trips, disks and pauses", alone(journeys(measuring)), alone(onDisk(journeys(slowDisk)))),
+
+		in(release, "recover-rare", "recover in unusual layouts, and by hand", journeys(recoverRare)),
+		in(release, "tune-rare", "tune --apply of measured timeouts", ownCluster(journeys(tuneRare))),
+		in(release, "laptop", "a release from krew on a laptop with another processor, without its registry", journeys("AnotherLaptop")),
+	})
 	return append(steps,
-		step{"others", "the journeys that no other step names", all, nil, one(others(steps))},
-		step{"every-case", "the cases that journeys leave out with -short", release, nil, []call{
-			everyCase(journeys("RecoverInterrupted")), everyCase(journeys("AgentFailover AgentAlerts")), everyCase(ownCluster(journeys("TuneApply"))),
-		}},
-		step{"race-plugin", "the main journeys, with the race detector in the plugin", release, nil, one(racePlugin(journeys(mainBackups + " " + mainOutages)))},
+		in(all, "others", "the journeys that no other step names", others(steps)),
+		in(release, "every-case", "the cases that journeys leave out with -short",
+			everyCase(journeys("RecoverInterrupted")), everyCase(journeys("AgentFailover AgentAlerts")), everyCase(ownCluster(journeys("TuneApply")))),
+		in(release, "race-plugin", "the main journeys, with the race detector in the plugin", racePlugin(journeys(mainBackups+" "+mainOutages))),
 	)
 }
 
@@ -112,6 +127,24 @@ func others(steps []step) call {
 	}
 	c := journeys(".*")
 	c.flags = append(c.flags, "-skip="+strings.Join(named, "|"))
+	return c
+}
+
+// kubeconfigTasks returns a call of the tasks in a distribution's journey that need only a kubeconfig, and change little.
+func kubeconfigTasks(journey string) call {
+	c := ownCluster(journeys(journey))
+	c.flags[len(c.flags)-1] += "/^kubeconfig$/^(status|health|backup|tune|replace)$"
+	return c
+}
+
+// oldest runs a call on the oldest release of Kubernetes that the test cluster has, with etcd 3.5.
+func oldest(c call) call {
+	c.version = "1.30"
+	return c
+}
+
+func onDisk(c call) call {
+	c.args = append(c.args, "-disk")
 	return c
 }
 

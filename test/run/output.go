@@ -38,10 +38,7 @@ type output struct {
 	rest     bytes.Buffer       // the current, incomplete line
 	running  map[string][]event // by package, until that ends
 
-	lines   []*line  // results of its packages
-	failed  []string // the tests that failed, without subtests
-	raced   bool     // the race detector has found something
-	aborted bool     // a package has failed otherwise than by the verdict of its tests: a panic, a timeout, no build
+	lines []*line // results of its packages
 }
 
 // race matches the race detector's report, and the exit code that it gives to a program.
@@ -71,7 +68,6 @@ func (o *output) read(e event) {
 		o.results.print(e.Output)
 		return
 	}
-	o.raced = o.raced || race.MatchString(e.Output)
 	o.running[e.Package] = append(o.running[e.Package], e)
 	if o.progress && e.Test != "" && !strings.Contains(e.Test, "/") && (e.Action == pass || e.Action == fail) {
 		o.results.print(fmt.Sprintf("%s: %s %s (%.0fs)\n", o.step, e.Action, e.Test, e.Elapsed))
@@ -99,15 +95,12 @@ func (o *output) endPackage(end event) {
 		return
 	}
 	said := map[string][]string{} // by test
-	var failed []string
 	for _, e := range events {
 		switch {
 		case e.Action == printed && !strings.HasPrefix(e.Output, "=== "):
 			said[e.Test] = append(said[e.Test], e.Output)
 		case e.Action == skip:
 			o.results.skip(reason(said[e.Test]), strings.TrimPrefix(e.Package, module)+" "+e.Test)
-		case e.Action == fail && e.Test != "" && !strings.Contains(e.Test, "/"):
-			failed = append(failed, e.Test)
 		}
 	}
 	l := &line{text: end.Package, failed: end.Action == fail, took: time.Duration(end.Elapsed * float64(time.Second))}
@@ -120,8 +113,6 @@ func (o *output) endPackage(end event) {
 		o.results.print(l.text + "\n")
 		return
 	}
-	o.failed = append(o.failed, failed...)
-	o.aborted = o.aborted || len(failed) == 0 || !slices.Contains(said[""], "FAIL\n") // the last word of package testing
 	for _, e := range events {
 		if e.Action == fail && e.Test != "" {
 			l.causes = append(l.causes, beginnings(e.Test, said[e.Test])...)
@@ -177,17 +168,4 @@ func failures(events []event) string {
 		}
 	}
 	return shown.String() + said[""].String()
-}
-
-// passedAgain marks the failed packages as passed, and lists the tests that needed a second run, with their reasons.
-func (o *output) passedAgain(reasons map[string]string) {
-	for _, l := range o.lines {
-		if !l.failed {
-			continue
-		}
-		l.failed, l.text = false, "ok  "+strings.TrimPrefix(l.text, "FAIL")
-		for _, test := range o.failed {
-			l.text += "\n\tpassed only the second time: " + test + " (" + reasons[test] + ")"
-		}
-	}
 }

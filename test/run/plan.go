@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 )
@@ -14,8 +15,6 @@ const (
 	always suite = iota
 	// all are the further steps of make test-all.
 	all
-	// distributions are the steps of make test-all on other clusters than kubeadm's. CI selects them only where they fit.
-	distributions
 	// release are the steps that make test-all leaves out, and make test-release runs.
 	release
 )
@@ -28,6 +27,8 @@ type step struct {
 	// paths are beginnings of file names. CI runs the step if such a file has changed.
 	paths []string
 	calls []call
+	// inCI returns the calls that CI makes in place of those. If it is nil, CI makes the same.
+	inCI func(source fs.FS, c change) ([]call, error)
 }
 
 // call is one call of go test.
@@ -40,6 +41,7 @@ type call struct {
 	cluster  bool     // it needs the test cluster, or Kubernetes' programs
 	servers  bool     // it needs the programs of buildServers
 	k3s      bool     // it needs k3s, for whose build CI has no time
+	version  string   // of Kubernetes, if it is not the one that the whole run has
 	cached   bool     // use go test's cache: skip the tests if nothing that they use has changed
 	// beside lets the call run at the same time as other such calls. It waits more than it computes, and measures no time.
 	beside bool
@@ -52,12 +54,13 @@ func (c call) raceDetector() bool { return slices.Contains(c.flags, "-race") }
 type options struct {
 	ci, all, release bool
 	steps            string
+	lanes            int
 	noCluster        bool
 }
 
 // choose returns the steps that the flags ask for, in their usual order. By default that is the first one. changed
-// lists the files that have changed.
-func (o options) choose(steps []step, changed func() ([]string, error)) ([]step, error) {
+// returns what has changed in source.
+func (o options) choose(steps []step, source fs.FS, changed func() (change, error)) ([]step, error) {
 	only := func(wanted func(step) bool) []step {
 		return slices.DeleteFunc(slices.Clone(steps), func(s step) bool { return !wanted(s) })
 	}
@@ -73,22 +76,33 @@ func (o options) choose(steps []step, changed func() ([]string, error)) ([]step,
 	case o.all || o.release:
 		return only(func(s step) bool { return o.all && s.suite != release || o.release && s.suite == release }), nil
 	case o.ci:
-		files, err := changed()
+		c, err := changed()
 		if err != nil {
 			return nil, err
 		}
-		return fitting(only(func(s step) bool { return s.suite == always || slices.ContainsFunc(files, s.selectedBy) })), nil
+		return shorten(only(c.selects), source, c)
 	}
 	return steps[:1], nil
 }
 
-// fitting leaves out the steps of other distributions if the change selects a feature too. CI has no time for both.
-func fitting(plan []step) []step {
-	kubeadm := slices.DeleteFunc(slices.Clone(plan), func(s step) bool { return s.suite == distributions })
-	if slices.ContainsFunc(kubeadm, func(s step) bool { return s.suite != always }) {
-		return kubeadm
+// selects reports whether CI runs a step for the change.
+func (c change) selects(s step) bool {
+	return s.suite == always || c.everything && len(s.paths) > 0 || slices.ContainsFunc(c.files, s.selectedBy)
+}
+
+// shorten gives the steps their calls for CI, and leaves out those that have none for the change.
+func shorten(plan []step, source fs.FS, c change) ([]step, error) {
+	for i, s := range plan {
+		if s.inCI == nil {
+			continue
+		}
+		calls, err := s.inCI(source, c)
+		if err != nil {
+			return nil, fmt.Errorf("plan the step %s: %w", s.name, err)
+		}
+		plan[i].calls = calls
 	}
-	return plan
+	return slices.DeleteFunc(plan, func(s step) bool { return len(s.calls) == 0 }), nil
 }
 
 // selectedBy reports whether a change of this file makes CI run the step. A test file selects only a step that runs it.
@@ -103,7 +117,7 @@ func (s step) selectedBy(file string) bool {
 func describe(steps []step) string {
 	var list strings.Builder
 	for _, s := range steps {
-		fmt.Fprintf(&list, "\n  %-14s %s", s.name, s.about)
+		fmt.Fprintf(&list, "\n  %-16s %s", s.name, s.about)
 	}
 	return list.String()
 }

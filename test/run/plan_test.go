@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func names(plan []step) string {
@@ -19,14 +20,20 @@ func names(plan []step) string {
 	return strings.Join(list, " ")
 }
 
-func changes(files ...string) func() ([]string, error) {
-	return func() ([]string, error) { return files, nil }
+// source is the project's own.
+var source = os.DirFS("../..")
+
+func changes(files ...string) func() (change, error) {
+	return func() (change, error) { return change{files: files}, nil }
 }
 
 func TestChoose(t *testing.T) {
 	steps := []step{
 		{name: "a"}, {name: "b"}, {name: "c", about: "the third", suite: all, paths: []string{"pkg/c/"}},
 		{name: "d", suite: all, paths: []string{"pkg/d/"}}, {name: "e", suite: release},
+	}
+	for i := range steps {
+		steps[i].calls = []call{{}}
 	}
 	for o, want := range map[options]string{
 		{}:                         "a",
@@ -38,47 +45,93 @@ func TestChoose(t *testing.T) {
 		{steps: "e,b"}:             "b e",
 		{steps: "b", all: true}:    "b",
 	} {
-		plan, err := o.choose(steps, changes("pkg/c/c_test.go", "pkg/d/d.go", "README.md"))
+		plan, err := o.choose(steps, source, changes("pkg/c/c_test.go", "pkg/d/d.go", "README.md"))
 		if err != nil || names(plan) != want {
 			t.Errorf("%+v: %q, %v, want %s", o, names(plan), err, want)
 		}
 	}
 	for o, want := range map[options]string{{steps: "b,x"}: `no step "x"`, {steps: "b,"}: "the third", {ci: true}: "no git"} {
-		_, err := o.choose(steps, func() ([]string, error) { return nil, errors.New("no git") })
+		_, err := o.choose(steps, source, func() (change, error) { return change{}, errors.New("no git") })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}
 	}
 }
 
+func ciPlan(t *testing.T, c change) []step {
+	t.Helper()
+	plan, err := options{ci: true}.choose(steps(), source, func() (change, error) { return c, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
 func TestWhatCIRuns(t *testing.T) {
-	const everyChange = "unit race tools drills cluster"
-	for file, more := range map[string]string{
-		"README.md":                       "",
-		"pkg/recover/plan.go":             " recover",
-		"pkg/recover/plan_test.go":        "",
-		"test/e2e/recover_test.go":        " recover",
-		"test/cluster/k3s.go":             " k3s",
-		"internal/node/host.go":           " recover tune",
-		"internal/agent/daemon/daemon.go": " agent",
+	const plain, raced = "unit tools drills cluster", "unit race tools drills cluster"
+	for files, want := range map[string]string{
+		"README.md":                                plain,
+		"pkg/recover/plan.go":                      raced + " recover",
+		"pkg/recover/plan_test.go":                 raced,
+		"test/e2e/recover_test.go":                 plain + " recover",
+		"test/cluster/k3s.go":                      plain + " k3s",
+		"internal/node/host.go":                    raced + " tune recover",
+		"internal/agent/daemon/daemon.go":          raced + " agent",
+		"internal/diagnosis/down.go":               plain + " maintain health",
+		"pkg/etcd/verdict.go":                      raced + " maintain health",
+		"internal/distro/rows.go":                  plain + " k3s external health",
+		"test/cluster/k3s.go pkg/health/health.go": raced + " k3s health",
+		"test/older/etcd_test.go":                  plain,
 	} {
-		if plan, err := (options{ci: true}).choose(steps(), changes(file)); err != nil || names(plan) != everyChange+more {
-			t.Errorf("%s: %q, %v, want %s", file, names(plan), err, everyChange+more)
+		if got := names(ciPlan(t, change{files: strings.Fields(files)})); got != want {
+			t.Errorf("%s: %q, want %q", files, got, want)
 		}
 	}
 }
 
-func TestOtherDistributionsRunWhereTheyFit(t *testing.T) {
-	const (
-		few  = "test/cluster/k3s.go test/cluster/external.go"
-		many = few + " pkg/health/health.go"
-	)
-	for files, want := range map[string]string{
-		few:  "unit race tools drills cluster k3s external",
-		many: "unit race tools drills cluster health",
+func TestCIRunsOneJourneyOfEachFeature(t *testing.T) {
+	plan, features := ciPlan(t, change{everything: true}), featureSteps()
+	if want := "unit race tools drills cluster " + names(features); names(plan) != want {
+		t.Fatalf("%q, want %q", names(plan), want)
+	}
+	for i, s := range plan[len(plan)-len(features):] {
+		journey, _, _ := strings.Cut(flagValue(s.calls[0], "-run="), "/")
+		name := strings.TrimSuffix(strings.TrimPrefix(journey, "^Test("), ")$")
+		inCore := regexp.MustCompile(flagValue(features[i].calls[0], "-run=")).MatchString("Test" + name)
+		if len(s.calls) != 1 || strings.Contains(name, "|") || !inCore {
+			t.Errorf("step %s has %d calls, and the first runs %s; want one journey of its own", s.name, len(s.calls), name)
+		}
+	}
+}
+
+func TestWhatTheRaceDetectorWatches(t *testing.T) {
+	tree := fstest.MapFS{"cmd/main.go": {Data: []byte("package main")}}
+	for file, code := range map[string]string{
+		"pkg/pure/a.go":          "// go sync chan\nfunc f() {}",
+		"pkg/pure/a_test.go":     "func f() { go f() }",
+		"pkg/pure/testdata/a.go": "not Go",
+		"pkg/pure/starts/a.go":   "func f() { go f() }",
+		"pkg/pure/starts/b.go":   "var c chan int",
+		"pkg/recover/a.go":       `import "sync/atomic"`,
+		"internal/locks/a.go":    `import "sync"`,
+		"internal/group/a.go":    `import "golang.org/x/sync/errgroup"`,
+		"internal/timer/a.go":    "var t = time.AfterFunc(0, f)",
 	} {
-		if plan, err := (options{ci: true}).choose(steps(), changes(strings.Fields(files)...)); err != nil || names(plan) != want {
-			t.Errorf("%s: %q, %v, want %s", files, names(plan), err, want)
+		tree[file] = &fstest.MapFile{Data: []byte("package p\n" + code)}
+	}
+	for files, want := range map[string]string{
+		"pkg/pure/a.go pkg/pure/a_test.go internal/locks/README.md pkg/gone/a.go": "",
+		"pkg/pure/starts/b_test.go internal/locks/deleted.go":                     "[./internal/locks ./pkg/pure/starts]",
+		"pkg/recover/a.go": "[./pkg/recover]",
+		"":                 "[./pkg/recover][./internal/group ./internal/locks ./internal/timer ./pkg/pure/starts]",
+	} {
+		calls, err := racesOf(tree, change{files: strings.Fields(files), everything: files == ""})
+		got := ""
+		for _, c := range calls {
+			got += "[" + strings.Join(c.packages, " ") + "]"
+		}
+		if err != nil || got != want {
+			t.Errorf("%q: %s, %v, want %s", files, got, err, want)
 		}
 	}
 }
@@ -145,7 +198,7 @@ func TestEveryJourneyRunsOnce(t *testing.T) {
 					t.Errorf("step %s: test/e2e has no Test%s", s.name, name)
 				}
 			}
-			if !slices.Contains(c.flags, "-short") || slices.Contains(c.args, "-race-plugin") {
+			if !slices.Contains(c.flags, "-short") || slices.Contains(c.args, "-race-plugin") || c.version != "" {
 				continue // repeats journeys on purpose
 			}
 			for _, test := range journeys {
@@ -158,11 +211,6 @@ func TestEveryJourneyRunsOnce(t *testing.T) {
 	for _, test := range journeys {
 		if len(runs[test]) != 1 {
 			t.Errorf("%s runs in the steps %q, want one", test, runs[test])
-		}
-	}
-	for test, why := range unsteady() {
-		if why == "" || !slices.Contains(journeys, test) {
-			t.Errorf("the unsteady %s is not in test/e2e, or has no reason: %q", test, why)
 		}
 	}
 }

@@ -10,17 +10,19 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
-// runner runs steps, and decides what is repeated.
+// runner runs steps. No test gets a second try.
 type runner struct {
-	lanes       int               // how many calls may run side by side, each with a cluster of its own
-	noCluster   error             // why no cluster is started; nil if one is
-	needCluster bool              // a skipped cluster is a failure
-	noK3s       error             // why k3s is not built; nil if it is
-	unsteady    map[string]string // the tests that may be repeated, and why
+	lanes       int   // how many calls may run side by side, each with a cluster of its own
+	noCluster   error // why no cluster is started; nil if one is
+	needCluster bool  // a skipped cluster is a failure
+	noK3s       error // why k3s is not built; nil if it is
 
-	buildCluster, buildServers, buildK3s func() error
+	buildCluster           func(version string) error
+	buildServers, buildK3s func() error
 
 	results results
 }
@@ -93,7 +95,7 @@ func (r *runner) inLanes(lanes int, jobs []job) {
 		running.Go(func() {
 			for j := range queue {
 				began := time.Now()
-				if err := r.call(j, lane); err != nil && !errors.Is(err, errTests) {
+				if err := r.goTest(j, lane); err != nil && !errors.Is(err, errTests) {
 					r.results.fail(j.step, err)
 				}
 				r.results.timed(j.step, began, time.Now())
@@ -106,7 +108,7 @@ func (r *runner) inLanes(lanes int, jobs []job) {
 // build builds the programs that a call needs, if they are not in the cache.
 func (r *runner) build(c call) error {
 	if c.cluster {
-		if err := r.buildCluster(); err != nil {
+		if err := r.buildCluster(c.version); err != nil {
 			return err
 		}
 	}
@@ -121,30 +123,8 @@ func (r *runner) build(c call) error {
 	return nil
 }
 
-// call runs go test, and repeats the tests that may be repeated.
-func (r *runner) call(j job, lane int) error {
-	first, err := r.goTest(j, lane)
-	if err == nil || !r.mayRepeat(j.call, first) {
-		return err
-	}
-	j.flags = append(slices.Clone(j.flags), "-run=^("+strings.Join(first.failed, "|")+")$") // the last -run counts
-	if _, err = r.goTest(j, lane); err == nil {
-		first.passedAgain(r.unsteady)
-	}
-	return err
-}
-
-// mayRepeat reports whether the failed tests of a call get a second try. A data race never gets one, because it rarely
-// shows twice. Neither does a package that ended early, because the rest of its tests has not run.
-func (r *runner) mayRepeat(c call, first *output) bool {
-	if !c.cluster || c.raceDetector() || first.raced || first.aborted || len(first.failed) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(first.failed, func(test string) bool { return r.unsteady[test] == "" })
-}
-
-// goTest runs go test, and returns its output.
-func (r *runner) goTest(c job, lane int) (*output, error) {
+// goTest runs go test.
+func (r *runner) goTest(c job, lane int) error {
 	args := []string{"go", "test", "-json", "-timeout=75m", "-vet=off"} // make vet checks more
 	if !c.cached {
 		args = append(args, "-count=1")
@@ -152,12 +132,15 @@ func (r *runner) goTest(c job, lane int) (*output, error) {
 	out := r.results.output(c.step, c.cluster)
 	packages, err := c.selected()
 	if err != nil {
-		return out, err
+		return err
 	}
 	args = slices.Concat(args, c.flags, packages, c.args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, out, out
 	cmd.Env = append(cmd.Environ(), fmt.Sprintf("E2E_CLUSTER=%s%d", cmp.Or(os.Getenv("E2E_CLUSTER"), "e2e"), lane))
+	if c.version != "" {
+		cmd.Env = append(cmd.Env, binaries.ReleaseEnv+"="+c.version)
+	}
 	if c.raceDetector() {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}
@@ -165,11 +148,11 @@ func (r *runner) goTest(c job, lane int) (*output, error) {
 	out.end()
 	switch {
 	case err == nil:
-		return out, nil
+		return nil
 	case slices.ContainsFunc(out.lines, func(l *line) bool { return l.failed }):
-		return out, errTests
+		return errTests
 	}
-	return out, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
+	return fmt.Errorf("%s: %w", strings.Join(args, " "), err)
 }
 
 // selected returns the packages of a call, without the one that it leaves out.

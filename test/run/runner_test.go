@@ -25,29 +25,13 @@ func TestJourney(t *testing.T) { first(t) }
 func TestBroken(t *testing.T)  { t.Run("part", func(t *testing.T) { t.Error("each time") }) }
 func TestSkips(t *testing.T)   { t.Log("chatter"); t.Skip("only root can") }
 
-func TestListed(t *testing.T) {
+func TestUnsteady(t *testing.T) {
 	if first(t) {
 		t.Error("the first time")
 	}
 }
 
-func TestUnlisted(t *testing.T) {
-	if first(t) {
-		t.Error("the first time")
-	}
-}
-
-func TestRaces(t *testing.T) {
-	if first(t) {
-		t.Error("the plugin said:\nWARNING: DATA RACE")
-	}
-}
-
-func TestRacesQuietly(t *testing.T) {
-	if first(t) {
-		t.Error("the plugin ended: exit status 66")
-	}
-}
+func TestVersion(t *testing.T) { t.Error("runs on", os.Getenv("KUBECTL_ETCD_KUBERNETES")) }
 
 func TestBesideARace(*testing.T) { fmt.Fprintln(os.Stderr, "WARNING: DATA RACE") }
 
@@ -72,8 +56,7 @@ func newLab(t *testing.T) *lab {
 	l.write(t, "go.mod", "module example.com/m\n")
 	l.write(t, "m_test.go", sample)
 	l.results.out = &l.out
-	l.unsteady = map[string]string{"TestListed": "it is slow", "TestBroken": "x", "TestRaces": "x", "TestRacesQuietly": "x", "TestPanics": "x"}
-	l.buildCluster = func() error { l.built = true; return nil }
+	l.buildCluster = func(string) error { l.built = true; return nil }
 	return l
 }
 
@@ -106,35 +89,29 @@ func (l *lab) expect(t *testing.T, passes bool, says string, plan ...step) strin
 	return all[before:]
 }
 
-func TestSecondTries(t *testing.T) {
+func TestNoSecondTry(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		tests           string
-		cluster, passes bool
-		says            string
-	}{
-		"listed":                  {"Sound|Listed", true, true, "passed only the second time: TestListed (it is slow)"},
-		"without a cluster":       {"Listed", false, false, "the first time"},
-		"not listed":              {"Unlisted", true, false, "the first time"},
-		"beside one that is not":  {"Listed|Unlisted", true, false, "--- FAIL: TestUnlisted"},
-		"fails twice":             {"Sound|Broken", true, false, "each time"},
-		"a race in the plugin":    {"Races", true, false, "DATA RACE"},
-		"the exit code of a race": {"RacesQuietly", true, false, "exit status 66"},
-		"a race in another test":  {"Listed|BesideARace", true, false, "DATA RACE"},
-		"a panic":                 {"Panics", true, false, "panic: the first time"},
+	for tests, says := range map[string]string{
+		"Sound|Unsteady":       "the first time",
+		"Unsteady|BesideARace": "DATA RACE",
+		"Panics":               "panic: the first time",
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(tests, func(t *testing.T) {
 			t.Parallel()
 			l := newLab(t)
-			l.expect(t, test.passes, test.says, step{calls: []call{l.tests(test.tests, test.cluster)}})
+			l.expect(t, false, says, step{calls: []call{l.tests(tests, true)}})
 		})
 	}
 }
 
-func TestNoSecondTryWithTheRaceDetector(t *testing.T) {
-	r, first := runner{unsteady: map[string]string{"TestListed": "x"}}, &output{failed: []string{"TestListed"}}
-	if !r.mayRepeat(call{cluster: true}, first) || r.mayRepeat(call{cluster: true, flags: []string{"-race"}}, first) {
-		t.Error("want a second try only without -race")
+func TestACallGetsItsVersion(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	var built []string
+	l.buildCluster = func(version string) error { built = append(built, version); return nil }
+	l.expect(t, false, "runs on 1.30", step{calls: []call{oldest(l.tests("Version", true))}})
+	if !slices.Equal(built, []string{"1.30"}) {
+		t.Errorf("built the versions %q, want 1.30", built)
 	}
 }
 
@@ -238,12 +215,12 @@ func TestWhatCannotBeBuiltFails(t *testing.T) {
 	t.Parallel()
 	broken := func() error { return errors.New("no network") }
 	l := newLab(t)
-	l.buildCluster, l.buildServers = broken, broken
+	l.buildCluster, l.buildServers = func(string) error { return broken() }, broken
 	l.expect(t, false, "FAIL\ta: no network\nFAIL\tb: no network\n", step{name: "a", calls: []call{l.tests("Journey", true)}}, step{name: "b", calls: []call{{servers: true}}})
 
 	l = newLab(t)
 	l.write(t, "bad_test.go", "package m\n\nvar _ = nothing\n")
-	l.expect(t, false, "undefined: nothing", step{calls: []call{l.tests("Listed", true)}})
+	l.expect(t, false, "undefined: nothing", step{calls: []call{l.tests("Sound", true)}})
 
 	l = newLab(t)
 	l.write(t, "go.mod", "nonsense\n")
