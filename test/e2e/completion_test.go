@@ -3,16 +3,14 @@
 package e2e
 
 import (
-	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestCompletion asks the real kubectl, as shells do.
 func TestCompletion(t *testing.T) {
-	t.Parallel()
 	dir := t.TempDir()
 	run(t, "completion", "install", "--dir", dir).wantExit(t, 0)
 	for _, test := range []struct {
@@ -20,24 +18,15 @@ func TestCompletion(t *testing.T) {
 		want  string
 	}{
 		{[]string{"etcd", "heal"}, "health\t"},
-		{[]string{"etcd", "member", "remove", ""}, "node1\tvoter at https://"},
-		{[]string{"etcd", "status", ""}, "main\tkubeadm, 3 pods"},
-		{[]string{"etcd", "backup", "--from", ""}, "node2\tvoter at https://"},
+		{[]string{"etcd", "member", "remove", patient, ""}, "node1\tvoter at https://"},
+		{[]string{"etcd", "status", patient, ""}, "main\tkubeadm, 3 pods"},
+		{[]string{"etcd", "backup", patient, "--from", ""}, "node2\tvoter at https://"},
 		{[]string{"etcd", "health", "--check", ""}, "H02\tquorum margin"},
 	} {
-		// Completion offers nothing if the cluster is slow to answer, as it is on a busy machine.
-		eventually(t, time.Minute, "kubectl offers "+test.want, func() error {
-			c := exec.Command("kubectl", append([]string{"__complete"}, test.words...)...)
-			c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig())
-			for i, value := range c.Env {
-				if path, ok := strings.CutPrefix(value, "PATH="); ok {
-					c.Env[i] = "PATH=" + dir + ":" + path
-				}
-			}
-			if got := finish(t, c, test.words); got.code != 0 || !strings.Contains("\n"+got.stdout, "\n"+test.want) {
-				return fmt.Errorf("%q: exit %d, %s%s", test.words, got.code, got.stdout, got.stderr)
-			}
-			return nil
-		})
+		c := exec.Command("kubectl", append([]string{"__complete"}, test.words...)...)
+		c.Env = append(cleanEnv(), "KUBECONFIG="+shared.Kubeconfig(), "PATH="+dir+":"+os.Getenv("PATH"))
+		if got := finish(t, c, test.words); got.code != 0 || !strings.Contains("\n"+got.stdout, "\n"+test.want) {
+			t.Errorf("%q: exit %d, want %q: %s%s", test.words, got.code, test.want, got.stdout, got.stderr)
+		}
 	}
 }

@@ -60,9 +60,9 @@ func distances() []triangle {
 
 // TestTuneMeasuresDistances injects round trips between the nodes and compares what tune
 // prints, idle and under load: measured by connects for every pair, and by reads for pairs
-// with the leader. Connects must be within 10 % or 2 ms at the first attempt. Reads must be
-// within 15 % or 2 ms, or be marked as unreliable; under load they wait for a core, so 5 ms
-// more are allowed.
+// with the leader. Connects must be within 10 % or 2 ms. Reads must be within 15 % or 2 ms, or
+// be marked as unreliable; under load they wait for a core, so 5 ms more are allowed. That mark
+// is a statistic that may be wrong one time in 16, so a pair is judged by the median of three.
 func TestTuneMeasuresDistances(t *testing.T) {
 	byConnects, byReads := relayFlags(t), certFlags() // through relays, tune takes too few reads to use them
 	t.Cleanup(func() { setDistances(t, triangle{}) })
@@ -76,13 +76,16 @@ func TestTuneMeasuresDistances(t *testing.T) {
 				for _, fault := range measureDistances(t, injected, loaded, "connect", byConnects) {
 					t.Error(fault)
 				}
-				faults := measureDistances(t, injected, loaded, "readindex", byReads)
-				for more := 2; faults != nil && more > 0; more-- { // on two cores, another process may disturb the reads
-					t.Logf("once more, after %q", faults)
-					faults = measureDistances(t, injected, loaded, "readindex", byReads)
+				faults := map[[2]string][]string{}
+				for range 3 {
+					for pair, fault := range measureDistances(t, injected, loaded, "readindex", byReads) {
+						faults[pair] = append(faults[pair], fault)
+					}
 				}
-				for _, fault := range faults {
-					t.Error(fault)
+				for _, off := range faults {
+					if len(off) > 1 {
+						t.Errorf("in %d of 3 measurements: %q", len(off), off)
+					}
 				}
 			})
 		}
@@ -100,8 +103,9 @@ func setDistances(t *testing.T, injected triangle) {
 	}
 }
 
-func measureDistances(t *testing.T, injected triangle, loaded bool, method string, flags []string) (faults []string) {
+func measureDistances(t *testing.T, injected triangle, loaded bool, method string, flags []string) map[[2]string]string {
 	t.Helper()
+	faults := map[[2]string]string{}
 	got := run(t, append([]string{"tune", "-o", "json", "--sample", "0"}, flags...)...)
 	got.wantExit(t, 0)
 	var list advice
@@ -124,7 +128,7 @@ func measureDistances(t *testing.T, injected triangle, loaded bool, method strin
 			off = rtt.Unreliable || (got-want).Abs() > max(want/10, 2*time.Millisecond)
 		}
 		if off {
-			faults = append(faults, "too far off: "+line)
+			faults[[2]string{rtt.From, rtt.To}] = "too far off: " + line
 		}
 	}
 	if want := map[string]int{"connect": 6, "readindex": 2}[method]; count != want {

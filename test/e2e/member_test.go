@@ -17,7 +17,7 @@ import (
 // TestMemberRefusals: meaningless requests are refused with advice, and nothing changes.
 // TestReplaceMember covers refusals of changes that would cost the quorum.
 func TestMemberRefusals(t *testing.T) {
-	list := run(t, "member", "list")
+	list := run(t, "member", "list", patient)
 	list.wantExit(t, 0)
 	list.wantStdout(t, "node0", "node1", "node2", "3 voters", "quorum 2", "can lose 1")
 
@@ -32,11 +32,11 @@ func TestMemberRefusals(t *testing.T) {
 		{[]string{"add", "node9", "--peer-urls", "https://" + node(t, "node1").IP + ":2380", "--yes"}, []string{"node1"}},
 		{[]string{"move-leader", "nobody", "--yes"}, []string{"nobody", "node0"}},
 	} {
-		got := runWithCerts(t, append([]string{"member"}, test.args...)...)
+		got := runWithCerts(t, append(append([]string{"member"}, test.args...), patient)...)
 		got.wantExit(t, 1)
 		got.wantStderr(t, append(test.want, "hint: ")...)
 	}
-	asked := runWithCerts(t, "member", "remove", "node2")
+	asked := runWithCerts(t, "member", "remove", "node2", patient)
 	asked.wantExit(t, 2)
 	asked.wantStderr(t, "there is no terminal to ask", "--yes")
 

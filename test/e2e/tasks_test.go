@@ -97,7 +97,8 @@ func (a approach) health(t *testing.T) {
 	var list healthList
 	a.run(t, "health -o json --fail-on never --sample 2s").decode(t, &list)
 	for _, r := range list.Items[0].Results {
-		if (r.Level == "critical" || r.Level == "warning") && !slices.Contains(expected, r.ID) {
+		sharesADisk := shared.Kind() == cluster.K3s && (r.ID == "H30" || r.ID == "H31")
+		if r.Level == "critical" && !sharesADisk || r.Level == "warning" && !slices.Contains(expected, r.ID) {
 			t.Errorf("%s %s: %s", r.ID, r.Level, r.text())
 		}
 	}
