@@ -21,7 +21,7 @@ import (
 )
 
 // releases are the commits that count as released, the last one last.
-var releases = []string{"3f9c6bb", "55795600"}
+var releases = []string{"3f9c6bb", "55795600", "0caee533"}
 
 // releasedAPI has the export data of each package of a release, as gcexportdata writes it. So the test needs no history,
 // and the format depends on go.mod, not on the version of Go.

@@ -122,9 +122,15 @@ func enterArchives(t *testing.T, release string) {
 // run returns the output of a command line that must succeed.
 func run(t *testing.T, line string) []byte {
 	t.Helper()
+	return runWithCode(t, 0, line)
+}
+
+// runWithCode returns the output of a command line that must end with this exit code.
+func runWithCode(t *testing.T, want int, line string) []byte {
+	t.Helper()
 	streams, _, out, errOut := genericiooptions.NewTestIOStreams()
-	if code := cmd.Main(t.Context(), strings.Fields(line), streams); code != 0 {
-		t.Fatalf("%s: exit code %d\n%s%s", line, code, out, errOut)
+	if code := cmd.Main(t.Context(), strings.Fields(line), streams); code != want {
+		t.Fatalf("%s: exit code %d, want %d\n%s%s", line, code, want, out, errOut)
 	}
 	return out.Bytes()
 }

@@ -3,6 +3,8 @@
 package promises
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -34,6 +36,16 @@ func Keep(t testing.TB, file string, today []string, update bool) {
 	all := slices.Sorted(slices.Values(append(recorded, added...)))
 	if err := os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// DecodeWhole decodes the JSON that a release has stored. It fails the test if value has no place for one of the fields.
+func DecodeWhole[T any](t testing.TB, stored []byte, value *T) {
+	t.Helper()
+	decoder := json.NewDecoder(bytes.NewReader(stored))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(value); err != nil {
+		t.Fatalf("%v in %s", err, stored)
 	}
 }
 

@@ -47,11 +47,11 @@ func TestListsOnlyGrow(t *testing.T) {
 	}
 }
 
-// Today's lists are compared with the program, so they must have every line of the release's.
+// Today's lists are compared with the program, so they must have every line of the releases'.
 func TestReleasedLists(t *testing.T) {
-	files, err := filepath.Glob("testdata/55795600/lists/*.txt")
+	files, err := filepath.Glob("testdata/*/lists/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("the release's lists are %v: %v", files, err)
+		t.Fatalf("the releases' lists are %v: %v", files, err)
 	}
 	packageName := regexp.MustCompile(`\w+\.Err`) // an error under internal may move
 	lines := func(file string) []string {
@@ -60,7 +60,7 @@ func TestReleasedLists(t *testing.T) {
 	for _, file := range files {
 		list := filepath.Join("testdata", filepath.Base(file))
 		if gone := without(lines(file), lines(list)); len(gone) > 0 {
-			t.Errorf("%s has lost lines that were released:\n%s", list, strings.Join(gone, "\n"))
+			t.Errorf("%s has lost lines of %s:\n%s", list, file, strings.Join(gone, "\n"))
 		}
 	}
 }

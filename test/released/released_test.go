@@ -46,7 +46,7 @@ func programOf(t *testing.T, commit string) string {
 // The releases read and prune an archive with node files, and leave those as they are.
 func TestReleasesLeaveNodeFiles(t *testing.T) {
 	// Of an expired timeline, 3f9c6bb keeps the last day.
-	for commit, basesLeft := range map[string]int{"3f9c6bb": 2, "55795600": 0, "HEAD": 0} {
+	for commit, basesLeft := range map[string]int{"3f9c6bb": 2, "55795600": 0, "0caee533": 0, "HEAD": 0} {
 		t.Run(commit, func(t *testing.T) {
 			program, dir := programOf(t, commit), t.TempDir()
 			run := func(line string) {

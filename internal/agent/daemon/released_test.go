@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"bytes"
 	"encoding/json"
 	"path/filepath"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/promises"
 )
 
 // During an upgrade, new agents read the notes of the old ones.
@@ -40,15 +40,41 @@ func TestReleasedNotes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			whole := json.NewDecoder(bytes.NewReader(stored))
-			whole.DisallowUnknownFields()
-			if err := whole.Decode(&n); err != nil {
-				t.Fatalf("%s in %s: %v", name, folder, err)
-			}
+			promises.DecodeWhole(t, stored, &n)
 		}
 		if n.Agent == "" || n.Node != "node0" || n.Count == 0 || n.Released != released || !released && n.Revision != 7 ||
 			n.Time.IsZero() || n.Proofs.Passed == nil || n.Proofs.Passed.Revision != 7 {
 			t.Errorf("the writer's note in %s is %+v", folder, n)
 		}
+	}
+}
+
+func TestReleasedNumberedNotes(t *testing.T) {
+	t.Parallel()
+	bucket, err := store.OpenBucket(t.Context(), "../../../test/promises/testdata/0caee533/archives/indexed", false)
+	must(t, err)
+	t.Cleanup(func() { _ = bucket.Close() })
+	archive, err := store.NewArchive(bucket, store.ArchiveID{Name: "test", Etcd: "main"}, store.Keys{})
+	must(t, err)
+	notes := store.Notes[json.RawMessage]{Archive: archive, Name: etcd.ID(0x1c45a069f3a1d796).String()}
+	entries := make([]entry, 4)
+	if newest, err := notes.Newest(t.Context()); err != nil || newest != int64(len(entries)) {
+		t.Fatalf("the newest note is %d: %v", newest, err)
+	}
+	for i := range entries {
+		stored, err := notes.Get(t.Context(), int64(i+1))
+		must(t, err)
+		promises.DecodeWhole(t, stored, &entries[i])
+	}
+	hello, writing, stopped := entries[0], entries[2], entries[3]
+	if hello.Hello == "" || hello.Writer != nil || !writing.Asks {
+		t.Errorf("the hello is %+v, and the writer's entry %+v", hello, writing)
+	}
+	if n := writing.Writer; n == nil || n.Agent != hello.Hello || n.Node != "node0" || n.Count != 2 || n.Revision != 7 || n.Members != 1 ||
+		n.Released || n.Time.IsZero() || n.Proofs.Passed == nil || n.Proofs.Passed.Revision != 7 {
+		t.Errorf("the writer's note is %+v", n)
+	}
+	if n := stopped.Writer; n == nil || !n.Released {
+		t.Errorf("the writer's last note is %+v", n)
 	}
 }

@@ -1,0 +1,44 @@
+package recover
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/promises"
+)
+
+// The journals of 0caee533 have fields that a Journal doesn't export. test/promises reads the older ones.
+func TestReleasedJournals(t *testing.T) {
+	t.Parallel()
+	for name, fits := range map[string]func(*Journal) bool{
+		"without-a-node": func(j *Journal) bool {
+			return j.State.Phase == Done && j.State.Vote == Forward && j.untold && slices.Equal(j.State.Plan.Lost, []string{"node2"}) &&
+				len(j.leftOut) == 1 && j.leftOut[0].Name == "node2" && j.leftOut[0].Lost
+		},
+		"service-under-way": func(j *Journal) bool {
+			return j.UnderWay() && j.State.Phase == Stopped && j.Node.kind == node.EtcdService &&
+				j.Node.service.Distro == distro.Kubespray && j.Node.service.Unit == "etcd.service"
+		},
+		"k3s-renamed": func(j *Journal) bool {
+			return j.UnderWay() && j.Node.kind == node.K3s && j.formerName == "node0-aece5e54" &&
+				j.Node.service.Flags[node.Etcd]["name"] == "node0-ad58aef2"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kubernetes := filepath.Join("../../test/promises/testdata/0caee533/journals", name)
+			j, err := ReadJournal(kubernetes)
+			if err != nil || j == nil || j.State.Plan == nil || !fits(j) {
+				t.Fatalf("got %+v, %v", j, err)
+			}
+			stored, err := os.ReadFile(filepath.Join(kubernetes, "recover", "journal.json"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			promises.DecodeWhole(t, stored, &journalFile{})
+		})
+	}
+}
