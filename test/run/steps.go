@@ -42,7 +42,7 @@ func recoverApart(c call) []call {
 func toolPackages() []string {
 	return []string{
 		"./pkg/maintain", "./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
-		"./test/archive", "./test/chart", "./test/docs", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
+		"./test/archive", "./test/chart", "./test/docs", "./test/newcode", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
 	}
 }
 
