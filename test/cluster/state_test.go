@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
 func TestStateRoundTrip(t *testing.T) {
@@ -153,10 +155,16 @@ func TestMissingTools(t *testing.T) {
 }
 
 func TestKubeadmConfigIsYAML(t *testing.T) {
+	for _, release := range binaries.Releases() {
+		t.Run(release.Minor(), func(t *testing.T) { wantKubeadmConfig(t, release) })
+	}
+}
+
+func wantKubeadmConfig(t *testing.T, release binaries.Release) {
 	c := &Cluster{state: state{Name: "dev", Nodes: 2, Slot: 7}}
 	n := &Node{Name: "node1", IP: nodeIP(1), index: 1, cluster: c}
 	for verb, documents := range map[string]int{"init": 3, "join": 1} {
-		k := newKubeadmConfig()
+		k := newKubeadmConfig(release)
 		k.Node = n
 		path := filepath.Join(t.TempDir(), "kubeadm.yaml")
 		if err := k.write(path, verb); err != nil {
