@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
@@ -28,7 +29,10 @@ func TestQuickUndelete(t *testing.T) {
 	kubectl(t, "create", "namespace", ns)
 	t.Cleanup(remove)
 	kubectl(t, "create", "secret", "generic", "-n", ns, "password", "--from-literal=word=sesame")
-	kubectl(t, "wait", "-n", ns, "--for=create", "serviceaccount/default", "--timeout=1m")
+	eventually(t, time.Minute, "the namespace has its service account", func() error { // kubectl 1.30 can't wait for a creation
+		_, err := tryKubectl("get", "-n", ns, "serviceaccount/default")
+		return err
+	})
 	kubectl(t, "run", "-n", ns, "till", "--image="+cluster.BusyboxImage, "--image-pull-policy=Never", "--port=80", "--expose",
 		`--overrides={"spec": {"terminationGracePeriodSeconds": 0, "tolerations": [{"operator": "Exists"}]}}`, "--command", "--", "/bin/sleep", "3600")
 	podRuns()
