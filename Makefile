@@ -44,8 +44,8 @@ test: ## run the tests that need only Go
 test-cluster: ## run the main journeys on a real control plane; needs root on Debian or Ubuntu (VERSION=1.30 or 1.34)
 	go run ./test/run -steps cluster
 
-test-changed: ## run the tests of CI: those two, and the races and journeys of what has changed; needs micromamba
-	go run ./test/run -ci
+test-changed: ## run the tests of CI: those two, and the races and journeys of what has changed; needs micromamba (STEPS=tune runs only that part)
+	go run ./test/run -ci $(if $(STEPS),-steps '$(STEPS)')
 
 test-all: ## run the tests for every day, or only some steps of any target (STEPS=race,recover)
 	go run ./test/run $(if $(STEPS),-steps '$(STEPS)',-all)

@@ -5,6 +5,7 @@
 //	go run ./test/run -all                 what make test-all runs
 //	go run ./test/run -release             what make test-all leaves out
 //	go run ./test/run -steps race,recover  only these steps; -help lists them
+//	go run ./test/run -ci -steps tune      only these steps, as CI runs them
 //
 // If this machine can't run a cluster, the tests that need one are skipped. With CI=true, that is a failure.
 package main
@@ -75,7 +76,7 @@ func (o options) test() (bool, error) {
 	}
 	r.results.print("running:" + describe(plan) + "\n")
 	defer r.results.write()
-	if !o.ci || o.steps != "" {
+	if !o.ci {
 		return r.run(plan), nil
 	}
 	if err := os.Setenv(binaries.ReleaseEnv, cmp.Or(os.Getenv(binaries.ReleaseEnv), ciKubernetes)); err != nil {
@@ -83,6 +84,9 @@ func (o options) test() (bool, error) {
 	}
 	if !k3sIsBuilt() {
 		r.noK3s = errors.New("k3s is not in the cache, and CI has no time to build it; make test-all STEPS=k3s does")
+	}
+	if o.steps != "" {
+		return r.run(plan), nil
 	}
 	if r.noCluster != nil { // such a run doesn't show that the commit is good
 		return r.runIfFirstPasses(plan), nil

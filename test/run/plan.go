@@ -64,23 +64,27 @@ func (o options) choose(steps []step, source fs.FS, changed func() (change, erro
 	only := func(wanted func(step) bool) []step {
 		return slices.DeleteFunc(slices.Clone(steps), func(s step) bool { return !wanted(s) })
 	}
-	switch {
-	case o.steps != "":
-		names := strings.Split(o.steps, ",")
-		for _, name := range names {
-			if !slices.ContainsFunc(steps, func(s step) bool { return s.name == name }) {
-				return nil, fmt.Errorf("there is no step %q; choose from:%s", name, describe(steps))
-			}
+	names := strings.Split(o.steps, ",")
+	named := func(s step) bool { return slices.Contains(names, s.name) }
+	for _, name := range names {
+		if o.steps != "" && !slices.ContainsFunc(steps, func(s step) bool { return s.name == name }) {
+			return nil, fmt.Errorf("there is no step %q; choose from:%s", name, describe(steps))
 		}
-		return only(func(s step) bool { return slices.Contains(names, s.name) }), nil
-	case o.all || o.release:
-		return only(func(s step) bool { return o.all && s.suite != release || o.release && s.suite == release }), nil
+	}
+	switch {
 	case o.ci:
 		c, err := changed()
 		if err != nil {
 			return nil, err
 		}
+		if o.steps != "" {
+			return shorten(only(named), source, c)
+		}
 		return shorten(only(c.selects), source, c)
+	case o.steps != "":
+		return only(named), nil
+	case o.all || o.release:
+		return only(func(s step) bool { return o.all && s.suite != release || o.release && s.suite == release }), nil
 	}
 	return steps[:1], nil
 }

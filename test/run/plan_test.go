@@ -44,6 +44,7 @@ func TestChoose(t *testing.T) {
 		{all: true, release: true}: "a b c d e",
 		{steps: "e,b"}:             "b e",
 		{steps: "b", all: true}:    "b",
+		{steps: "c", ci: true}:     "c",
 	} {
 		plan, err := o.choose(steps, source, changes("pkg/c/c_test.go", "pkg/d/d.go", "README.md"))
 		if err != nil || names(plan) != want {
