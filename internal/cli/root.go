@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 )
 
@@ -62,6 +64,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 				return err
 			}
 			s.running = c
+			c.SetContext(ContextOf(c))
 			return s.refuseSpecial(c)
 		},
 	}
@@ -74,6 +77,15 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	widenDurations(root)
 	acceptYes(root)
 	return root
+}
+
+// ContextOf returns a command's context with its --timeout, from which [deadline.Scale] derives the limits of short calls.
+func ContextOf(c *cobra.Command) context.Context {
+	timeout, err := c.Flags().GetDuration("timeout")
+	if err != nil { // it has no such flag
+		return c.Context()
+	}
+	return deadline.With(c.Context(), timeout)
 }
 
 // addHiddenKubeFlags adds kubectl's own flags; "kubectl etcd options" lists them.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -72,7 +73,7 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 	AddProgram(own, &t.Program)
 	own.BoolVar(&t.helper, "helper", false, "read a node's certificate and key into memory, through a temporary pod")
 	own.StringVar(&t.HelperImage, "helper-image", "", "container `IMAGE` for temporary pods: --helper needs cat, others nsenter too (default one that the node already has)")
-	own.DurationVar(&t.Timeout, "timeout", 5*time.Second, "maximum `TIME` to wait for a member's answer")
+	AddTimeout(own, &t.Timeout)
 	own.VisitAll(func(f *pflag.Flag) {
 		f.Annotations = map[string][]string{TargetGroup: {"true"}}
 		if flags.ShorthandLookup(f.Shorthand) != nil { // the command needs the letter for something else
@@ -80,6 +81,19 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 		}
 	})
 	flags.AddFlagSet(own)
+}
+
+// AddTimeout adds --timeout.
+func AddTimeout(flags *pflag.FlagSet, timeout *time.Duration) {
+	flags.DurationVar(timeout, "timeout", deadline.Default, "maximum `TIME` to wait for a member's answer; other short waits grow with it")
+}
+
+// CheckTimeout refuses a --timeout in which nothing can answer.
+func CheckTimeout(timeout time.Duration) error {
+	if timeout <= 0 {
+		return RunThis(Usagef("--timeout must be more than 0"), rerun.Set("--timeout", rerun.Duration))
+	}
+	return nil
 }
 
 // Complete checks the arguments and parses the flags.
@@ -99,8 +113,8 @@ func (t *Target) Complete(args []string) error {
 		}
 		t.Name = args[0]
 	}
-	if t.Timeout <= 0 {
-		return RunThis(Usagef("--timeout must be more than 0"), rerun.Set("--timeout", rerun.Duration))
+	if err := CheckTimeout(t.Timeout); err != nil {
+		return err
 	}
 	if t.certSecret != "" && strings.Count(strings.Trim(t.certSecret, "/"), "/") != 1 {
 		return RunThis(Usagef("--cert-secret %q is not NAMESPACE/NAME, such as kube-system/etcd-client", t.certSecret), rerun.Set("--cert-secret", rerun.CertSecret))
