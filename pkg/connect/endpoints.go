@@ -101,7 +101,7 @@ func (c *Cluster) Obstacle(ctx context.Context, timeout time.Duration) error {
 	refusals := []error{etcd.ErrNeedsTLS, etcd.ErrNoTLS, etcd.ErrLogin, etcd.ErrUntrusted, etcd.ErrClientCert, etcd.ErrServerName, etcd.ErrExpired}
 	var errs []error
 	for _, m := range c.Members {
-		_, _, err := m.list(ctx, min(timeout, probeLimit))
+		_, _, err := m.list(ctx, probeTime(timeout))
 		if !slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) }) {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -43,7 +44,7 @@ func (m *Member) guessPages(clientURL string) {
 // pagesAt reads pages at an address, if the metrics there are this member's. Behind a tunnel, they may be another etcd's.
 func (m *Member) pagesAt(address string) func(context.Context, string) (etcd.Page, error) {
 	open := func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{Timeout: probeLimit}).DialContext(ctx, "tcp", address)
+		return (&net.Dialer{Timeout: deadline.Scale(ctx, probeLimit)}).DialContext(ctx, "tcp", address)
 	}
 	return func(ctx context.Context, path string) (etcd.Page, error) {
 		if m.Client == nil {

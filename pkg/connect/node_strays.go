@@ -5,16 +5,12 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
-
-// strayLimit is how long strays waits for an address. Most belong to machines that were removed long ago.
-const strayLimit = 2 * time.Second
 
 // strays returns the members of other clusters that answer where the node's manifest or data expect one of its own. A member
 // that was wiped, or restored alone, lists only itself.
@@ -41,7 +37,7 @@ func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (
 	c := n.open(known)
 	defer c.Close() //nolint:errcheck // it was only asked
 	for _, list := range parallel.Map(c.Members[1:], func(m *Member) []etcd.Member {
-		_, list, _ := m.list(ctx, min(n.timeout, strayLimit)) // no answer is normal
+		_, list, _ := m.list(ctx, probeTime(n.timeout)) // no answer is normal: most of these machines were removed long ago
 		return list
 	}) {
 		for _, m := range list {

@@ -8,12 +8,21 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // probeLimit is how long an address may take to answer if the command can do without it.
 const probeLimit = 2 * time.Second
+
+// probeTime returns probeLimit for a timeout. It is never more than that timeout.
+func probeTime(timeout time.Duration) time.Duration {
+	return min(timeout, deadline.ScaleTo(timeout, probeLimit))
+}
+
+// ifSlow ends a note about members that have not answered a probe.
+const ifSlow = "; if they are only slow, raise --timeout"
 
 const isProxy = " is a gRPC proxy, which hides the members: they can't be compared or changed through it, and history and undelete may fail"
 
@@ -78,7 +87,7 @@ func (o *others) find(ctx context.Context) {
 	o.complete, o.tried = len(answered) == len(list), time.Now()
 	if 2*len(answered) <= len(list) && !o.said && ctx.Err() == nil {
 		o.said = true
-		o.cluster.notice("note: most members don't answer, at --endpoints or at their client URLs, so the data is not compared with theirs")
+		o.cluster.notice("note: most members don't answer, at --endpoints or at their client URLs, so the data is not compared with theirs" + ifSlow)
 	}
 }
 
@@ -99,7 +108,7 @@ func (o *others) close() error {
 
 // identify returns the ID with which each member answers, or 0.
 func identify(ctx context.Context, members []*Member, timeout time.Duration) []etcd.ID {
-	ctx, cancel := context.WithTimeout(ctx, min(timeout, probeLimit))
+	ctx, cancel := context.WithTimeout(ctx, probeTime(timeout))
 	defer cancel()
 	return parallel.Map(members, func(m *Member) etcd.ID {
 		if m.Err == nil {
@@ -114,7 +123,7 @@ func identify(ctx context.Context, members []*Member, timeout time.Duration) []e
 // balanced reports whether new connections to the only endpoint, u, reach different members. An address that its member
 // lists itself is not tried. A gRPC proxy gets a notice.
 func (c *Cluster) balanced(ctx context.Context, u *url.URL, options etcd.Options, timeout time.Duration) bool {
-	first, list, err := c.Members[0].list(ctx, min(timeout, probeLimit))
+	first, list, err := c.Members[0].list(ctx, probeTime(timeout))
 	if errors.Is(err, etcd.ErrProxy) {
 		c.notice("note: " + c.Members[0].Name + isProxy)
 	}
@@ -149,7 +158,7 @@ func (c *Cluster) bypass(ctx context.Context, options etcd.Options, timeout time
 		return slices.ContainsFunc(list, func(listed etcd.Member) bool { return listed.ID == id })
 	}
 	if err != nil || !slices.ContainsFunc(identify(ctx, members, timeout), answers) {
-		c.notice("note: " + balancer.Name + " is a load balancer, and the members don't answer at their client URLs, so only one of them is asked")
+		c.notice("note: " + balancer.Name + " is a load balancer, and the members don't answer at their client URLs, so only one of them is asked" + ifSlow)
 		return closeMembers(members)
 	}
 	c.notice("note: " + balancer.Name + " is a load balancer, so the members are asked at their client URLs")

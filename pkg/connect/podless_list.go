@@ -40,7 +40,7 @@ func (c *Cluster) followList(ctx context.Context, w ways, timeout time.Duration)
 	answers := answersOf(ctx, slices.Concat(doubtful, opened), timeout)
 	members, hidden := chooseMembers(list, known, added, doubtful, answers)
 	if hidden {
-		c.notice("note: the members don't answer at their client URLs, so only " + members[0].Name + " is asked, which may be a load balancer")
+		c.notice("note: the members don't answer at their client URLs, so only " + members[0].Name + " is asked, which may be a load balancer" + ifSlow)
 	}
 	_ = closeMembers(slices.DeleteFunc(slices.Concat(c.Members, opened), func(m *Member) bool { return slices.Contains(members, m) })) // they were only asked
 	c.Members, c.Pods = members, nil

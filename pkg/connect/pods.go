@@ -8,9 +8,12 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -168,6 +171,20 @@ func (m *Member) forward(dialer dialer, refused *refusals, options etcd.Options)
 	}, options)
 }
 
+// etcdctlArgv returns the command line of a pod's etcdctl with args. Its own limit grows with the user's timeout, or it
+// would give up first.
+func etcdctlArgv(ctx context.Context, etcdctl, args []string) []string {
+	const flag = "--command-timeout="
+	argv := slices.Concat(etcdctl, args)
+	for i, arg := range etcdctl {
+		value, isLimit := strings.CutPrefix(arg, flag)
+		if usual, err := time.ParseDuration(value); isLimit && err == nil {
+			argv[i] = flag + deadline.Scale(ctx, usual).String()
+		}
+	}
+	return argv
+}
+
 // exec reads the member through the etcdctl in its pod. etcdctl does not report how long its own call
 // took, so there is no latency.
 func (m *Member) exec(dialer dialer, refused *refusals) {
@@ -176,12 +193,12 @@ func (m *Member) exec(dialer dialer, refused *refusals) {
 		return
 	}
 	m.Etcdctl = func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
-		err := dialer.Pipe(ctx, podID(*m.Pod), m.Pod.ExecContainer, slices.Concat(m.Pod.Exec, args), stdin, stdout)
+		err := dialer.Pipe(ctx, podID(*m.Pod), m.Pod.ExecContainer, etcdctlArgv(ctx, m.Pod.Exec, args), stdin, stdout)
 		refused.note(err, "pods/exec", m.Pod.Namespace)
 		return err
 	}
 	m.Reader = &etcd.Ctl{MetricsPage: m.MetricsPage, Run: func(ctx context.Context, args ...string) ([]byte, error) {
-		argv := append(append([]string{}, m.Pod.Exec...), args...)
+		argv := etcdctlArgv(ctx, m.Pod.Exec, args)
 		var out answer
 		err := dialer.Exec(ctx, podID(*m.Pod), m.Pod.ExecContainer, argv, &out)
 		refused.note(err, "pods/exec", m.Pod.Namespace)

@@ -10,10 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/rest"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -139,5 +141,15 @@ func TestOneClusterFails(t *testing.T) {
 	}
 	if m := clusters[1].Members[0]; m.Client != nil || m.Err == nil || !strings.Contains(m.Err.Error(), "holds no key") {
 		t.Errorf("the member of the other says %v", m.Err)
+	}
+}
+
+func TestEtcdctlWaitsAsLongAsTheUser(t *testing.T) {
+	etcdctl := []string{"etcdctl", "--command-timeout=10s"}
+	for timeout, want := range map[time.Duration]string{deadline.Default: "10s", 20 * time.Second: "40s"} {
+		got := etcdctlArgv(deadline.With(t.Context(), timeout), etcdctl, []string{"defrag", "--command-timeout=3s"})
+		if line := strings.Join(got, " "); line != "etcdctl --command-timeout="+want+" defrag --command-timeout=3s" {
+			t.Errorf("with %s: %s", timeout, line)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -51,7 +52,7 @@ func needs(t Transport, namespace string) []Right {
 // preflight checks all rights before anything is done. If the API server can't say whether a right is
 // granted, preflight assumes that it is.
 func (o *opener) preflight(ctx context.Context, client Client, rights []Right) error {
-	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, reviewTimeout))
 	defer cancel()
 	refused := parallel.Map(rights, func(r Right) bool {
 		allowed, err := r.allowed(ctx, client)
