@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 )
 
 // callError is the error of a gRPC call. Its text is the member's error or, if the member didn't answer, the
@@ -106,6 +108,7 @@ func serverError(call *status.Status) error {
 func (c *Client) interceptUnary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, options ...grpc.CallOption,
 ) error {
+	c.link.timeout.Store(int64(deadline.Timeout(ctx)))
 	mark := c.link.mark()
 	options = append(options, grpc.WaitForReady(false))
 	call := func() error { return c.link.explain(ctx, mark, invoke(ctx, method, request, reply, conn, options...)) }
@@ -115,6 +118,7 @@ func (c *Client) interceptUnary(ctx context.Context, method string, request, rep
 func (c *Client) interceptStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
 	open grpc.Streamer, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
+	c.link.timeout.Store(int64(deadline.Timeout(ctx)))
 	mark := c.link.mark()
 	options = append(options, grpc.WaitForReady(false))
 	var stream grpc.ClientStream

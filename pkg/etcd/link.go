@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,9 @@ type link struct {
 	serverName string
 	tls        *tls.Config // nil without TLS
 	direct     bool        // there is no tunnel
+
+	// timeout is the user's, from the context of the last call. gRPC connects with a context of its own.
+	timeout atomic.Int64
 
 	mu       sync.Mutex
 	failures uint64            // number of failures so far

@@ -167,6 +167,9 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Quota = cmp.Or(quotaOf(v.Status), r.reading.quota, source.Quota)
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err
+	if errors.Is(v.Err, context.DeadlineExceeded) && dial.Cause(v.Err) == "" {
+		v.waited = r.reading.timeout
+	}
 	if v.Status != nil {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
 		v.Lag = &lag

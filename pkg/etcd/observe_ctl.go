@@ -9,7 +9,7 @@ import (
 )
 
 // readPatiently is read, but tells a slow etcdctl from a silent member. On a busy node, starting the process can take
-// the whole timeout.
+// the whole timeout. A member that is known to run gets a second try, of twice that time.
 func readPatiently(ctx context.Context, source Source, timeout time.Duration) reading {
 	ctl, ok := source.Reader.(*Ctl)
 	if !ok || ctl.MetricsPage == nil {
@@ -17,7 +17,7 @@ func readPatiently(ctx context.Context, source Source, timeout time.Duration) re
 	}
 	r, slow := ctl.readBesidePage(ctx, source, timeout)
 	if slow && ctx.Err() == nil {
-		r, slow = ctl.readBesidePage(ctx, source, timeout)
+		r, slow = ctl.readBesidePage(ctx, source, 2*timeout)
 	}
 	if slow && r.status == nil {
 		r.err = slowCtlError{r.err}

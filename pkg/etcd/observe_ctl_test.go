@@ -57,7 +57,8 @@ func TestASlowEtcdctlIsNoLostMember(t *testing.T) {
 		{"nothing is late", "endpoint status", 0, 0, outcome{Healthy: true}},
 		{"the status is late once", "endpoint status", 1, http.StatusOK, outcome{Healthy: true, Took: timeout}},
 		{"the read is late once", "endpoint health", 1, http.StatusOK, outcome{Healthy: true, Took: timeout}},
-		{"it stays late", "endpoint status", 9, http.StatusOK, outcome{Hidden: true, Error: "runs, but no answer came in 5s from its pod's etcdctl", Took: 2 * timeout}},
+		{"it stays late", "endpoint status", 9, http.StatusOK,
+			outcome{Hidden: true, Error: "runs, but no answer came in 10s from its pod's etcdctl", Took: 3 * timeout}},
 		{"the member is frozen", "endpoint status", 9, 0, silent},
 		{"the member is unhealthy", "endpoint status", 9, http.StatusServiceUnavailable, silent},
 	} {

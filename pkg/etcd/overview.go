@@ -70,6 +70,8 @@ type MemberView struct {
 	// none was tried or it timed out, which says nothing about etcd.
 	passed, failed bool
 	proxy          bool // the source is a gRPC proxy
+
+	waited time.Duration // how long its status was waited for, if that time ran out
 }
 
 // Leads reports whether the member says that it is the leader.

@@ -7,12 +7,14 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 )
 
 // answers reports whether the member answers a probe on a new connection. etcd closes a connection with the wrong scheme
 // without a word, so the other scheme has to be tried.
 func (l *link) answers(probe func(context.Context, net.Conn) bool) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), deadline.ScaleTo(time.Duration(l.timeout.Load()), time.Second))
 	defer cancel()
 	conn, err := l.dial(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
@@ -70,6 +71,8 @@ type judgement struct {
 	open     int    // voters that answered, but whose linearizable read neither succeeded nor failed
 	answer   int    // voters that answered
 	late     int    // voters that were not asked, or for which our time ran out
+
+	slow []string // members that have a problem only because our time ran out
 }
 
 // problem is a problem with its fix.
@@ -107,6 +110,9 @@ func (j *judgement) conclude() {
 	}
 	for _, p := range j.problems[1:] {
 		j.Reasons = append(j.Reasons, p.text)
+	}
+	if len(j.slow) > 0 {
+		j.Reasons = append(j.Reasons, strings.Join(j.slow, " and ")+" may only be slow: to wait longer, raise --timeout")
 	}
 }
 
@@ -314,6 +320,7 @@ func (v MemberView) fullness() string {
 // one problem.
 func (j *judgement) judgeMembers(members []MemberView) {
 	var down, notAsked []string
+	var silent []MemberView
 	listed := slices.ContainsFunc(members, func(m MemberView) bool { return m.Member != nil })
 	if at := slices.IndexFunc(members, MemberView.IsProxy); at >= 0 {
 		j.add(Unknown, LevelWarning, pastProxy, "%s is a gRPC proxy, which hides the members", members[at].Name)
@@ -331,8 +338,9 @@ func (j *judgement) judgeMembers(members []MemberView) {
 			j.add(Degraded, LevelWarning, PastKubelet(), "%s can't be asked, because its kubelet has no API server", m.Name)
 		case m.HiddenByCtl():
 			j.add(Degraded, LevelWarning, PastKubelet(), "%s runs, but can't be asked, because etcdctl in its pod is too slow", m.Name)
+			j.slow = append(j.slow, m.Name)
 		case m.Status == nil:
-			down = append(down, m.Name)
+			down, silent = append(down, m.Name), append(silent, m)
 		case listed && m.Member == nil && !m.learner():
 			j.add(Attention, LevelWarning, seeHealth, "%s is in no member list", m.Name)
 		case !m.Healthy && m.Error != "" && j.HasQuorum != nil && *j.HasQuorum:
@@ -347,16 +355,39 @@ func (j *judgement) judgeMembers(members []MemberView) {
 	if len(down) == 0 || j.HasQuorum == nil || !*j.HasQuorum { // judgeQuorum has added a problem
 		return
 	}
+	for _, m := range silent {
+		if m.waited > 0 {
+			j.slow = append(j.slow, m.Name)
+		}
+	}
 	if j.Healthy < j.Quorum {
 		j.add(Degraded, LevelWarning, seeHealth, "there is quorum, but %s can't be reached from here", strings.Join(down, " and "))
 		return
 	}
-	verb := "is"
-	if len(down) > 1 {
-		verb = "are"
-	}
 	j.add(Degraded, LevelWarning, command.Textf("start etcd on %s, or replace it: %s", down[0], command.New(command.Cluster, "member", "replace", down[0])),
-		"%s %s down", strings.Join(down, " and "), verb)
+		"%s", describeSilent(silent))
+}
+
+// describeSilent says which members without a status are down, and for which only our time ran out.
+func describeSilent(members []MemberView) string {
+	var down, late, parts []string
+	var waited time.Duration
+	for _, m := range members {
+		if m.waited > 0 {
+			late, waited = append(late, m.Name), max(waited, m.waited)
+		} else {
+			down = append(down, m.Name)
+		}
+	}
+	if len(down) == 1 {
+		parts = append(parts, down[0]+" is down")
+	} else if len(down) > 1 {
+		parts = append(parts, strings.Join(down, " and ")+" are down")
+	}
+	if len(late) > 0 {
+		parts = append(parts, fmt.Sprintf("%s did not answer in %s", strings.Join(late, " and "), waited))
+	}
+	return strings.Join(parts, ", and ")
 }
 
 func (j *judgement) judgeQuota(m MemberView) {

@@ -36,6 +36,11 @@ func silent(name string) reading {
 	return reading{source: Source{Name: name}, err: errors.New("connection refused"), timeout: time.Second}
 }
 
+// late returns the reading of a member for which the time ran out.
+func late(name string) reading {
+	return reading{source: Source{Name: name}, err: context.DeadlineExceeded, timeout: 5 * time.Second}
+}
+
 // cutOffError is the error of a tunnel through a kubelet that has no API server.
 type cutOffError struct{ error }
 
@@ -72,6 +77,10 @@ func TestVerdict(t *testing.T) {
 		{"one", []reading{healthy(1, 1)}, LevelOK, "healthy: 1 of 1 members, leader a; it is the only one", ""},
 		{"one of three silent", []reading{healthy(1, 3), healthy(2, 3), silent("etcd-c")}, LevelWarning,
 			"degraded: c is down; no further member may fail", ""},
+		{"one of three late", []reading{healthy(1, 3), healthy(2, 3), late("etcd-c")}, LevelWarning,
+			"degraded: c did not answer in 5s; no further member may fail", "c may only be slow: to wait longer, raise --timeout"},
+		{"one of five down, and one late", []reading{healthy(1, 5), healthy(2, 5), healthy(3, 5), silent("etcd-d"), late("etcd-e")}, LevelWarning,
+			"degraded: d is down, and e did not answer in 5s; no further member may fail", "e may only be slow"},
 		{"one behind a kubelet without an API server", []reading{healthy(1, 3), healthy(2, 3), change(silent("etcd-c"), func(r *reading) { r.err = cutOffError{r.err} })}, LevelWarning,
 			"degraded: c can't be asked, because its kubelet has no API server; no further member may fail", ""},
 		{"one of five silent", []reading{healthy(1, 5), healthy(2, 5), healthy(3, 5), healthy(4, 5), silent("etcd-e")}, LevelWarning,

@@ -1,6 +1,8 @@
 package health
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -46,11 +48,19 @@ func judgeFollowers(f *Facts, limits Limits, o *outcome) {
 	}
 }
 
+// describeSilence returns what is known of a member without a status. A missed deadline doesn't show that it is down.
+func describeSilence(m Member) string {
+	if errors.Is(m.View.Err, context.DeadlineExceeded) {
+		return "did not answer within --timeout"
+	}
+	return "is down"
+}
+
 func judgeFollower(leader, m Member, its etcd.Progress, behind uint64, limits Limits, o *outcome) {
 	text := fmt.Sprintf("%s is %d entries behind the leader, in %s", m.Name(), behind, its.State)
 	switch {
 	case m.silent() != "" && !m.View.HiddenByCtl():
-		o.shows("%s: it is down", text)
+		o.shows("%s: it %s", text, describeSilence(m))
 		return
 	case m.View.Member.Learner && (behind > 0 || its.State != "StateReplicate"):
 		o.info("%s: it is a learner", text) // H04 judges how long that may take
@@ -131,7 +141,7 @@ func judgePeers(f *Facts, limits Limits, o *outcome) {
 			switch {
 			case m.Value[peer.View.Member.ID.String()] != 0:
 			case peer.silent() != "" && !peer.View.HiddenByCtl():
-				o.shows("%s is not connected to %s, which is down", m.Name(), peer.Name())
+				o.shows("%s is not connected to %s, which %s", m.Name(), peer.Name(), describeSilence(peer))
 			default:
 				o.warn("%s is not connected to %s", m.Name(), peer.Name())
 				fixConnection(m.Member, peer, o)
