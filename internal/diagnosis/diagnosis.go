@@ -46,6 +46,7 @@ type ControlNode struct {
 	Address  string // empty if it has none
 	Client   bool   // its API server uses only the etcd of other machines, so it needs no member
 	RunsEtcd bool   // something listens on its etcd port; only asked of nodes without a member
+	Late     bool   // the time ran out before RunsEtcd was known
 	Refused  string // the TLS error for which its API server is not ready
 }
 

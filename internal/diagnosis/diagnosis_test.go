@@ -113,6 +113,8 @@ func TestJudge(t *testing.T) {
 			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},
 		{"force-new-cluster", 3, func(f *Facts) { f.Pods["node1"].Settings["force-new-cluster"] = discover.Setting{Value: "true"} }, critical, "drops all other members", "=false"},
 		{"a node without a member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b"}) }, warning, "b has no etcd member", "member add b"},
+		{"a node without a member that is late", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", Late: true}) },
+			warning, "not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)", "member add b"},
 		{"a node that needs no member", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", Client: true}) }, ok, "fine", ""},
 		{"a node with its own etcd", 1, func(f *Facts) { f.ControlPlane = append(f.ControlPlane, ControlNode{Name: "b", RunsEtcd: true}) }, critical, "not in this cluster", "stop etcd on b"},
 		{"the first node, after each was restored alone", 1, func(f *Facts) {

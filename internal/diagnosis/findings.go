@@ -299,7 +299,11 @@ func (f Facts) outsiders() (all []finding) {
 			all = append(all, finding{etcd.AtRisk, etcd.LevelCritical, "control plane node " + n.Name + " runs an etcd that is not in this cluster", fix})
 			continue
 		}
-		all = append(all, finding{etcd.Degraded, etcd.LevelWarning, "control plane node " + n.Name + " has no etcd member",
+		text := "control plane node " + n.Name + " has no etcd member"
+		if n.Late {
+			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
+		}
+		all = append(all, finding{etcd.Degraded, etcd.LevelWarning, text,
 			command.Textf("%s; if the node is gone for good: kubectl delete node %s", add, command.Quote(n.Name))})
 	}
 	for _, n := range f.ControlPlane {

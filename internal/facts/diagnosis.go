@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/url"
@@ -18,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -297,7 +299,11 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 		}
 		return true
 	})
-	if f.ControlPlane = append(f.ControlPlane, controlNodes(nodes)...); err != nil {
+	f.ControlPlane = append(f.ControlPlane, controlNodes(nodes)...)
+	if err != nil {
+		for i := range f.ControlPlane {
+			f.ControlPlane[i].Late = ctx.Err() != nil
+		}
 		return
 	}
 	outsiders := f.Outsiders()
@@ -310,12 +316,22 @@ func readStored(ctx context.Context, c *connect.Cluster, f *diagnosis.Facts, tim
 		if n.Client = err == nil && stored != nil && decode(stored, &pod) && usesOthers(pod, n); n.Client || n.Address == "" || !f.Node.Live {
 			return n
 		}
-		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(n.Address, strconv.Itoa(c.Pods[0].ClientPort)))
-		if n.RunsEtcd = err == nil; n.RunsEtcd {
-			_ = conn.Close() // nothing was sent
-		}
-		return n
+		return askEtcdPort(ctx, n, c.Pods[0].ClientPort)
 	})
+}
+
+// askEtcdPort returns n with RunsEtcd or Late. It waits only briefly, because such a node is often switched off.
+func askEtcdPort(ctx context.Context, n diagnosis.ControlNode, port int) diagnosis.ControlNode {
+	dialer := net.Dialer{Timeout: deadline.Scale(ctx, time.Second)}
+	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.Address, strconv.Itoa(port)))
+	if err != nil {
+		failed, ok := errors.AsType[net.Error](err)
+		n.Late = ok && failed.Timeout()
+		return n
+	}
+	_ = conn.Close() // nothing was sent
+	n.RunsEtcd = true
+	return n
 }
 
 func controlNodes(nodes []corev1.Node) (all []diagnosis.ControlNode) {

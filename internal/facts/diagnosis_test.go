@@ -1,12 +1,15 @@
 package facts
 
 import (
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -112,5 +115,27 @@ func TestLayoutHasTheMembersLoopback(t *testing.T) {
 		if got := Layout(discover.Cluster{Pods: []discover.Pod{pod}}).HealthAddr; got != want {
 			t.Errorf("%s: got %s, want %s", urls, got, want)
 		}
+	}
+}
+
+func TestALateEtcdPortIsNotAClosedOne(t *testing.T) {
+	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	n, port := diagnosis.ControlNode{Address: "127.0.0.1"}, listener.Addr().(*net.TCPAddr).Port
+	patient := deadline.With(t.Context(), time.Minute)
+	if got := askEtcdPort(patient, n, port); !got.RunsEtcd || got.Late {
+		t.Errorf("an open port: %+v", got)
+	}
+	expired, cancel := context.WithTimeout(patient, 0)
+	defer cancel()
+	if got := askEtcdPort(expired, n, port); got.RunsEtcd || !got.Late {
+		t.Errorf("after the deadline: %+v", got)
+	}
+	listener.Close()
+	if got := askEtcdPort(patient, n, port); got.RunsEtcd || got.Late {
+		t.Errorf("a closed port: %+v", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -33,9 +34,9 @@ func Tune(ctx context.Context, c *connect.Cluster, sample, timeout time.Duration
 		measuring.Go(func() { connected = connects(ctx, c, etcd.Observe(ctx, c.Sources(), timeout).Members) })
 	}
 	measuring.Go(func() { logged = startLogs(ctx, c, timeout, log) })
-	reads := shortReads
+	reads := deadline.Scale(ctx, shortReads)
 	if slices.ContainsFunc(c.Members, func(m *connect.Member) bool { return m.Connects == nil && m.Err == nil }) {
-		reads = longReads
+		reads = max(reads, longReads)
 	}
 	collected := health.Collect(ctx, health.Sources{
 		Members: Members(c), Timeout: timeout, ReadTime: reads, Sample: sample, Now: time.Now,
