@@ -78,9 +78,9 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	}
 	origin := n.objects(data).Origin(ctx, false)
 	origin.Kubelets = n.kubeletVersions(ctx)
-	r.Foreign, r.Cautions = n.otherCA(origin) != nil, n.versions(origin).Warnings()
+	r.Foreign, r.Cautions = n.otherCA(origin) != nil, n.versions(ctx, origin).Warnings()
 	r.Agents = n.agentStates(ctx, data, database(n.DataDir))
-	if err := r.findDeletions(ctx, data, n.prefix()); err != nil || len(n.mismatches(origin)) > 0 {
+	if err := r.findDeletions(ctx, data, n.prefix()); err != nil || len(n.mismatches(ctx, origin)) > 0 {
 		return r, err // Lacks names a missing key together with its likely cause
 	}
 	return r, n.checkKeys(ctx, path)

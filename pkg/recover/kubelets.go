@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -175,7 +176,7 @@ func graces(ctx context.Context, client *clientv3.Client, prefix keyPrefix) (map
 
 // ask asks as many kubelets as answer in a few seconds, and removes those without strays.
 func (k kubelets) ask(ctx context.Context, api coreclient.CoreV1Interface) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 5*time.Second))
 	defer cancel()
 	var (
 		mu     sync.Mutex

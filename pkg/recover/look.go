@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -20,6 +22,8 @@ type Look struct {
 	Quorum    bool   `json:"quorum"`
 	Corrupt   bool   `json:"corrupt,omitempty"` // etcd has a CORRUPT alarm
 	Answers   bool   `json:"apiServerAnswers"`
+	// Late has "etcd" if Quorum is false only because no answer came in time, and "kube-apiserver" if Answers is.
+	Late []string `json:"late,omitempty"`
 
 	Obstacles []Obstacle `json:"obstacles,omitempty"` // those that don't depend on the data or on other nodes
 
@@ -43,7 +47,15 @@ type Look struct {
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
 func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
-	l := Look{Node: *n, Quorum: n.healthy(ctx), Answers: n.answers(ctx) == nil, Obstacles: n.Obstacles()}
+	quorum, etcdErr := n.askQuorum(ctx)
+	apiErr := n.answers(ctx)
+	l := Look{Node: *n, Quorum: quorum, Answers: apiErr == nil, Obstacles: n.Obstacles()}
+	if errors.Is(etcdErr, context.DeadlineExceeded) {
+		l.Late = append(l.Late, string(node.Etcd))
+	}
+	if errors.Is(apiErr, context.DeadlineExceeded) {
+		l.Late = append(l.Late, string(node.APIServer))
+	}
 	authority, err := os.ReadFile(n.etcdAuthority())
 	if err != nil {
 		return l, err

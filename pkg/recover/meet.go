@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -93,7 +94,8 @@ func reachEtcd(ctx context.Context, m restore.Target) (found []Obstacle) {
 		if err != nil || peer.Port() == "" {
 			continue
 		}
-		conn, err := (&net.Dialer{Timeout: 5 * answerLimit}).DialContext(ctx, "tcp", peer.Host) // the kernel tries four times in that time
+		dialer := net.Dialer{Timeout: deadline.Scale(ctx, 5*answerLimit)} // the kernel tries four times in 10 s
+		conn, err := dialer.DialContext(ctx, "tcp", peer.Host)
 		if err == nil {
 			_ = conn.Close() // nothing was sent
 		}

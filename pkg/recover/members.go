@@ -3,12 +3,14 @@ package recover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -30,7 +32,7 @@ func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []membe
 	if data == nil {
 		return append(lists, members.OfManifest(n.host()))
 	}
-	ctx, cancel := context.WithTimeout(ctx, nodesLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
 	own, nodes := members.Of(members.Data, true, data.Members), n.nodesIn(ctx, members.Nodes, data.Database)
 	if n.host().Pod(node.Etcd) {
@@ -44,14 +46,20 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []O
 	if data == nil || n.host().Pod(node.Etcd) {
 		return nil
 	}
-	reading, cancel := context.WithTimeout(ctx, nodesLimit)
+	limit := deadline.Scale(ctx, nodesLimit)
+	reading, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	nodes := n.nodesIn(reading, members.Nodes, data.Database)
+	if len(nodes.Members) == 0 && errors.Is(reading.Err(), context.DeadlineExceeded) {
+		problem := fmt.Sprintf("it is not known whether an API server runs on a node without a member: the Nodes were not read from the data in %s", limit)
+		return []Obstacle{n.obstacle(checks.LostKind, problem, "raise --timeout")}
+	}
 	fix := "move the manifests of kube-apiserver, kube-controller-manager and kube-scheduler out of /etc/kubernetes/manifests, and back after the recovery"
 	if n.kind == node.K3s {
 		fix = "stop k3s, and start it again after the recovery: " + n.host().System().Stop()
 	}
 	_, port, _ := net.SplitHostPort(n.APIServer) // apiServerAddress has joined them
-	for _, name := range members.Outsiders(ctx, n.nodesIn(reading, members.Nodes, data.Database), members.Of(members.Data, true, data.Members), port) {
+	for _, name := range members.Outsiders(ctx, nodes, members.Of(members.Data, true, data.Members), port) {
 		found = append(found, Obstacle{Kind: checks.LostKind, Member: name, Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
 	}
 	return found

@@ -130,7 +130,8 @@ func (n *Node) Lacks(needs Needs) (found []Obstacle) {
 	if needs.Restored > 0 {
 		found = append(found, n.obstacles(checks.QuotaKind, checks.Quota(n.host(), needs.Restored))...)
 	}
-	mismatches, fix := n.mismatches(needs.Origin), "add that key to the API server's --encryption-provider-config"
+	mismatches := n.mismatches(context.Background(), needs.Origin) // checkOrigin asks again, with the user's timeout
+	fix := "add that key to the API server's --encryption-provider-config"
 	if found = append(found, mismatches...); len(mismatches) > 0 { // an upgrade drops the flag, and the way back may have it
 		fix = "if the key is still missing after that, add it to the API server's --encryption-provider-config"
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -30,7 +31,7 @@ func (n *Node) originOf(ctx context.Context, path string, own bool) checks.Origi
 
 // kubeletVersions returns the versions that the kubelets last reported to this node's member. It gives up after some seconds.
 func (n *Node) kubeletVersions(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, nodesLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
 	data, done, err := openPinned(ctx, database(n.DataDir))
 	if err != nil {
@@ -40,18 +41,19 @@ func (n *Node) kubeletVersions(ctx context.Context) map[string]string {
 	return n.objects(data).Kubelets(ctx)
 }
 
-func (n *Node) versions(o checks.Origin) checks.Versions {
-	return checks.Versions{Host: n.host(), Member: n.name(), Origin: o, Running: n.runningKubernetes}
+func (n *Node) versions(ctx context.Context, o checks.Origin) checks.Versions {
+	return checks.Versions{Host: n.host(), Member: n.name(), Origin: o, Running: func() string { return n.runningKubernetes(ctx) }}
 }
 
 // runningKubernetes returns the version of this node's API server, or "" if it doesn't answer.
-func (n *Node) runningKubernetes() string {
+func (n *Node) runningKubernetes(ctx context.Context) string {
 	api, err := n.kubernetes()
 	if err != nil {
 		return ""
 	}
 	var version struct{ GitVersion string }
-	text, _ := api.RESTClient().Get().AbsPath("/version").Timeout(5 * time.Second).MaxRetries(0).DoRaw(context.Background()) // an error has no version
+	limit := deadline.Scale(ctx, 5*time.Second)
+	text, _ := api.RESTClient().Get().AbsPath("/version").Timeout(limit).MaxRetries(0).DoRaw(ctx) // an error has no version
 	_ = json.Unmarshal(text, &version)
 	return version.GitVersion
 }
@@ -61,15 +63,15 @@ func (n *Node) otherCA(o checks.Origin) []checks.Finding {
 }
 
 // mismatches returns an obstacle for each way in which this node is not the control plane that has written some data.
-func (n *Node) mismatches(o checks.Origin) []Obstacle {
+func (n *Node) mismatches(ctx context.Context, o checks.Origin) []Obstacle {
 	identity := n.otherCA(o)
 	if identity == nil { // otherwise that says it all
 		identity = checks.OtherSigner(n.host(), o)
 	}
-	other, older := n.versions(o).Other()
+	other, older := n.versions(ctx, o).Other()
 	found := append(n.obstacles(checks.CAKind, identity), n.obstacles(checks.VersionKind, other)...)
 	found = append(found, n.obstacles(checks.K3sKind, checks.Bootstrap(n.service, o))...)
-	if nodes, f := n.versions(o).NewerKubelets(); older && nodes != "" {
+	if nodes, f := n.versions(ctx, o).NewerKubelets(); older && nodes != "" {
 		found = append(found, Obstacle{Kind: checks.VersionKind, Member: nodes, Problem: f.Problem, Fix: f.Fix})
 	}
 	return found
@@ -87,7 +89,7 @@ func (r *run) checkOrigin(ctx context.Context, plan *Plan) error {
 		return nil
 	}
 	origin := r.originOf(ctx, r.SnapshotPath(), plan.Survivor || plan.Undoes != "")
-	found := without(r.mismatches(origin), r.Overruled, plan.Overruled)
+	found := without(r.mismatches(ctx, origin), r.Overruled, plan.Overruled)
 	if len(found) == 0 {
 		return ctx.Err() // the data may have been read only in part
 	}

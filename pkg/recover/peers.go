@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -44,7 +45,7 @@ func (p *peers) url(m restore.Target, path string) string {
 
 // tell sends our state to a node, and returns that node's state.
 func (p *peers) tell(ctx context.Context, m restore.Target, own State) (State, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, answerLimit))
 	defer cancel()
 	text, err := json.Marshal(own)
 	if err != nil {
@@ -127,7 +128,7 @@ func (p *peers) serve(listener net.Listener, snapshot string, hear func(State) S
 		_ = json.NewEncoder(w).Encode(hear(other)) // a caller that was disconnected will ask again
 	})
 	mux.HandleFunc("GET /snapshot", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, snapshot) })
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: answerLimit, IdleTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
 	ended := make(chan error, 1)
 	go func() {
 		ended <- server.Serve(tls.NewListener(listener, p.trust.server()))

@@ -16,13 +16,20 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 // healthy reports whether etcd has a leader and answers a read that needs a quorum.
 func (n *Node) healthy(ctx context.Context) bool {
+	quorum, _ := n.askQuorum(ctx) // without an answer, it is not known to be healthy
+	return quorum
+}
+
+// askQuorum is healthy, with the error of the request.
+func (n *Node) askQuorum(ctx context.Context) (bool, error) {
 	body, err := n.health(ctx, "exclude=NOSPACE")
-	return err == nil && bytes.Contains(body, []byte(`"health":"true"`))
+	return err == nil && bytes.Contains(body, []byte(`"health":"true"`)), err
 }
 
 // Probe is what works on a node at the moment.
@@ -106,7 +113,7 @@ func (n *Node) answers(ctx context.Context) error {
 
 // get fetches a page. It also returns the body on a server error, because the body may contain the reason.
 func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 5*time.Second))
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -149,7 +150,11 @@ func passed(first *time.Time) time.Duration {
 }
 
 // Run does this node's part, and returns when all nodes are done.
-func Run(ctx context.Context, o Options) error { return runWith(ctx, o, limitsOf(o)) }
+func Run(ctx context.Context, o Options) error {
+	l := limitsOf(o)
+	l.patience = max(l.patience, deadline.Scale(ctx, 3*answerLimit)) // one silent node delays the news of all others
+	return runWith(ctx, o, l)
+}
 
 func runWith(ctx context.Context, o Options, l limits) (err error) {
 	r := &run{Options: o, Node: o.Node, limits: l, seen: map[string]State{}, heard: map[string]time.Time{}}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -122,7 +123,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		err = errors.Join(os.RemoveAll(r.SnapshotPath()), os.RemoveAll(r.fresh()))
 		_ = os.Remove(r.data()) // unless it has old data
 	}
-	r.sayWaiting(s.Plan)
+	r.sayWaiting(ctx, s.Plan)
 	return false, err
 }
 
@@ -272,14 +273,14 @@ func (r *run) sameData(own string) error {
 }
 
 // sayWaiting names the nodes that this one waits for.
-func (r *run) sayWaiting(plan *Plan) {
+func (r *run) sayWaiting(ctx context.Context, plan *Plan) {
 	var silent, slow []string
 	r.mu.Lock()
 	own := r.journal.State
 	for _, m := range plan.Members {
 		switch s := r.seen[m.Name]; {
 		case m.Name == r.Member, s.finished():
-		case time.Since(r.heard[m.Name]) > 2*answerLimit:
+		case time.Since(r.heard[m.Name]) > deadline.Scale(ctx, 2*answerLimit):
 			silent = append(silent, m.Name)
 		case s.Trouble != "":
 			slow = append(slow, m.Name+" ("+s.Trouble+")")

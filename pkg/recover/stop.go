@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -67,7 +68,7 @@ func (r *run) killDrained(ctx context.Context) error {
 	if !r.host().Pod(node.APIServer) { // it is one process with etcd
 		return nil
 	}
-	connection, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", r.APIServer)
+	connection, err := (&net.Dialer{Timeout: deadline.Scale(ctx, time.Second)}).DialContext(ctx, "tcp", r.APIServer)
 	if err == nil {
 		_ = connection.Close() // nothing was sent
 	}

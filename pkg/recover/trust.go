@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
@@ -89,7 +90,7 @@ func (t trust) server() *tls.Config {
 
 // dial connects to another node, in the first way that both have.
 func (t trust) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * answerLimit}, Config: t.shared}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: deadline.Scale(ctx, 2*answerLimit)}, Config: t.shared}
 	if t.shared != nil {
 		conn, err = dialer.DialContext(ctx, network, address)
 		if failed, ok := errors.AsType[*net.OpError](err); err == nil || t.member == nil || ok && failed.Op == "dial" {

@@ -59,6 +59,8 @@ type recoverOptions struct {
 	yes    bool
 	dryRun bool
 
+	timeout time.Duration // only to check it: the context carries it to where it is used
+
 	onlyLooks bool // this is recover status
 	overrule  []string
 	overruled []recover.ObstacleKind // overrule, parsed
@@ -135,6 +137,8 @@ func (o *recoverOptions) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.image, "helper-image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
 	cli.AddSpelling(c.Flags(), "helper-image", "image")
 	cli.AddProgram(c.Flags(), &o.program)
+	cli.AddTimeout(c.Flags(), &o.timeout)
+	c.PreRunE = func(*cobra.Command, []string) error { return cli.CheckTimeout(o.timeout) }
 }
 
 func (o *recoverOptions) addRunFlags(c *cobra.Command) {

@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
@@ -124,7 +124,7 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 }
 
 func (o *recoverOptions) prove(ctx context.Context, journal *recover.Journal) (_ *recover.Proof, err error) {
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.Log})
+	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: deadline.Scale(ctx, deadline.Default), Logger: o.Log})
 	if err != nil {
 		return nil, err
 	}
@@ -285,7 +285,7 @@ func (o *recoverOptions) fetch(ctx context.Context, path string) (err error) {
 
 // connectOwn connects to this node's own member, with the node's certificates.
 func (o *recoverOptions) connectOwn(ctx context.Context) (*clientv3.Client, func() error, error) {
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: 5 * time.Second, Logger: o.Log})
+	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: deadline.Scale(ctx, deadline.Default), Logger: o.Log})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -20,7 +21,7 @@ func (o *recoverOptions) lockMembers(ctx context.Context) (release func(), err e
 	if journal, _ := recover.ReadJournal(recover.Kubernetes); journal.UnderWay() { // the other nodes wait for this one
 		return func() {}, nil
 	}
-	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: lockTimeout, Logger: o.Log})
+	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: deadline.Scale(ctx, lockTimeout), Logger: o.Log})
 	if err != nil {
 		return func() {}, nil
 	}
@@ -37,7 +38,7 @@ func (o *recoverOptions) lockMembers(ctx context.Context) (release func(), err e
 // lockForRecovery fails only if another command shows that it is at work. An etcd that can't grant the lock is what
 // recover is for.
 func lockForRecovery(ctx context.Context, members []etcd.Source) (*lock.Lock, error) {
-	held := &lock.Lock{Members: members, Work: lock.Recovery, Timeout: lockTimeout, Notice: func(string) {}}
+	held := &lock.Lock{Members: members, Work: lock.Recovery, Timeout: deadline.Scale(ctx, lockTimeout), Notice: func(string) {}}
 	if err := held.Hold(ctx); errors.Is(err, lock.ErrHeld) {
 		return nil, fmt.Errorf("%w: %w", recover.ErrRefused, err)
 	}

@@ -130,3 +130,12 @@ func TestRecoverPlanViews(t *testing.T) {
 		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
 	}))
 }
+
+func TestALatePartIsNotShownAsDown(t *testing.T) {
+	got := drawRestore(t, func(s *render.Screen) {
+		viewNodes(s, []*remote.Node{{Look: recover.Look{Node: recover.Node{Member: "node0"}, Late: []string{"etcd", "kube-apiserver"}}}})
+	})
+	if strings.Contains(got, "down") || !strings.Contains(got, "no answer") || !strings.Contains(got, "raise --timeout") {
+		t.Error(got)
+	}
+}

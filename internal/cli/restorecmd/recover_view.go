@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -34,12 +35,21 @@ func viewNodes(s *render.Screen, nodes []*remote.Node) {
 		if n.State.Plan != nil {
 			recovery = n.State.Phase.String()
 		}
+		part := func(p node.Part, works bool) render.Cell {
+			if slices.Contains(n.Late, string(p)) {
+				return s.State("no answer", render.Warn)
+			}
+			return state(works, "works", "down")
+		}
 		table.Rows = append(table.Rows, []render.Cell{
-			{Text: n.Member}, {Text: n.Host}, state(n.Quorum, "works", "down"), state(n.Answers, "works", "down"),
+			{Text: n.Member}, {Text: n.Host}, part(node.Etcd, n.Quorum), part(node.APIServer, n.Answers),
 			state(n.HasData() || n.Quorum, "readable", "lost"), {Text: recovery},
 		})
 	}
 	s.Table(table)
+	if slices.ContainsFunc(nodes, func(n *remote.Node) bool { return len(n.Late) > 0 }) {
+		s.Text(0, "What gave no answer may only be slow: to wait longer, raise --timeout", render.Dim)
+	}
 	for _, n := range nodes {
 		if n.Damage != "" && s.Wide {
 			views.Fact(s, n.Member, "%s", n.Damage)
@@ -95,7 +105,9 @@ func viewMembers(s *render.Screen, names []string, leftOut []members.Other, list
 			why += " without a name, so it may never have started"
 		}
 		state := map[members.Reply]string{
-			"": "no etcd answers there", members.Stranger: "another program answers there", members.Runs: "its etcd still runs",
+			"": "no etcd answered there in time (if it is only slow, raise --timeout)",
+
+			members.Stranger: "another program answers there", members.Runs: "its etcd still runs",
 			members.Closed: "that machine is on, so make sure that its etcd doesn't start",
 		}[o.Reply]
 		if len(o.PeerURLs) == 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -27,13 +28,13 @@ func Lock(ctx context.Context, host node.Host) []Finding {
 		return nil
 	}
 	defer client.Close() //nolint:errcheck // only read
-	return liveHolder(ctx, []etcd.Source{{Client: client}}, renewalTime)
+	return liveHolder(ctx, []etcd.Source{{Client: client}}, deadline.Scale(ctx, renewalTime))
 }
 
 func liveHolder(ctx context.Context, members []etcd.Source, limit time.Duration) []Finding {
 	var before lock.Holder
 	for began := time.Now(); time.Since(began) < limit; _ = wait.Sleep(ctx, time.Second/4) {
-		h, err := lock.Look(ctx, members, 3*time.Second)
+		h, err := lock.Look(ctx, members, deadline.Scale(ctx, 3*time.Second))
 		switch {
 		case err != nil, h.Work == 0, h.Work == lock.Recovery:
 			return nil

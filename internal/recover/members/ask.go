@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -104,12 +105,13 @@ func AskWith(ctx context.Context, config *tls.Config, peers ...string) Answers {
 }
 
 func ask(ctx context.Context, config *tls.Config, peer string) Answer {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	limit := deadline.Scale(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var connected atomic.Bool
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, TLSHandshakeTimeout: askLimit}
+	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, TLSHandshakeTimeout: limit}
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := (&net.Dialer{Timeout: askLimit}).DialContext(ctx, network, address)
+		conn, err := (&net.Dialer{Timeout: limit}).DialContext(ctx, network, address)
 		connected.Store(err == nil)
 		return conn, err
 	}

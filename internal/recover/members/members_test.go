@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -110,5 +112,17 @@ func TestAsk(t *testing.T) {
 	defer other.Close()
 	if a := ask(t.Context(), &tls.Config{RootCAs: etcdtest.NewAuthority(t, "etcd").Pool()}, other.URL); a.Reply != Stranger {
 		t.Errorf("another CA: %+v", a)
+	}
+}
+
+func TestASlowPeerGetsTheUsersTimeout(t *testing.T) {
+	t.Parallel()
+	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		time.Sleep(askLimit + time.Second/2)
+		w.Header().Set("X-Etcd-Cluster-ID", "7")
+	}))
+	defer peer.Close()
+	if a := ask(deadline.With(t.Context(), time.Minute), nil, peer.URL); a.Cluster != "7" {
+		t.Errorf("got %+v", a)
 	}
 }

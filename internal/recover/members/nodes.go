@@ -5,6 +5,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 )
 
 // Outside kubeadm, a member doesn't have the name of its Node, and a control plane Node need not have a member.
@@ -71,7 +73,7 @@ func Outsiders(ctx context.Context, nodes, members List, port string) (names []s
 }
 
 func listens(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: askLimit / 2}).DialContext(ctx, "tcp", address)
+	conn, err := (&net.Dialer{Timeout: deadline.Scale(ctx, askLimit/2)}).DialContext(ctx, "tcp", address)
 	if err == nil {
 		_ = conn.Close() // nothing was sent
 	}

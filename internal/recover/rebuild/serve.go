@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -37,6 +38,8 @@ type request struct {
 	Op    op
 	Order order
 	Proof *recover.Proof
+
+	Timeout time.Duration `json:",omitempty"` // the caller's --timeout
 }
 
 type answer struct {
@@ -55,6 +58,7 @@ const (
 func (m *Machine) ask(ctx context.Context, r request) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
+	r.Timeout = deadline.Timeout(ctx)
 	text, err := json.Marshal(r)
 	if err != nil {
 		return a, err
@@ -81,6 +85,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, prove Prove) error 
 	if err := json.NewDecoder(io.LimitReader(in, 4*nodefiles.Limit)).Decode(&r); err != nil {
 		return fmt.Errorf("read the request: %w", err)
 	}
+	ctx = deadline.With(ctx, r.Timeout)
 	unlock, err := serving.Take(ctx, answerLimit/2)
 	if err != nil {
 		return fmt.Errorf("wait for another rebuild on this machine: %w", err)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -95,7 +96,7 @@ func (f *Findings) examineAll(ctx context.Context, jobs []Job) ([]recover.Obstac
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, answerLimit))
 	defer cancel()
 	found := make([][]recover.Obstacle, len(jobs))
 	failed := node.Each(jobs, func(i int, job Job) error {
@@ -135,7 +136,7 @@ func examine(ctx context.Context, n *recover.Node, job *Job, in io.Reader) ([]re
 	if node.Recovery().Running() { // an earlier job has the port, and answers the others on it
 		return found, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, meetLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, meetLimit))
 	defer cancel()
 	return append(found, n.Meet(ctx, job.Members, job.Port)...), nil
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -99,14 +100,14 @@ func OpenWith(ctx context.Context, targets []Target, own *nodeprogram.Program, n
 
 // ask sends a short request.
 func (n *Node) ask(ctx context.Context, r request, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, answerLimit))
 	defer cancel()
 	return n.call(ctx, r, nil, answer)
 }
 
 // call runs [Serve] on the node, and decodes its answer, unless answer is nil.
 func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
-	line, err := n.shell.UnlessSilent(workLimit).Ask(ctx, r.script(), stdin)
+	line, err := n.shell.UnlessSilent(workLimit).Ask(ctx, r.script(ctx), stdin)
 	if err != nil {
 		return withCodes(err, line)
 	}
@@ -119,7 +120,8 @@ func (n *Node) call(ctx context.Context, r request, stdin io.Reader, answer any)
 	return nil
 }
 
-func (r request) script() string {
+func (r request) script(ctx context.Context) string {
+	r.Timeout = deadline.Timeout(ctx)
 	text, _ := json.Marshal(r) // it has only plain values
 	return "exec " + command.Join([]string{Program, "recover", "serve", string(text)})
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -60,8 +61,8 @@ func (n *Node) startLead(ctx context.Context, notice func(string)) (ended bool, 
 	var answer leadAnswer
 	node.Patience{Limit: straggler, Notice: notice}.Reconnect(ctx, n.Member, func() bool {
 		for began := time.Now(); time.Since(began) < workLimit; { // a plan that takes long looks like an answer that was lost
-			asked := time.Now()
-			if err = n.ask(ctx, request{Op: opStart, Job: n.job}, &answer); err == nil || ctx.Err() != nil || time.Since(asked) < answerLimit {
+			asked, limit := time.Now(), deadline.Scale(ctx, answerLimit)
+			if err = n.ask(ctx, request{Op: opStart, Job: n.job}, &answer); err == nil || ctx.Err() != nil || time.Since(asked) < limit {
 				return err == nil
 			}
 			notice(n.Member + ": still waiting for its plan")
@@ -173,7 +174,7 @@ func (f *follower) read(ctx context.Context) (*result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	var running sync.WaitGroup
-	script := request{Op: opFollow, Skip: f.lines, Job: f.job}.script()
+	script := request{Op: opFollow, Skip: f.lines, Job: f.job}.script(ctx)
 	running.Go(func() { w.CloseWithError(f.shell(ctx, script, nil, w)) })
 	watchdog := time.AfterFunc(3*silence, cancel) // a pod has to start first
 	defer func() {

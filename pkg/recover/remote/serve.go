@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -37,6 +38,14 @@ type request struct {
 	Job    *Job     `json:",omitempty"`
 	Peers  []string `json:",omitempty"` // URLs to ask
 	Skip   int      `json:",omitempty"` // lines of the log that the caller has seen
+
+	Timeout time.Duration `json:",omitempty"` // the caller's --timeout
+}
+
+// savedJob is what jobFile contains. The job keeps its caller's timeout, also after a reboot.
+type savedJob struct {
+	Job
+	Timeout time.Duration `json:",omitempty"`
 }
 
 const (
@@ -88,6 +97,7 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return fmt.Errorf("read the request: %w", err)
 	}
+	ctx = deadline.With(ctx, r.Timeout)
 	switch r.Op {
 	case opWork:
 		return work(ctx, do)
@@ -171,7 +181,8 @@ func start(ctx context.Context, job *Job) error {
 		}
 		_ = os.Remove(inbox(here)) // it is empty now
 	}
-	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), node.Save(jobFile, job)); err != nil {
+	saved := &savedJob{*job, deadline.Timeout(ctx)}
+	if err := errors.Join(os.RemoveAll(jobDir), os.Mkdir(jobDir, 0o700), durable.SyncDir(Home), node.Save(jobFile, saved)); err != nil {
 		return err
 	}
 	return launch(ctx)
@@ -214,10 +225,11 @@ func launch(ctx context.Context) error {
 
 // work does the job, and saves its result. It returns an error only if it should be started again.
 func work(ctx context.Context, do Work) error {
-	job := load[Job](jobFile)
+	job := load[savedJob](jobFile)
 	if job == nil {
 		return fmt.Errorf("can't read %s", jobFile)
 	}
+	ctx = deadline.With(ctx, job.Timeout)
 	log, err := os.OpenFile(logFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
 // silentAtFirst returns a node that never answers its first calls.
@@ -48,4 +52,39 @@ func TestASilentLeadIsAskedAgain(t *testing.T) {
 			t.Errorf("after 45 minutes of silence: %v", err)
 		}
 	})
+}
+
+func TestASlowNodeGetsTheUsersTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := ""
+		n := &Node{shell: func(ctx context.Context, script string, _ io.Reader, stdout io.Writer) error {
+			sent = script
+			if err := wait.Sleep(ctx, answerLimit+time.Second); err != nil {
+				return err
+			}
+			_, err := io.WriteString(stdout, "{}")
+			return err
+		}}
+		err := n.ask(deadline.With(t.Context(), 30*time.Second), request{Op: opLook}, nil)
+		if err != nil || !strings.Contains(sent, `"Timeout":30000000000`) {
+			t.Errorf("%v; the request is %s", err, sent)
+		}
+	})
+}
+
+// Nodes with an earlier build read and write the job without a timeout.
+func TestASavedJobIsAJob(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "job")
+	if err := node.Save(path, &savedJob{Job{ID: "a"}, time.Minute}); err != nil {
+		t.Fatal(err)
+	}
+	if job, saved := load[Job](path), load[savedJob](path); job == nil || job.ID != "a" || saved == nil || saved.Timeout != time.Minute {
+		t.Errorf("got %+v and %+v", job, saved)
+	}
+	if err := node.Save(path, &Job{ID: "b"}); err != nil {
+		t.Fatal(err)
+	}
+	if saved := load[savedJob](path); saved == nil || saved.ID != "b" || saved.Timeout != 0 {
+		t.Errorf("got %+v", saved)
+	}
 }
