@@ -14,6 +14,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -112,7 +113,7 @@ func (in *Installer) writer(ctx context.Context, p *Plan, set *appsv1.DaemonSet,
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
 		return !isCurrent(pod, set) || pod.DeletionTimestamp != nil || slices.Contains(p.LeftOut, nodeOf(pod)) && !hasCondition(pod, corev1.PodReady)
 	})
-	result.Backup = Judge(Ask(ctx, in.Dial, pods, askLimit))[0]
+	result.Backup = Judge(Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)))[0]
 	writer, found := result.Backup.Writer()
 	if !found {
 		return writer, fmt.Errorf("no agent writes: %s", strings.Join(result.Backup.Reasons, "; "))

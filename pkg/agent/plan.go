@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -112,7 +113,7 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 		return nil
 	}
 	pods, _ := in.podsOf(ctx, installed.DaemonSet) // then the next request fails too
-	for _, a := range Ask(ctx, in.Dial, pods, askLimit) {
+	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
 			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it ends: if you can, let it upload them first")
 		}

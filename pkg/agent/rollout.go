@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 )
 
@@ -101,7 +102,7 @@ func (in *Installer) states(ctx context.Context, p *Plan, set *appsv1.DaemonSet)
 		return nil, err
 	}
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !slices.Contains(p.Nodes, nodeOf(pod)) })
-	agents := Ask(ctx, in.Dial, pods, askLimit)
+	agents := Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit))
 	states := make([]nodeState, len(p.Nodes))
 	for i, node := range p.Nodes {
 		states[i] = stateOf(node, nil, false, Agent{})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -75,14 +76,14 @@ func (s *session) mayContinue(p *tip, tips []*tip, copies map[store.TimelineID]b
 func (s *session) continues(ctx context.Context, at capture.Point) error {
 	ctx, cancel := context.WithTimeout(ctx, putTimeout)
 	defer cancel()
-	head, _, err := capture.Head(ctx, s.options.Sources, callTimeout)
+	head, _, err := capture.Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return err
 	}
 	if s.raised(at, head) {
 		return capture.ErrFork
 	}
-	options := capture.Options{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: callTimeout}
+	options := capture.Options{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout)}
 	if err := capture.Follow(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, io.EOF) {
 		return err
 	}

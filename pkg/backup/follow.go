@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -197,7 +198,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		return capture.Follow(ctx, s.point, capture.Options{
-			Sources: s.options.Sources, Every: s.options.Flush, Timeout: callTimeout, Hashes: true,
+			Sources: s.options.Sources, Every: s.options.Flush, Timeout: deadline.Scale(ctx, callTimeout), Hashes: true,
 			OnEvent: s.captureEvent, Now: s.options.Now,
 		}, take)
 	})

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -148,7 +149,7 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 }
 
 func identifyMember(ctx context.Context, client *etcd.Client, uid string, search bool) (id identity, err error) {
-	call, cancel := context.WithTimeout(ctx, callTimeout)
+	call, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, callTimeout))
 	defer cancel()
 	members, err := client.Members(call)
 	if err != nil {
@@ -181,7 +182,7 @@ func identifyMember(ctx context.Context, client *etcd.Client, uid string, search
 
 // findPrefix returns the key prefix of the cluster in an etcd. Of several, it takes the one that has the UID, or may have it.
 func findPrefix(ctx context.Context, client *etcd.Client, uid string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 2*callTimeout))
 	defer cancel()
 	prefix, err := past.FindPrefix(ctx, past.Live{Client: client})
 	several, ok := errors.AsType[*past.SeveralPrefixesError](err)
@@ -198,7 +199,7 @@ func findPrefix(ctx context.Context, client *etcd.Client, uid string) (string, e
 
 // readNamespace returns zero if the key doesn't exist, or this user may not read it.
 func readNamespace(ctx context.Context, client *etcd.Client, prefix string) (namespace, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, callTimeout))
 	defer cancel()
 	found, err := client.Raw().Get(ctx, prefix+systemKey, clientv3.WithSerializable())
 	if errors.Is(err, rpctypes.ErrPermissionDenied) || err == nil && len(found.Kvs) == 0 {

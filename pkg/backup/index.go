@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -24,7 +25,7 @@ func (u *uploader) endIndex(ctx context.Context) {
 
 // tryIndex gives an index one short try, because no change may wait for it. It goes on for that long after ctx has ended.
 func (u *uploader) tryIndex(ctx context.Context, put func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadline.Scale(ctx, callTimeout))
 	defer cancel()
 	if err := put(ctx); err != nil {
 		u.notify(Notice{Warning: "an index was not stored, so history is slower for that time; no change is lost: " + err.Error()})

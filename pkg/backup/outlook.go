@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -78,7 +79,7 @@ func readsDuring(ctx context.Context, o ArchiveOptions, do func(context.Context)
 	reading.Go(func() {
 		for stop.Err() == nil {
 			began := time.Now()
-			if _, _, err := capture.Head(stop, o.Sources[:1], callTimeout); err == nil {
+			if _, _, err := capture.Head(stop, o.Sources[:1], deadline.Scale(ctx, callTimeout)); err == nil {
 				took = append(took, time.Since(began))
 			}
 			_ = wait.Sleep(stop, 10*time.Millisecond)
@@ -126,7 +127,7 @@ func (c *counter) Write(p []byte) (int, error) {
 // changes follows etcd for the sample duration, and returns how many bytes were written.
 func (out *Outlook) changes(ctx context.Context, o ArchiveOptions, sample time.Duration) (written int64, err error) {
 	asked := o.Now()
-	head, _, err := capture.Head(ctx, o.Sources, callTimeout)
+	head, _, err := capture.Head(ctx, o.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return 0, fmt.Errorf("read through etcd: %w", err)
 	}

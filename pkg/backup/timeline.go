@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -33,7 +34,7 @@ func (s *session) locate(ctx context.Context) error {
 		}
 	}
 	s.began = s.options.Now()
-	head, cluster, err := capture.Head(ctx, s.options.Sources, callTimeout)
+	head, cluster, err := capture.Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return fmt.Errorf("read through etcd: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -77,7 +78,8 @@ func completing(s *cli.Session, words completer) cobra.CompletionFunc {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		ctx, cancel := context.WithTimeout(c.Context(), completionTime)
+		ctx := cli.ContextOf(c)
+		ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, completionTime))
 		defer cancel()
 		quiet := *s
 		quiet.ErrOut, quiet.Bridge = io.Discard, nil
@@ -144,7 +146,7 @@ func memberWords(ctx context.Context, s *cli.Session, c *cobra.Command) (words [
 	if err != nil {
 		return nil
 	}
-	_, members, err := etcd.AnyMembers(ctx, r.Sources(), completionTime)
+	_, members, err := etcd.AnyMembers(ctx, r.Sources(), deadline.Scale(ctx, completionTime))
 	if closing := r.Close(); err != nil || closing != nil {
 		return nil
 	}

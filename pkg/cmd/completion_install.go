@@ -28,7 +28,7 @@ kubectl asks a program named kubectl_complete-etcd on your PATH for completions.
 that program, a one-line script, next to the plugin or into --dir.
 
 Names of clusters, members, checks, timelines and revisions are completed. Looking them up takes at
-most 3 seconds and creates nothing.`
+most 3 seconds, or longer after a higher --timeout, and creates nothing.`
 
 // completionName is the program that kubectl looks for (kubectl pkg/cmd/plugin, SetupPluginCompletion).
 const completionName = "kubectl_complete-etcd"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -84,7 +85,7 @@ func isProxy(ctx context.Context, w watcher) bool {
 	if !ok {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstSilence)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, firstSilence))
 	defer cancel()
 	_, err := live.Members(ctx)
 	return errors.Is(err, etcd.ErrProxy)

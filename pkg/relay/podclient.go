@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
@@ -63,7 +64,7 @@ func (k podClient) create(ctx context.Context, i *instance, pod *corev1.Pod) err
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	ctx, cancel := outlive(ctx, answerLimit)
+	ctx, cancel := outlive(ctx, deadline.Scale(ctx, answerLimit))
 	defer cancel()
 	created, err := k.client.CoreV1().Pods(i.namespace).Create(ctx, pod, metav1.CreateOptions{})
 	if err != nil {
@@ -193,7 +194,7 @@ func describe(pod *corev1.Pod) podState {
 // lastWarning returns the last warning event of a pod that does not start, for example that a
 // file to mount does not exist. Without such an event it returns known.
 func (k podClient) lastWarning(ctx context.Context, i *instance, known string) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadline.Scale(ctx, 2*time.Second))
 	defer cancel()
 	events, err := k.client.CoreV1().Events(i.namespace).List(ctx, metav1.ListOptions{
 		FieldSelector: fields.Set{"involvedObject.uid": string(i.uid), "type": corev1.EventTypeWarning}.String(),

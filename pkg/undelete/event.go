@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 )
 
 // Record creates a Kubernetes Event about the objects that were written back, because no audit log has them. If that
@@ -32,7 +34,7 @@ func (p *Plan) Record(ctx context.Context, events coreclient.EventsGetter, log *
 		Source:  corev1.EventSource{Component: FieldManager},
 		Message: fmt.Sprintf("%d deleted objects were written back into etcd", len(p.Objects)),
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 5*time.Second))
 	defer cancel()
 	if _, err := events.Events(namespace).Create(ctx, event, metav1.CreateOptions{FieldManager: FieldManager}); err != nil {
 		log.Info("no Event was written", "because", err)

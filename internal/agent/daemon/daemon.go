@@ -44,9 +44,12 @@ type Options struct {
 	Log func(event Event, text string)
 	// Tick is how often the agent looks at etcd and the store; 0 means 2 s. All other times are multiples of it.
 	Tick time.Duration
-	// Timeout is the least time that a request to etcd or the store gets, however short Tick is; 0 means 2 s.
+	// Timeout is the least time that a request to etcd or the store gets, however short Tick is; 0 means DefaultTimeout.
 	Timeout time.Duration
 }
+
+// DefaultTimeout is the default of [Options.Timeout].
+const DefaultTimeout = 2 * time.Second
 
 // Event is the kind of a line in the log.
 type Event string
@@ -102,7 +105,7 @@ type Agent struct {
 
 // New returns an agent that doesn't run yet.
 func New(o Options) *Agent {
-	o.Tick, o.Timeout = cmp.Or(o.Tick, 2*time.Second), cmp.Or(o.Timeout, 2*time.Second)
+	o.Tick, o.Timeout = cmp.Or(o.Tick, 2*time.Second), cmp.Or(o.Timeout, DefaultTimeout)
 	return &Agent{
 		options:  o,
 		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, o.Timeout), clients: map[string]*etcd.Client{}},

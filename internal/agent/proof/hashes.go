@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -25,7 +26,7 @@ func memberHashes(ctx context.Context, sources []etcd.Source) (int64, []hashes.A
 	sources = slices.Clone(sources)
 	for i, source := range sources {
 		// After a linearizable read, the member has every revision that another one has shown.
-		_, _, sources[i].Err = capture.Head(ctx, []etcd.Source{source}, answerLimit)
+		_, _, sources[i].Err = capture.Head(ctx, []etcd.Source{source}, deadline.Scale(ctx, answerLimit))
 	}
 	revision, answers := hashes.Ask(ctx, sources, 1, hashLimit)
 	var failed []error

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
@@ -92,7 +93,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 	log, written := &backupcmd.FollowLog{Out: render.Raw(o.Out), JSON: o.Format.Structured(), Every: o.Every}, &backupcmd.Metrics{}
 	options := daemon.Options{
 		Pod: o.Getenv(agent.PodEnv), Node: o.Getenv(agent.NodeEnv), Version: o.Version,
-		Location: bucket.String(), ProveEvery: o.proveEvery,
+		Location: bucket.String(), ProveEvery: o.proveEvery, Timeout: deadline.ScaleTo(o.Timeout, daemon.DefaultTimeout),
 		Open:   func(url string) (*etcd.Client, error) { return o.openMember(ctx, url) },
 		Log:    func(event daemon.Event, text string) { log.Line(o.Now(), string(event), text, nil) },
 		Backup: o.Observed(archive, log, written),
@@ -151,6 +152,7 @@ func (o *agentRunOptions) serve(a *daemon.Agent, id store.ArchiveID, written *ba
 		return nil, fmt.Errorf("use --agent-port %d: %w", o.port, err)
 	}
 	own := &http.Server{Handler: pages, ReadHeaderTimeout: 5 * time.Second}
+	own.BaseContext = func(net.Listener) context.Context { return deadline.With(context.Background(), o.Timeout) } // a request can start a proof
 	scraped := &http.Server{Addr: o.Metrics, Handler: public, ReadHeaderTimeout: 5 * time.Second}
 	var serving sync.WaitGroup
 	stopped := make(chan struct{})

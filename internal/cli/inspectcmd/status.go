@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
@@ -304,7 +305,7 @@ func (o *statusOptions) verdict(clusters []clusterStatus) error {
 // terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.
 // It returns "" if there is none, or if the API server doesn't answer promptly.
 func terminatingNamespace(ctx context.Context, client connect.Client, now time.Time) (name string) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, time.Second))
 	defer cancel()
 	list, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Terminating", ResourceVersion: "0"})
 	if err != nil {

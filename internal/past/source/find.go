@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -95,7 +96,7 @@ func (s Spec) choose(ctx context.Context) (Candidate, error) {
 	asking := ctx
 	if len(noted) > 0 && s.Etcd == nil {
 		var cancel context.CancelFunc
-		asking, cancel = context.WithTimeout(ctx, briefly)
+		asking, cancel = context.WithTimeout(ctx, deadline.Scale(ctx, briefly))
 		defer cancel()
 	}
 	written, agentErr := s.agentArchive(asking)
