@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -65,7 +66,7 @@ func (f *ArchiveFlags) AddWriter(flags *pflag.FlagSet) {
 // AddReader adds the flags of commands that read an archive.
 func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
-	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the archive; repeat it for several (or "+IdentityEnv+")")
+	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the backup; repeat it for several (or "+IdentityEnv+")")
 	flags.StringArrayVar(&f.Trusted, "trusted-writer", nil, "accept only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+TrustedEnv+")")
 	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
 }
@@ -98,6 +99,11 @@ func (f *ArchiveFlags) Take(getenv func(string) string) {
 
 // ReadAgain lists the given flags that make another command read the same archive.
 func (f *ArchiveFlags) ReadAgain() []string { return ArchiveArgs(f.archive()) }
+
+// IdentityArgs returns the given flags that make another command decrypt the same snapshot file.
+func (f *ArchiveFlags) IdentityArgs() []string {
+	return ArchiveArgs(source.Archive{Identities: f.Identities})
+}
 
 // signerHint is for a writer's key that can't be used.
 var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
@@ -132,7 +138,7 @@ func (s *Session) WriterRecipients(f ArchiveFlags) ([]age.Recipient, error) {
 		return nil, BadRecipient(err)
 	}
 	if len(recipients) == 1 {
-		s.Noticef("warning: if you lose this one private key, the archive can't be read; create a second key, and add it with --recipient: %s",
+		s.Noticef("warning: if you lose this one private key, the backup can't be read; create a second key, and add it with --recipient: %s",
 			command.New(command.Nothing, "keygen", "-f", "second-key.txt"))
 	}
 	return recipients, nil

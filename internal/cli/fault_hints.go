@@ -93,7 +93,7 @@ var causeRules = rules{
 	as(notStartedHints),
 	withoutPods,
 	when(wrongPassphrase, "run this again, and type the passphrase of that file: %s", SameAgain),
-	is(store.ErrIdentity, "a new key can't open an existing archive; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
+	is(store.ErrIdentity, "a new key can't open an existing backup; pass its own private key file: %s", rerun.Set("--identity", rerun.File)),
 	is(store.ErrTrustedWriter, "%s", SignPublicHint),
 	is(store.ErrSigner, "%s", signerHint),
 	is(recover.ErrNotReady, "check that all nodes run, then allow more time: %s", rerun.Set("--give-up-after", rerun.Duration)),
@@ -124,6 +124,7 @@ var causeRules = rules{
 	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", otherDataDir),
 	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s", rerun.Add("--skip-hash-check")),
 	is(unpack.ErrTooLarge, "check that you named the right file; if it is a snapshot, unpack it first"),
+	is(unpack.ErrEncrypted, "pass the private key file of the --recipient that it was written for: %s", rerun.Set("--identity", rerun.File)),
 	is(snapshot.ErrGzip, "unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db"),
 }
 

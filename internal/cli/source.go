@@ -3,7 +3,10 @@ package cli
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
+
+	"filippo.io/age"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -21,7 +24,9 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 	archive.Default, archive.Etcd, archive.Passphrase = !named, etcd, s.AskPassphrase
 	return source.Spec{
 		Archive: archive, Scratch: f.ScratchDir, Stdin: s.In, Fetch: (&fetcher{Session: s, caFile: f.CAFile}).fetch,
-		Notice: func(text command.Text) { s.Noticef("%s", text.With(s.HintFlags)) },
+		// A key file is read once, because it may be a pipe or need a passphrase.
+		Identities: sync.OnceValues(func() ([]age.Identity, error) { return store.ReadIdentities(f.Identities, s.AskPassphrase) }),
+		Notice:     func(text command.Text) { s.Noticef("%s", text.With(s.HintFlags)) },
 	}
 }
 

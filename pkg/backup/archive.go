@@ -36,7 +36,7 @@ type ArchiveOptions struct {
 	WaitWhenFull bool
 	// Rate limits the upload of a base, in bytes per second; 0 means no limit.
 	Rate int64
-	// Snapshot configures how a base is streamed. Its Path and Overwrite are ignored.
+	// Snapshot configures how a base is streamed. Its Path, Overwrite and Recipients are ignored.
 	Snapshot Options
 	// AfterBase is called after each base, for example to prune; it may be nil. Its error is
 	// reported as a Notice.

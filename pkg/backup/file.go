@@ -20,6 +20,8 @@ import (
 	"slices"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -52,6 +54,9 @@ type Options struct {
 	Path string // the file to write; it must not exist, unless Overwrite is set
 	// Overwrite replaces an existing file once the new one is complete.
 	Overwrite bool
+	// Recipients are the public keys that SaveFile and WriteTo encrypt for, with age. No plain text is then written, and
+	// the Report has the size and the SHA-256 of the encrypted bytes.
+	Recipients []age.Recipient
 	// From is the name of the only member to use. If it is empty, the best one is chosen; see rank.
 	From string
 	// Unreached are the members that can't be connected to. They are reported with those that fail
@@ -112,6 +117,9 @@ func SaveFile(ctx context.Context, sources []etcd.Source, options Options) (*Rep
 	}
 	defer target.Discard()
 	report, err := run(ctx, sources, options, func(ctx context.Context, a *attempt) (*Report, error) {
+		if len(options.Recipients) > 0 {
+			return saveEncrypted(ctx, a, target)
+		}
 		return saveOnce(ctx, a, target)
 	})
 	if err != nil {
@@ -149,9 +157,13 @@ func saveOnce(ctx context.Context, a *attempt, target *durable.File) (*Report, e
 // WriteTo streams one snapshot to w. After the first byte it can't retry. It returns when ctx ends
 // or the quota is near, even while a Write to w blocks; that Write may then still be running.
 func WriteTo(ctx context.Context, sources []etcd.Source, w io.Writer, options Options) (*Report, error) {
-	return run(ctx, sources, options, func(ctx context.Context, a *attempt) (*Report, error) {
+	return run(ctx, sources, options, func(ctx context.Context, a *attempt) (report *Report, err error) {
 		out := &cancelableWriter{w: marked{w}}
-		report, err := a.stream(ctx, out.withContext)
+		if len(options.Recipients) > 0 {
+			report, _, err = a.streamEncrypted(ctx, out, func(ctx context.Context) { out.withContext(ctx) })
+		} else {
+			report, err = a.stream(ctx, out.withContext)
+		}
 		if err != nil && out.begun {
 			return nil, &finalError{err}
 		}

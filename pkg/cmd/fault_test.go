@@ -95,7 +95,7 @@ var sentinels = map[string]error{
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,
 	"dial.ErrOwnMachine": dial.ErrOwnMachine, "dial.ErrPagesElsewhere": dial.ErrPagesElsewhere,
-	"unpack.ErrTooLarge": unpack.ErrTooLarge, "restore.ErrDatabase": restore.ErrDatabase,
+	"unpack.ErrTooLarge": unpack.ErrTooLarge, "unpack.ErrEncrypted": unpack.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
 	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
 	"accident.ErrTooMuch":   accident.ErrTooMuch,

@@ -69,6 +69,8 @@ var exampleRuns = map[string]exampleRun{
 		then: "etcdutl snapshot status etcd-main-*Z.db"},
 	"kubectl etcd backup -f - --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key | gzip > snapshot.db.gz": {
 		then: "gzip -dc snapshot.db.gz >piped.db && etcdutl snapshot status piped.db"},
+	"kubectl etcd backup -f snapshot.db.age --recipient age1…": {
+		env: certificatesInEnv, says: "encrypted snapshot", then: "kubectl etcd verify snapshot.db.age --identity archive-key.txt"},
 	"kubectl etcd backup -f snapshot.db --helper": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd backup --on-node -f snapshot.db": {

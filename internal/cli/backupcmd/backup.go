@@ -30,6 +30,9 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
   # Write it to a file of your choice, with the client certificate of a node
   kubectl etcd backup -f snapshot.db --helper
 
+  # Encrypt it; --identity reads it, and so does age -d
+  kubectl etcd backup -f snapshot.db.age --recipient age1…
+
   # Back up every change into an archive, until stopped
   kubectl etcd backup --follow --archive archive --recipient age1… --keep-within 48h --keep-daily 14
 
@@ -46,7 +49,8 @@ const backupLong = `Writes an etcd snapshot to a file, or backs up into an archi
 
 The snapshot comes from the least busy follower; if that member fails, another one is used. The
 checksum is verified, and the file appears only when it is complete. It is a normal etcd snapshot, so
-etcdutl can restore it as well.
+etcdutl can restore it as well. With --recipient it is encrypted while it arrives, so that no plain
+text reaches the disk. Commands then read it with --identity, and age -d decrypts it.
 
 Without a client certificate at a terminal, the command offers to use a node's. In scripts choose
 --relay (the key stays on the node) or --helper (the key is read into memory).
@@ -168,7 +172,11 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
-	return o.print(saved{report, o.filesToSave(ctx, c, report.Member)}, o.NextAfterBackup(c, report.Path))
+	result, next := saved{Report: report, Encrypted: o.Writer.Encrypts(), Lacks: o.filesToSave(ctx, c, report.Member)}, o.NextAfterBackup(c, report.Path)
+	if result.Encrypted {
+		next.Args = append(next.Args, "--identity", "FILE")
+	}
+	return o.print(result, next)
 }
 
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
@@ -236,6 +244,9 @@ func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.S
 		return backup.WriteTo(ctx, sources, o.Out, options)
 	}
 	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now()))
+	if o.file == "" && o.Writer.Encrypts() {
+		options.Path += ".age"
+	}
 	path, err := filepath.Abs(options.Path)
 	if err != nil {
 		return nil, fmt.Errorf("resolve %s: %w", options.Path, err)
@@ -247,7 +258,7 @@ func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.S
 // engineOptions returns the options for a snapshot file, except for its path.
 func (o *Options) engineOptions(c *connect.Cluster, progress *render.Progress) backup.Options {
 	options := o.snapshotOptions(c)
-	options.Overwrite = o.overwrite
+	options.Overwrite, options.Recipients = o.overwrite, o.Writer.Recipients
 	options.OnEvent = func(e backup.Event) { showBackupEvent(progress, e) }
 	return options
 }
@@ -286,7 +297,8 @@ func showBackupEvent(progress *render.Progress, e backup.Event) {
 // saved is the result of a backup into a file.
 type saved struct {
 	*backup.Report
-	Lacks *filesToSave `json:"lacksNodeFiles,omitempty"`
+	Encrypted bool         `json:"encrypted,omitempty"`
+	Lacks     *filesToSave `json:"lacksNodeFiles,omitempty"`
 }
 
 // print shows the report, on stderr if the snapshot goes to stdout.

@@ -54,7 +54,7 @@ func (o *Options) toArchive() bool { return o.file == "" && o.Location != "" }
 // completeArchive checks the flags for an archive.
 func (o *Options) completeArchive() (err error) {
 	given, signs := o.Location != "", o.SignKey != ""
-	if o.file == "" {
+	if o.file == "" && (given || o.Getenv(cli.ArchiveEnv) != "") {
 		o.Take(o.Getenv)
 	}
 	switch {
@@ -67,7 +67,7 @@ func (o *Options) completeArchive() (err error) {
 	case signs && !o.toArchive():
 		return o.intoArchive(cli.Usagef("--sign-key works only with an archive: add --archive LOCATION"))
 	case !o.toArchive():
-		return nil
+		return o.completeFile()
 	}
 	if o.Follow {
 		if err := o.LinesOnly("--follow"); err != nil {

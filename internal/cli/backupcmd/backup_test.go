@@ -136,7 +136,7 @@ func TestBackupView(t *testing.T) {
 	}
 	var out bytes.Buffer
 	screen := render.NewScreen(&out, render.Terminal{TTY: true, Width: 80, Unicode: true})
-	viewBackup(screen, saved{report, saveForPods("node1", nil)}, cli.RestoreCommand(report.Path))
+	viewBackup(screen, saved{Report: report, Lacks: saveForPods("node1", nil)}, cli.RestoreCommand(report.Path))
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,17 @@ import (
 // viewBackup shows the result, what the file contains, and the command that restores it.
 func viewBackup(s *render.Screen, r saved, next command.Command) {
 	where := cmp.Or(r.Path, "standard output")
-	viewSaved(s, "snapshot in "+where, r.Warnings)
+	what := "snapshot in " + where
+	if r.Encrypted {
+		what = "encrypted " + what
+	}
+	viewSaved(s, what, r.Warnings)
+	switch {
+	case r.Contents == nil:
+		views.Fact(s, "checked", "only etcd's checksum, because a stream can't be read back; verify checks the database in it")
+	case r.Encrypted:
+		views.Fact(s, "checked", "etcd's checksum, and the database in the encrypted file; not that you have the private key")
+	}
 	views.Fact(s, "size", "%s (%d bytes)", render.Bytes(r.Size), r.Size)
 	if c := r.Contents; c != nil {
 		views.Fact(s, "revision", "%d (%s)", c.Revision, compacted(c.CompactRevision))

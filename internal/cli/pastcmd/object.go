@@ -310,7 +310,7 @@ func (o *objectOptions) sourceFlags() []string {
 	if o.spec.NamesArchive() {
 		flags = cli.ArchiveArgs(o.spec.Archive)
 	} else if o.file != "" {
-		flags = []string{"--from-file", o.file}
+		flags = append([]string{"--from-file", o.file}, o.IdentityArgs()...)
 	}
 	return append(flags, o.keyFlags()...)
 }

@@ -93,7 +93,7 @@ func (o *recoverOptions) notForKubeadm(ctx context.Context, complaint error) err
 	var system distro.System
 	if o.archive != nil {
 		system = rebuild.SystemOf(ctx, o.archive, o.source.spec.Scratch)
-	} else if file, err := snapshot.Open(ctx, o.source.fromFile); err == nil {
+	} else if file, err := o.snapshotFile(ctx); err == nil {
 		if reader, size, done, err := file.Reader(); err == nil {
 			defer done()
 			system = roster.OriginOf(ctx, reader, size).System
@@ -107,4 +107,12 @@ func (o *recoverOptions) notForKubeadm(ctx context.Context, complaint error) err
 		from = "an external etcd"
 	}
 	return o.explainByHand(&node.ByHandError{System: system, Err: fmt.Errorf("%w: this backup is from %s, and a rebuild makes only a node of kubeadm with its own etcd", recover.ErrRefused, from)})
+}
+
+// snapshotFile returns the snapshot that is open already, or else the user's file if that is plain.
+func (o *recoverOptions) snapshotFile(ctx context.Context) (*snapshot.File, error) {
+	if o.file != nil {
+		return o.file.File, nil
+	}
+	return snapshot.Open(ctx, o.source.fromFile)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -20,6 +21,8 @@ type found struct {
 	Path     string         `json:"path"`
 	Snapshot *snapshot.File `json:"snapshot,omitempty"`
 	Error    string         `json:"error,omitempty"`
+	// Encrypted means that it was not checked. Error says so too.
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // backupName matches how other programs name their snapshots.
@@ -39,7 +42,7 @@ func (o *restoreOptions) list(ctx context.Context) error {
 		}
 		file := found{Path: path}
 		if file.Snapshot, err = inspect(ctx, path); err != nil {
-			file.Snapshot, file.Error = nil, err.Error()
+			file.Snapshot, file.Error, file.Encrypted = nil, err.Error(), errors.Is(err, unpack.ErrEncrypted)
 		}
 		if err := ctx.Err(); err != nil {
 			return err

@@ -95,9 +95,9 @@ func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
 func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Archive, place func(string) string) (argv []string) {
 	switch {
 	case o.fromFile == "-" || o.spec.Fetches():
-		argv = []string{"--from-file", o.fromFile}
+		argv = append([]string{"--from-file", o.fromFile}, o.IdentityArgs()...)
 	case o.fromFile != "":
-		argv = []string{"--from-file", place(o.fromFile)}
+		argv = append([]string{"--from-file", place(o.fromFile)}, o.IdentityArgs()...)
 	case o.fromDataDir != "":
 		argv = []string{"--from-data-dir", place(o.fromDataDir)}
 	default:

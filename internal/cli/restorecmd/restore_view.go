@@ -28,7 +28,7 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 		{Title: "FILE", Min: 16}, {Title: "STATE"}, {Title: "SIZE", Right: true}, {Title: "REVISION", Right: true},
 		{Title: "KEYS", Right: true, Hide: 1}, {Title: "VERSION", Hide: 2}, {Title: "WRITTEN", Hide: 3}, {Title: "ERRORS", Below: true},
 	}}
-	use := "FILE"
+	use, key := "FILE", []string(nil)
 	for _, f := range files {
 		info, err := os.Stat(f.Path)
 		if err != nil {
@@ -43,16 +43,22 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 			row[3].Text = strconv.FormatInt(snap.Contents.Revision, 10)
 			row[4].Text = strconv.FormatInt(snap.Contents.Keys, 10)
 			row[5].Text = views.Dash(snap.Version)
-			use = f.Path
+			use, key = f.Path, nil
+		}
+		if f.Encrypted {
+			row[1], row[7] = s.State("encrypted", render.Warn), render.Cell{Text: "-"}
+			use, key = f.Path, []string{"--identity", "FILE"}
 		}
 		table.Rows = append(table.Rows, row)
 	}
 	views.SayHidden(s, s.Table(table))
 	s.Line()
+	all, one := cli.RestoreCommand(use), command.New(command.Nothing, "restore", "--from-file", use, "--data-dir", "DIR", "--member", "NAME")
+	all.Args, one.Args = append(all.Args, key...), append(one.Args, key...)
 	s.Line(render.Cell{Text: "one folder per member:"})
-	s.Line(render.Cell{Text: "  " + cli.RestoreCommand(use).String(), Tone: render.Strong})
+	s.Line(render.Cell{Text: "  " + all.String(), Tone: render.Strong})
 	s.Line(render.Cell{Text: "exactly one member:"})
-	s.Line(render.Cell{Text: "  " + command.New(command.Nothing, "restore", "--from-file", use, "--data-dir", "DIR", "--member", "NAME").String(), Tone: render.Strong})
+	s.Line(render.Cell{Text: "  " + one.String(), Tone: render.Strong})
 	return nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -38,6 +39,8 @@ type Spec struct {
 	Stdin   io.Reader // is read for the Path "-"
 	// Fetch writes the snapshot that k3s or RKE2 has under a name, if Path is such a name and no file. It may be nil.
 	Fetch func(ctx context.Context, name string, w io.Writer) error
+	// Identities is for a Path that is encrypted. It may be nil.
+	Identities unpack.Identities
 	// SkipHashCheck allows restoring a database without a sha256. It can be read without that.
 	SkipHashCheck bool
 	Archive       Archive
@@ -95,13 +98,17 @@ func HasDatabase(dir string) bool {
 }
 
 // file returns s.Path as a snapshot file. A folder that is no data directory stands for its only file *.db, as in a
-// backup of OpenShift.
+// backup of OpenShift, or else for its only *.db.age.
 func (s Spec) file() file {
 	if inner := filepath.Join(s.Path, "snapshot.db"); kubesprayBackup.MatchString(absolute(s.Path)) && exists(inner) {
 		return file{s, inner}
 	}
 	if _, err := os.Stat(snapshot.MemberDir(s.Path)); errors.Is(err, fs.ErrNotExist) && s.Path != "-" {
-		if names, _ := fs.Glob(os.DirFS(s.Path), "*.db"); len(names) == 1 && !strings.HasSuffix(names[0], ".snap.db") { // that is an old one, in member/snap
+		names, _ := fs.Glob(os.DirFS(s.Path), "*.db")
+		if len(names) == 0 {
+			names, _ = fs.Glob(os.DirFS(s.Path), "*.db.age")
+		}
+		if len(names) == 1 && !strings.HasSuffix(names[0], ".snap.db") { // that is an old one, in member/snap
 			return file{s, filepath.Join(s.Path, names[0])}
 		}
 	}

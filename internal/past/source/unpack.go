@@ -24,7 +24,7 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 	if info, err := os.Stat(f.path); f.path == "-" || err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
 		f.notice("reading the snapshot from a pipe, until that ends")
 	}
-	data, err := f.read(ctx, unpack.Options{Stdin: f.Stdin, Scratch: func(size int64) (_ *tmpfile.Scratch, err error) {
+	data, err := f.read(ctx, unpack.Options{Stdin: f.Stdin, Identities: f.Identities, Scratch: func(size int64) (_ *tmpfile.Scratch, err error) {
 		if dir == "" {
 			if dir, err = ScratchDir(f.Scratch); err != nil {
 				return nil, err

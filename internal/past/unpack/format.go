@@ -10,6 +10,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"filippo.io/age/armor"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 )
@@ -26,7 +27,10 @@ const (
 	xzipped
 	bzipped
 	lzwPacked
+	ageEncrypted
 )
+
+const ageMark = "age-encryption.org/v1\n"
 
 var magics = []struct {
 	format format
@@ -43,6 +47,8 @@ var magics = []struct {
 	{zstandard, 1, "\x2a\x4d\x18"}, // pzstd begins with a frame that is skipped
 	{xzipped, 0, "\xfd7zXZ\x00"},
 	{bzipped, 4, "1AY&SY"},
+	{ageEncrypted, 0, ageMark},
+	{ageEncrypted, 0, armor.Header},
 }
 
 func formatOf(head []byte) format {

@@ -1,4 +1,4 @@
-// Package unpack gets a snapshot out of a pipe, or out of a file that is compressed or packed.
+// Package unpack gets a snapshot out of a pipe, or out of a file that is compressed, packed or encrypted with age.
 //
 // Formats are recognized by their content, and may be nested. No name in a tar or zip file is used as a path: the
 // snapshot goes into an encrypted temporary file.
@@ -43,6 +43,8 @@ type Options struct {
 	Stdin io.Reader // is read for the path "-"
 	// Scratch returns a new temporary file with room for size bytes.
 	Scratch func(size int64) (*tmpfile.Scratch, error)
+	// Identities may be nil.
+	Identities Identities
 }
 
 // Open returns the snapshot in a file. A regular file that is not packed is returned as it is.
@@ -121,6 +123,7 @@ type search struct {
 	name    string // of found
 	instead error  // says what the file has, if it has no snapshot
 	broken  error  // the first file in it that can't be unpacked
+	locked  error  // the first file in it that can't be decrypted
 }
 
 func (s *search) result(ctx context.Context, err error) (Data, error) {
@@ -134,7 +137,7 @@ func (s *search) result(ctx context.Context, err error) (Data, error) {
 	case err == nil && s.found != nil:
 		return s.found, nil
 	case err == nil:
-		return nil, s.instead
+		return nil, cmp.Or(s.locked, s.instead)
 	case s.found != nil:
 		_ = s.found.Close() // the first error says more
 	}
@@ -160,6 +163,8 @@ func (s *search) in(ctx context.Context, r io.Reader, name string, depth int) er
 		return s.inPlain(ctx, r, head, name)
 	case tarred:
 		return s.inTar(ctx, r, depth)
+	case ageEncrypted:
+		return s.inAge(ctx, r, head, name, depth)
 	case zipped: // its list of files is at the end
 		spool, err := s.Scratch(0)
 		if err != nil {

@@ -1,0 +1,84 @@
+// Package agefile writes a file of age that its writer can read back, although it has only public keys.
+//
+// age encrypts a file with a random key, and that key for each recipient (https://age-encryption.org/v1). A [Writer]
+// keeps the random key in memory. So a snapshot is verified in the encrypted file itself, and needs no other copy.
+package agefile
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"hash"
+	"io"
+	"slices"
+
+	"filippo.io/age"
+)
+
+// Writer encrypts what is written to it. Only after Close can the result be decrypted to its end.
+type Writer struct {
+	io.WriteCloser
+	out   *bufio.Writer // holds back the header until there is data
+	first *keyKeeper
+	sum   hash.Hash
+	size  counter
+}
+
+// NewWriter returns a Writer to w for at least one recipient. It writes nothing to w yet. Its errors are about the
+// recipients.
+func NewWriter(w io.Writer, recipients []age.Recipient) (*Writer, error) {
+	e := &Writer{first: &keyKeeper{Recipient: recipients[0]}, sum: sha256.New()}
+	e.out = bufio.NewWriterSize(io.MultiWriter(w, e.sum, &e.size), 256<<10)
+	var err error
+	if e.WriteCloser, err = age.Encrypt(e.out, slices.Concat([]age.Recipient{e.first}, recipients[1:])...); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// Close writes the end of the file, and leaves the underlying writer open.
+func (w *Writer) Close() error {
+	if err := w.WriteCloser.Close(); err != nil {
+		return err
+	}
+	return w.out.Flush()
+}
+
+// Sum returns the size and the SHA-256, in hex, of the encrypted bytes so far.
+func (w *Writer) Sum() (size int64, sum string) {
+	return int64(w.size), hex.EncodeToString(w.sum.Sum(nil))
+}
+
+// Open returns the plain text of the size bytes that w has written to r. A read fails where they have changed.
+func (w *Writer) Open(r io.ReaderAt, size int64) (*io.SectionReader, error) {
+	plain, plainSize, err := age.DecryptReaderAt(r, size, age.NewInjectedFileKeyIdentity(w.first.key))
+	if err != nil {
+		return nil, err
+	}
+	return io.NewSectionReader(plain, 0, plainSize), nil
+}
+
+// counter counts the bytes that are written to it.
+type counter int64
+
+func (c *counter) Write(p []byte) (int, error) {
+	*c += counter(len(p))
+	return len(p), nil
+}
+
+// keyKeeper is a recipient that remembers the file's key.
+type keyKeeper struct {
+	age.Recipient
+	key []byte
+}
+
+// WrapWithLabels implements [age.RecipientWithLabels]. By their labels, age refuses to mix post-quantum keys with others.
+func (k *keyKeeper) WrapWithLabels(key []byte) ([]*age.Stanza, []string, error) {
+	k.key = bytes.Clone(key)
+	if labelled, ok := k.Recipient.(age.RecipientWithLabels); ok {
+		return labelled.WrapWithLabels(key)
+	}
+	stanzas, err := k.Wrap(key)
+	return stanzas, nil, err
+}

@@ -1,0 +1,254 @@
+package cmd
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+const plainSecret = "hunter2hunter2"
+
+// fileSite is an etcd with a secret, and a key pair.
+type fileSite struct {
+	*etcdtest.Cluster
+	reach    []string
+	identity *age.X25519Identity
+	keyFile  string
+}
+
+func startFileSite(t *testing.T) fileSite {
+	t.Helper()
+	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	kv := c.Open(0).Raw()
+	etcdtest.Put(t, kv, "/registry/leases/kube-system/kube-scheduler", clitest.LeaseOf(t, time.Now()))
+	etcdtest.Put(t, kv, "/registry/configmaps/a/b", `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"b"},"data":{"k":"`+plainSecret+`"}}`)
+	site := fileSite{Cluster: c, reach: []string{"--endpoints", c.Members[0].ClientURL}}
+	site.identity, site.keyFile = newAgeKey(t)
+	return site
+}
+
+func newAgeKey(t *testing.T) (*age.X25519Identity, string) {
+	t.Helper()
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return identity, writeTemp(t, []byte(identity.String()+"\n"))
+}
+
+func writeTemp(t *testing.T, content []byte) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "kept.file")
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// runIn runs a command line with these variables.
+func runIn(t *testing.T, environment map[string]string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	s, out, errOut := clitest.NewSession(environment)
+	code = s.Execute(t.Context(), newRootCommand(s), args)
+	return code, out.String(), errOut.String()
+}
+
+// backUp returns the output of a backup that must succeed.
+func (s fileSite) backUp(t *testing.T, environment map[string]string, args ...string) (stdout, stderr string) {
+	t.Helper()
+	code, stdout, stderr := runIn(t, environment, slices.Concat([]string{"backup"}, args, s.reach)...)
+	if code != 0 {
+		t.Fatalf("backup %q: code %d\n%s", args, code, stderr)
+	}
+	return stdout, stderr
+}
+
+// onlyFile returns the one entry of a folder.
+func onlyFile(t *testing.T, dir string) (name string, content []byte) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil || len(entries) != 1 {
+		t.Fatalf("the folder has %v, %v", entries, err)
+	}
+	if content, err = os.ReadFile(filepath.Join(dir, entries[0].Name())); err != nil {
+		t.Fatal(err)
+	}
+	return entries[0].Name(), content
+}
+
+// Wherever a snapshot goes, --recipient encrypts it for each key, and the variable doesn't.
+func TestSnapshotIsEncrypted(t *testing.T) {
+	site := startFileSite(t)
+	second, _ := newAgeKey(t)
+	keys := []string{"--recipient", site.identity.Recipient().String(), "--recipient", second.Recipient().String()}
+	for _, place := range [][]string{{"-f", "s.db"}, {"s.db"}, {}, {"--archive-name", "prod"}, {"-f", "-"}} {
+		take := func(environment map[string]string, flags ...string) (name string, content []byte, said string) {
+			t.Chdir(t.TempDir())
+			stdout, stderr := site.backUp(t, environment, slices.Concat(place, flags)...)
+			if slices.Contains(place, "-") {
+				return "", []byte(stdout), stderr
+			}
+			name, content = onlyFile(t, ".")
+			return name, content, stdout + stderr
+		}
+		name, content, said := take(nil, keys...)
+		wants := []string{"ok: encrypted snapshot", fmt.Sprintf("%x", sha256.Sum256(content)), fmt.Sprintf("(%d bytes)", len(content)), "only etcd's checksum"}
+		if name != "" {
+			wants = append(wants[:3], "the database in the encrypted file", "revision  3", "--identity FILE")
+		}
+		for _, want := range wants {
+			if !strings.Contains(said, want) {
+				t.Errorf("%q: %q is missing in\n%s", place, want, said)
+			}
+		}
+		if bytes.Contains(content, []byte(plainSecret)) || strings.HasPrefix(name, "etcd-") != strings.HasSuffix(name, "Z.db.age") {
+			t.Errorf("%q: %s has the secret, or a wrong name", place, name)
+		}
+		for _, identity := range []age.Identity{site.identity, second} {
+			r, err := age.Decrypt(bytes.NewReader(content), identity)
+			if err != nil {
+				t.Fatal(err)
+			}
+			plain, err := io.ReadAll(r)
+			if code, output := withStdin(t, plain, "verify", "-"); err != nil || code != 0 {
+				t.Errorf("%q: what age decrypts is no snapshot: %v\n%s", place, err, output)
+			}
+		}
+		_, content, said = take(map[string]string{cli.RecipientEnv: keys[1]})
+		if !bytes.Contains(content, []byte(plainSecret)) || !strings.Contains(said, "note: "+cli.RecipientEnv) {
+			t.Errorf("%q: the variable has changed the file, or got no note:\n%s", place, said)
+		}
+	}
+
+	t.Chdir(t.TempDir())
+	hybrid, err := age.GenerateHybridIdentity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	postQuantum := []string{"--recipient", hybrid.Recipient().String()}
+	for _, bad := range [][]string{{"--recipient", ""}, {"--recipient", "age1x"}, append(keys[:2:2], "--no-encryption"), slices.Concat(postQuantum, keys)} {
+		code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, bad, site.reach)...)
+		if left, _ := os.ReadDir("."); code == 0 || len(left) > 0 {
+			t.Errorf("%q: code %d, files %v\n%s", bad, code, left, stderr)
+		}
+	}
+	var result struct{ Encrypted bool }
+	stdout, _ := site.backUp(t, nil, append(postQuantum, "-o", "json")...)
+	if err := json.Unmarshal([]byte(stdout), &result); err != nil || !result.Encrypted {
+		t.Errorf("%v: %s", err, stdout)
+	}
+	name, _ := onlyFile(t, ".")
+	if _, list, _ := runIn(t, nil, "restore"); !strings.Contains(list, "encrypted") || !strings.Contains(list, name+" --out-dir restored --identity FILE") {
+		t.Errorf("the list of snapshots is\n%s", list)
+	}
+}
+
+// snapshotReaders returns a command line for each command that reads a snapshot, and fails if one is missing.
+func (s fileSite) snapshotReaders(t *testing.T, path string) map[string][]string {
+	t.Helper()
+	dir := t.TempDir()
+	from := []string{"--from-file", path, "--scratch-dir", dir}
+	object := slices.Concat([]string{"cm/b", "-n", "a"}, from, s.reach)
+	lines := map[string][]string{
+		"verify":   {path, "--scratch-dir", dir},
+		"restore":  {path, "--out-dir", filepath.Join(dir, "out")},
+		"export":   {"--from-file", path, "-f", filepath.Join(dir, "exported.db")},
+		"recover":  {path, "--dry-run", "--server", "http://127.0.0.1:1"},
+		"top":      from,
+		"at":       slices.Concat([]string{"3"}, from, []string{"--", os.Args[0], "-test.list=^$"}),
+		"history":  object,
+		"diff":     append(slices.Clip(object), "--at", "3"),
+		"revert":   append(slices.Clip(object), "--at", "3", "--dry-run"),
+		"undelete": append(slices.Clip(object), "--dry-run"),
+	}
+	session, _, _ := clitest.NewSession(nil)
+	var walk func(*cobra.Command)
+	walk = func(c *cobra.Command) {
+		if c.Flags().Lookup("from-file") != nil && lines[c.Name()] == nil {
+			t.Errorf("%s reads snapshots, and has no line here", c.CommandPath())
+		}
+		for _, sub := range c.Commands() {
+			walk(sub)
+		}
+	}
+	walk(newRootCommand(session))
+	return lines
+}
+
+// With its key, each command ends as it does for the plain file. Without, it says what is missing.
+func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
+	t.Parallel()
+	site := startFileSite(t)
+	plain, _ := site.backUp(t, nil, "-f", "-")
+	encrypted, _ := site.backUp(t, nil, "-f", "-", "--recipient", site.identity.Recipient().String())
+	_, otherKey := newAgeKey(t)
+	run := func(name, content string, environment map[string]string, flags ...string) (int, string) {
+		code, stdout, stderr := runIn(t, environment, slices.Concat([]string{name}, flags, site.snapshotReaders(t, writeTemp(t, []byte(content)))[name])...)
+		return code, stdout + stderr
+	}
+	for name := range site.snapshotReaders(t, "") {
+		want, _ := run(name, plain, map[string]string{cli.IdentityEnv: "no-such-file"})
+		if code, output := run(name, encrypted, nil, "--identity", otherKey, "--identity", site.keyFile); code != want || strings.Contains(output, "read snapshot") {
+			t.Errorf("%s with the key: code %d, want %d\n%s", name, code, want, output)
+		}
+		if code, output := run(name, encrypted, map[string]string{cli.IdentityEnv: site.keyFile}); code != want || strings.Contains(output, "read snapshot") {
+			t.Errorf("%s with the variable: code %d, want %d\n%s", name, code, want, output)
+		}
+		for says, flags := range map[string][]string{"no private key is given": nil, "for another key": {"--identity", otherKey}} {
+			if code, output := run(name, encrypted, nil, flags...); code != cli.ExitError || !strings.Contains(output, says) || !strings.Contains(output, "--identity FILE") {
+				t.Errorf("%s %q: code %d\n%s", name, flags, code, output)
+			}
+		}
+	}
+
+	var p packer
+	sealed := []byte(encrypted)
+	encrypt := func(content []byte, to age.Recipient) []byte {
+		return p.through(content, func(w io.Writer) (io.WriteCloser, error) { return age.Encrypt(w, to) })
+	}
+	stranger, _ := newAgeKey(t)
+	passphrase, err := age.NewScryptRecipient("word")
+	if err != nil {
+		t.Fatal(err)
+	}
+	passphrase.SetWorkFactor(1)
+	changed := slices.Clone(sealed)
+	changed[len(changed)/2]++
+	for name, form := range map[string]struct {
+		content []byte
+		code    int
+	}{
+		"in a tar.gz":          {content: p.gzip(p.tar(sealed))},
+		"compressed before":    {content: encrypt(p.gzip([]byte(plain)), site.identity.Recipient())},
+		"armored":              {content: p.through(sealed, func(w io.Writer) (io.WriteCloser, error) { return armor.NewWriter(w), nil })},
+		"after a banner":       {content: slices.Concat([]byte("Welcome\n"), sealed)},
+		"beside another's":     {content: p.tar(encrypt([]byte("notes"), stranger.Recipient()), []byte(plain))},
+		"with a passphrase":    {encrypt([]byte(plain), passphrase), cli.ExitError},
+		"changed":              {changed, cli.ExitDamaged},
+		"cut off":              {sealed[:len(sealed)-1], cli.ExitDamaged},
+		"cut off in its start": {sealed[:40], cli.ExitDamaged},
+	} {
+		if code, output := run("verify", string(form.content), nil, "--identity", site.keyFile); code != form.code || p.err != nil {
+			t.Errorf("%s: code %d, %v\n%s", name, code, p.err, output)
+		}
+	}
+	if _, output := run("restore", encrypted, nil, "--identity", site.keyFile, "--member", "a", "--initial-cluster", "a=http://a:2380,b=http://b:2380"); !strings.Contains(output, site.keyFile) {
+		t.Errorf("the command for the other member lacks the key:\n%s", output)
+	}
+}
