@@ -91,6 +91,7 @@ func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
 		Started:       meter.began.UTC(),
 		Duration:      took,
 		WithoutQuorum: a.candidate.withoutQuorum,
+		Doubtful:      len(a.candidate.warnings) > 0,
 		Warnings:      append(a.candidate.warnings, etcd.Expiring(a.candidate.Name, a.candidate.Client.Certificates(), time.Now())...),
 	}, nil
 }

@@ -100,6 +100,8 @@ type Report struct {
 	Tries         int            `json:"tries"`
 	// WithoutQuorum means that the member knew no leader. Warnings explains the consequences.
 	WithoutQuorum bool `json:"withoutQuorum,omitempty"`
+	// Doubtful means that the member is CORRUPT, outvoted, leaderless or behind, or could not confirm that it is not.
+	Doubtful bool `json:"doubtful,omitempty"`
 	// Warnings are reasons to doubt the snapshot: its member is CORRUPT, leaderless or behind, or
 	// another member failed.
 	Warnings []string `json:"warnings,omitempty"`

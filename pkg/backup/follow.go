@@ -32,7 +32,7 @@ const (
 	baseRetry = time.Minute
 )
 
-// TakeBase adds one base to an archive.
+// TakeBase adds one base to an archive. If there is an AfterBase, it then reports the base and calls that, as Follow does.
 func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) {
 	s := newSession(options)
 	if err := s.locate(ctx); err != nil {
@@ -41,7 +41,12 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 	if s.tip.point.Revision > 0 {
 		s.state = single // without a watch, only the base can show whether the history is the same
 	}
-	return s.base().take(ctx)
+	notice, err := s.base().take(ctx)
+	if err == nil && options.AfterBase != nil {
+		s.timeline = notice.Timeline
+		s.afterBase(ctx, notice)
+	}
+	return notice, err
 }
 
 // Follow writes bases and every change to an archive until ctx ends, and then uploads what it has
@@ -293,15 +298,20 @@ func (s *session) bases(ctx context.Context) error {
 			s.up.decide(s.timeline, before)
 		}
 		s.repair(ctx, s.document)
-		unknown := s.lookAround(ctx)
-		if unknown != nil && ctx.Err() == nil {
-			s.notify(Notice{Warning: "look for other writers: " + unknown.Error()})
-		}
-		s.notify(Notice{Base: notice, KeepAll: s.knownCompany().keepAll || unknown != nil})
-		if s.options.AfterBase != nil {
-			if err := s.options.AfterBase(ctx); err != nil {
-				s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})
-			}
+		s.afterBase(ctx, notice)
+	}
+}
+
+// afterBase reports a base, with whether old ones may be deleted, and calls AfterBase.
+func (s *session) afterBase(ctx context.Context, notice *BaseNotice) {
+	unknown := s.lookAround(ctx)
+	if unknown != nil && ctx.Err() == nil {
+		s.notify(Notice{Warning: "look for other writers: " + unknown.Error()})
+	}
+	s.notify(Notice{Base: notice, KeepAll: s.knownCompany().keepAll || unknown != nil})
+	if s.options.AfterBase != nil {
+		if err := s.options.AfterBase(ctx); err != nil {
+			s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})
 		}
 	}
 }

@@ -32,6 +32,7 @@ type identity struct {
 	system namespace // zero if etcd has none, or it was not found
 	// none means that etcd was searched, and has no namespace kube-system. empty means that it was never written to.
 	none, empty bool
+	revision    int64
 }
 
 // namespace is a key of the namespace kube-system. Unlike etcd's cluster ID, it stays the same after a restore, and
@@ -126,6 +127,31 @@ func CheckCluster(ctx context.Context, options ArchiveOptions) error {
 	return err
 }
 
+// Identity says which cluster an etcd is, by the same facts as an archive does.
+type Identity struct {
+	ClusterID etcd.ID
+	Revision  int64 // of the member that was asked
+	// KubeSystemUID is that of the namespace kube-system. It is empty if the namespace is encrypted, and Fingerprint then
+	// stands for it. Both are empty if it was not found.
+	KubeSystemUID, Fingerprint string
+	// NoNamespace means that etcd was searched to its end, and has no such namespace.
+	NoNamespace bool
+}
+
+// Identify asks the first member that answers. If etcd has several clusters, it describes the one with the given UID, which
+// may be empty.
+func Identify(ctx context.Context, sources []etcd.Source, uid string) (Identity, error) {
+	var failed []error
+	for _, source := range sources {
+		id, err := identifyMember(ctx, source.Client, uid, true)
+		if err == nil {
+			return Identity{etcd.ID(id.Cluster), id.revision, id.system.uid, id.system.fingerprint, id.none}, nil
+		}
+		failed = append(failed, Failure{source.Name, err})
+	}
+	return Identity{}, errors.Join(append([]error{ErrNoMember}, failed...)...)
+}
+
 // identify asks the members which cluster they are. It returns store.ErrOtherCluster if that is not the one with
 // KubeSystemUID.
 func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
@@ -160,6 +186,7 @@ func identifyMember(ctx context.Context, client *etcd.Client, uid string, search
 		return id, err
 	}
 	id.KubeSystemUID, id.Cluster, id.empty = uid, segment.ID(status.ClusterID), status.Revision <= 1
+	id.revision = status.Revision
 	for _, m := range members {
 		id.Members = append(id.Members, segment.ID(m.ID))
 	}

@@ -35,7 +35,7 @@ func TestDoubtfulMemberIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !report.WithoutQuorum {
+	if !report.WithoutQuorum || !report.Doubtful {
 		t.Error("the report does not say that there was no quorum")
 	}
 	for _, want := range []string{

@@ -252,3 +252,50 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 		t.Errorf("the command for the other member lacks the key:\n%s", output)
 	}
 }
+
+// setCluster gives the etcd a namespace kube-system.
+func (s fileSite) setCluster(t *testing.T, uid string) {
+	t.Helper()
+	etcdtest.Put(t, s.Open(0).Raw(), systemKey, `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system","uid":"`+uid+`"}}`)
+}
+
+const systemKey, ownUID, otherUID = "/registry/namespaces/kube-system", "11111111-1111-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"
+
+func TestBackupKeepsWhatTheRulesSay(t *testing.T) {
+	site := startFileSite(t)
+	t.Chdir(t.TempDir())
+	type result struct {
+		Path     string
+		Warnings []string
+		Pruned   struct{ Deleted, Notes []string }
+	}
+	take := func(uid string, flags ...string) (r result, stderr string) {
+		site.setCluster(t, uid)
+		stdout, stderr := site.backUp(t, nil, append(flags, "-o", "json")...)
+		if err := json.Unmarshal([]byte(stdout), &r); err != nil {
+			t.Fatal(err)
+		}
+		return r, stderr
+	}
+	byHand, _ := take(ownUID)
+	foreign, _ := take(otherUID, "--keep-last", "1")
+	var own []string
+	for i := range 5 {
+		flags := []string{"--keep-last", "2", "--recipient", site.identity.Recipient().String()}
+		r, _ := take(ownUID, flags[:2+2*(i%2)]...)
+		if own = append(own, r.Path); !slices.Equal(r.Pruned.Deleted, own[max(0, i-2):max(0, i-1)]) || r.Warnings != nil || len(r.Pruned.Notes) != 1 {
+			t.Errorf("backup %d: %+v", i, r)
+		}
+	}
+	named, stderr := take(ownUID, "--keep-last", "1", "-f", "named.db")
+	if len(named.Warnings) != 1 || !strings.Contains(stderr, "warning: the --keep rules were not applied") {
+		t.Errorf("with -f: %+v\n%s", named, stderr)
+	}
+	if _, stderr := site.backUp(t, nil, "--max-size", "1", "-f", "-"); !strings.Contains(stderr, "rules were not applied") {
+		t.Errorf("with -f -:\n%s", stderr)
+	}
+	left, _ := filepath.Glob("*")
+	if want := slices.Sorted(slices.Values([]string{byHand.Path, foreign.Path, own[3], own[4], "named.db"})); !slices.Equal(left, want) {
+		t.Errorf("the folder has %q, want %q", left, want)
+	}
+}

@@ -31,6 +31,17 @@ type Keep struct {
 // IsZero reports whether no rule is set.
 func (k Keep) IsZero() bool { return k == Keep{} }
 
+// Select reports for each of some full backups of one cluster, the oldest first, whether the rules keep it. It reads only
+// their times and stored sizes. The newest always stays, but not the whole last day, as it would in an archive.
+func (k Keep) Select(bases []Base, now time.Time) []bool {
+	c := &Contents{Bases: bases}
+	r := newRetention([]*line{{contents: c, counted: c}}, k, now)
+	r.spared = 0
+	r.choose()
+	slices.Reverse(r.kept)
+	return r.kept
+}
+
 // Pruning lists what retention deletes from a timeline.
 type Pruning struct {
 	Timeline TimelineID `json:"timeline"`
@@ -140,9 +151,10 @@ func (l *line) belongsTo(cluster []*line) (same bool) {
 type retention struct {
 	Keep
 	now    time.Time
-	lines  []*line // in the order of Timelines
-	bases  []Base  // newest first: by timeline, then by revision
-	owners []*line // of the bases
+	spared time.Duration // bases that may be younger always stay
+	lines  []*line       // in the order of Timelines
+	bases  []Base        // newest first: by timeline, then by revision
+	owners []*line       // of the bases
 	readings
 	elapsed []time.Duration // since the times in latest, at least
 	ages    []time.Duration // minimum ages of the bases
@@ -151,7 +163,7 @@ type retention struct {
 }
 
 func newRetention(lines []*line, keep Keep, now time.Time) *retention {
-	r := &retention{Keep: keep, now: now, lines: lines}
+	r := &retention{Keep: keep, now: now, spared: spared, lines: lines}
 	var counted []*Contents
 	var newest time.Time
 	for _, l := range lines {
@@ -219,8 +231,8 @@ func (r *retention) choose() {
 	}
 }
 
-// recent reports whether a base may be younger than a day.
-func (r *retention) recent(i int) bool { return r.ages[i] < spared }
+// recent reports whether a base may be so young that it always stays.
+func (r *retention) recent(i int) bool { return r.ages[i] < r.spared }
 
 // continuous reports whether a base is kept with all changes after it.
 func (r *retention) continuous(i int) bool {

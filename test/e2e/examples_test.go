@@ -71,6 +71,8 @@ var exampleRuns = map[string]exampleRun{
 		then: "gzip -dc snapshot.db.gz >piped.db && etcdutl snapshot status piped.db"},
 	"kubectl etcd backup -f snapshot.db.age --recipient age1…": {
 		env: certificatesInEnv, says: "encrypted snapshot", then: "kubectl etcd verify snapshot.db.age --identity archive-key.txt"},
+	"kubectl etcd backup --keep-last 7": {
+		env: certificatesInEnv, says: "deleted", then: "etcdutl snapshot status etcd-main-*Z-*-r*.db"},
 	"kubectl etcd backup -f snapshot.db --helper": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd backup --on-node -f snapshot.db": {

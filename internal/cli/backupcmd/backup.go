@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -29,6 +31,9 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
 
   # Write it to a file of your choice, with the client certificate of a node
   kubectl etcd backup -f snapshot.db --helper
+
+  # Write a snapshot into this folder, and keep only the last 7 that were written with a --keep rule
+  kubectl etcd backup --keep-last 7
 
   # Encrypt it; --identity reads it, and so does age -d
   kubectl etcd backup -f snapshot.db.age --recipient age1…
@@ -58,6 +63,9 @@ Without a client certificate at a terminal, the command offers to use a node's. 
 An archive (--archive) holds compressed and encrypted full backups. With --follow it also gets every
 change in between, so that you can restore to any revision. Archives are encrypted with the public key
 given in --recipient. The machine that takes backups never needs the private key.
+
+The --keep rules and --max-size delete old backups once the new one is verified. Without an archive,
+they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.
 
 While a snapshot is read, etcd can't reuse freed space. The backup therefore stops when the database
 grows to --abort-at-quota of its quota.
@@ -116,7 +124,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	o.Keep.add(flags)
 	flags.StringVar(&o.uid, "cluster-uid", "", "with --endpoints or --on-node: refuse an etcd whose namespace kube-system has another `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
-	flags.BoolVar(&o.Keep.All, "keep-all", false, "with --follow: keep all backups forever")
+	flags.BoolVar(&o.Keep.All, "keep-all", false, "keep all backups forever, as without any rule; --follow needs this or a rule")
 }
 
 // Complete checks the arguments and parses the flags.
@@ -163,20 +171,22 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if o.toArchive() {
 		return o.runArchive(ctx, c, sources)
 	}
-	report, err := o.save(ctx, c, sources)
+	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
 		o.NoticeWrapped("warning: %s; this backup has only the data of this node", err)
 		o.from = c.Members[0].Name
-		report, err = o.save(ctx, c, sources)
+		result, err = o.save(ctx, c, sources)
 	}
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
-	result, next := saved{Report: report, Encrypted: o.Writer.Encrypts(), Lacks: o.filesToSave(ctx, c, report.Member)}, o.NextAfterBackup(c, report.Path)
+	warnings, err := o.finishPruning(result.Pruned)
+	result.Warnings, result.Lacks = append(result.Warnings, warnings...), o.filesToSave(ctx, c, result.Member)
+	next := o.NextAfterBackup(c, result.Path)
 	if result.Encrypted {
 		next.Args = append(next.Args, "--identity", "FILE")
 	}
-	return o.print(result, next)
+	return errors.Join(o.print(result, next), err)
 }
 
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
@@ -236,14 +246,37 @@ func unreached(c *connect.Cluster) (failures []backup.Failure) {
 	return failures
 }
 
-func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (*backup.Report, error) {
+// save takes the snapshot, and then deletes the files that no rule keeps.
+func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (saved, error) {
+	var id backup.Identity
+	var unknown error
+	var mark string
+	if o.file == "" && !o.Keep.Rules.IsZero() {
+		if id, unknown = backup.Identify(ctx, o.chosen(sources), ""); unknown == nil {
+			mark = series.Mark(id)
+		}
+	}
+	report, err := o.write(ctx, c, sources, mark)
+	if err != nil {
+		return saved{}, err
+	}
+	return saved{Report: report, Encrypted: o.Writer.Encrypts(), Pruned: o.pruneFiles(report, id, unknown)}, nil
+}
+
+// chosen returns the members that the snapshot may come from.
+func (o *Options) chosen(sources []etcd.Source) []etcd.Source {
+	return slices.DeleteFunc(slices.Clone(sources), func(s etcd.Source) bool { return o.from != "" && s.Name != o.from })
+}
+
+// write takes the snapshot. mark goes into the default name.
+func (o *Options) write(ctx context.Context, c *connect.Cluster, sources []etcd.Source, mark string) (*backup.Report, error) {
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "snapshot")
 	defer progress.Done()
 	options := o.engineOptions(c, progress)
 	if o.toStdout() {
 		return backup.WriteTo(ctx, sources, o.Out, options)
 	}
-	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now()))
+	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now(), mark))
 	if o.file == "" && o.Writer.Encrypts() {
 		options.Path += ".age"
 	}
@@ -269,8 +302,8 @@ func (o *Options) snapshotOptions(c *connect.Cluster) backup.Options {
 }
 
 // defaultBackupName returns a file name without colons, which Windows does not allow.
-func defaultBackupName(cluster string, now time.Time) string {
-	return fmt.Sprintf("etcd-%s-%s.db", SafeName(cluster), now.UTC().Format("20060102T150405Z"))
+func defaultBackupName(cluster string, now time.Time, mark string) string {
+	return fmt.Sprintf("etcd-%s-%s%s.db", SafeName(cluster), now.UTC().Format("20060102T150405Z"), mark)
 }
 
 // SafeName replaces the characters that a file name or an object key may not contain.
@@ -298,6 +331,7 @@ func showBackupEvent(progress *render.Progress, e backup.Event) {
 type saved struct {
 	*backup.Report
 	Encrypted bool         `json:"encrypted,omitempty"`
+	Pruned    *pruned      `json:"pruned,omitempty"`
 	Lacks     *filesToSave `json:"lacksNodeFiles,omitempty"`
 }
 

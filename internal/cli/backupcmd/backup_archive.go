@@ -140,19 +140,24 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 			progress.Say("warning: " + n.Warning)
 		}
 	}
+	deleted := o.pruneAfterBase(&options)
 	notice, err := backup.TakeBase(ctx, options)
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
 	progress.Done()
-	result := savedBase{notice, o.filesNotIn(ctx, c, options.Archive, notice.Info.Member)}
-	return o.Print(render.Object{Kind: "ArchiveBase", Name: notice.Mark.Revision.String(), Value: result}, func(s *render.Screen) { o.viewBase(s, options.Archive, result) })
+	warnings, err := o.finishPruning(deleted)
+	notice.Warnings = append(notice.Warnings, warnings...)
+	result := savedBase{BaseNotice: notice, Pruned: deleted, Lacks: o.filesNotIn(ctx, c, options.Archive, notice.Info.Member)}
+	object := render.Object{Kind: "ArchiveBase", Name: notice.Mark.Revision.String(), Value: result}
+	return errors.Join(o.Print(object, func(s *render.Screen) { o.viewBase(s, options.Archive, result) }), err)
 }
 
 // savedBase is the result of one backup into an archive.
 type savedBase struct {
 	*backup.BaseNotice
-	Lacks *filesToSave `json:"lacksNodeFiles,omitempty"`
+	Pruned *pruned      `json:"pruned,omitempty"`
+	Lacks  *filesToSave `json:"lacksNodeFiles,omitempty"`
 }
 
 // CreateArchive opens the archive to write to, and returns the options for the backup, without the members. The caller
@@ -257,6 +262,7 @@ func (o *Options) viewBase(s *render.Screen, a *store.Archive, b savedBase) {
 	views.Fact(s, "member", "%s, etcd %s", b.Info.Member, views.Dash(b.Info.ServerVersion))
 	views.Fact(s, "timeline", "%s", b.Timeline)
 	views.Fact(s, "took", "%s", render.Duration(b.Info.Finished.Sub(b.Info.Started)))
+	b.Pruned.view(s)
 	b.Lacks.view(s)
 	s.Line()
 	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.SeeBackups.With(o.HintFlags), Tone: render.Strong})

@@ -8,6 +8,9 @@ import (
 // completeFile checks the flags for a snapshot file. The variables are for archives: a job that has them set must go on
 // writing files that etcdutl reads.
 func (o *Options) completeFile() (err error) {
+	if err := o.Keep.completeRunning(o.Session); err != nil {
+		return err
+	}
 	if len(o.Recipients) > 0 {
 		o.Writer.Recipients, err = o.WriterRecipients(o.ArchiveFlags)
 		return err

@@ -27,7 +27,7 @@ func TestDefaultBackupName(t *testing.T) {
 		`a/b\c*?"<>|`:    "etcd-a-b-c-------20260102T120000Z.db",
 		"[fd00::1]:2379": "etcd--fd00--1--2379-20260102T120000Z.db",
 	} {
-		if got := defaultBackupName(cluster, clitest.Noon); got != want {
+		if got := defaultBackupName(cluster, clitest.Noon, ""); got != want {
 			t.Errorf("%s: got %s, want %s", cluster, got, want)
 		}
 	}

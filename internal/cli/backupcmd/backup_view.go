@@ -39,6 +39,7 @@ func viewBackup(s *render.Screen, r saved, next command.Command) {
 	if r.Tries > 1 {
 		views.Fact(s, "tries", "%d", r.Tries)
 	}
+	r.Pruned.view(s)
 	r.Lacks.view(s)
 	if r.Path != "" {
 		s.Line()

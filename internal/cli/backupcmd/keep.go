@@ -35,7 +35,7 @@ func (f *keepFlags) add(flags *pflag.FlagSet) {
 	flags.IntVar(&f.Rules.Daily, "keep-daily", 0, "keep one full backup per day, for `N` days")
 	flags.IntVar(&f.Rules.Weekly, "keep-weekly", 0, "keep one full backup per week, for `N` weeks")
 	flags.IntVar(&f.Rules.Monthly, "keep-monthly", 0, "keep one full backup per month, for `N` months")
-	flags.StringVar(&f.maxSize, "max-size", "", "delete the oldest backups once the archive exceeds this `SIZE`, such as 100GiB")
+	flags.StringVar(&f.maxSize, "max-size", "", "delete the oldest backups once they exceed this `SIZE`, such as 100GiB")
 }
 
 // complete parses the rules, and refuses values that are not clear.
@@ -87,7 +87,7 @@ func (f *keepFlags) Args() (list []string) {
 
 // errSigned keeps full backups from unverified writers from counting when old
 // ones are deleted.
-var errSigned = errors.New("this archive is signed: use --trusted-writer with prune, and --sign-key with backup --follow")
+var errSigned = errors.New("this archive is signed: use --trusted-writer with prune, and --sign-key with backup")
 
 // withSignedHint turns the refusal to prune a signed archive into a usage error.
 func withSignedHint(err error) error {

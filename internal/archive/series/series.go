@@ -1,0 +1,143 @@
+// Package series names the snapshot files of one etcd in a folder, and deletes those that no rule keeps:
+//
+//	etcd-main-20260102T120000Z-5d41402a-r1234.db
+//
+// After the etcd's name and the time come a hash of the cluster's identity, and etcd's revision when the backup began.
+// They are in the name because every cluster calls its etcd main, and a writer can't read the files that it has
+// encrypted. A file with any other name is never deleted.
+//
+// Files are in the order of their revisions, and a job deletes only files before its own. So jobs that overlap need no
+// lock, and whatever the clocks say, the last file stays.
+package series
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+const timeLayout = "20060102T150405Z"
+
+var (
+	namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+))?\.db(?:\.age)?$`)
+	// partPattern matches the temporary name that package durable gives to a file.
+	partPattern = regexp.MustCompile(`^\.(.*)\.\d+\.part$`)
+)
+
+// Mark returns the part of a name that follows the time. An etcd that was emptied, or restored with new IDs, gets another
+// hash, so its backups don't replace the earlier ones.
+func Mark(id backup.Identity) string {
+	sum := sha256.Sum256(fmt.Append(nil, id.ClusterID, "/", cmp.Or(id.KubeSystemUID, id.Fingerprint)))
+	return fmt.Sprintf("-%x-r%d", sum[:4], id.Revision)
+}
+
+// file is a snapshot that backup has named.
+type file struct {
+	name, etcd string
+	cluster    string // empty if the name has no Mark
+	store.Base
+}
+
+func parse(name string, info fs.FileInfo) (f file, ok bool) {
+	m := namePattern.FindStringSubmatch(name)
+	if m == nil || !info.Mode().IsRegular() {
+		return f, false
+	}
+	at, timeErr := time.Parse(timeLayout, m[2])
+	revision, err := strconv.ParseInt(cmp.Or(m[4], "0"), 10, 64)
+	f = file{name: name, etcd: m[1], cluster: m[3]}
+	f.Time, f.Revision, f.Stored, f.Info.StoredSize = at, segment.Revision(revision), info.ModTime(), info.Size()
+	return f, timeErr == nil && err == nil
+}
+
+func compare(a, b file) int {
+	return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Time.Compare(b.Time), strings.Compare(a.name, b.name))
+}
+
+// Result says what [Prune] has done.
+type Result struct {
+	Deleted []string // names, the oldest first
+	Bytes   int64    // of Deleted
+	// Later are of the same cluster, and have a later revision or time than the new file. Others have the same etcd in
+	// their name, and another cluster or none. Both are neither counted nor deleted.
+	Later, Others []string
+}
+
+// Prune applies the rules to the folder of a file that was just written and verified, and whose name has a [Mark]. That
+// file stays. Prune also deletes what killed jobs have left more than a day ago. The result is valid even with an error.
+func Prune(path string, rules store.Keep) (r Result, err error) {
+	dir := filepath.Dir(path)
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) { // a later job has applied the rules
+		return r, nil
+	}
+	if err != nil {
+		return r, err
+	}
+	own, ok := parse(filepath.Base(path), info)
+	if !ok || own.cluster == "" {
+		return r, fmt.Errorf("the name %s doesn't say which cluster it is of", own.name)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return r, err
+	}
+	var counted, doomed []file
+	for _, entry := range entries {
+		info, err := entry.Info()
+		if err != nil { // another job has deleted it
+			continue
+		}
+		name := partPattern.ReplaceAllString(entry.Name(), "$1")
+		switch f, ok := parse(name, info); {
+		case !ok || f.etcd != own.etcd || name == own.name:
+		case name != entry.Name():
+			if f.cluster == own.cluster && compare(f, own) < 0 && own.Stored.Sub(f.Stored) > 24*time.Hour {
+				f.name = entry.Name()
+				doomed = append(doomed, f)
+			}
+		case f.cluster != own.cluster:
+			r.Others = append(r.Others, name)
+		case compare(f, own) > 0 || store.Ahead(f.Time, own.Time):
+			r.Later = append(r.Later, name)
+		default:
+			counted = append(counted, f)
+		}
+	}
+	for _, f := range append(doomed, unkept(counted, own, rules)...) {
+		if failed := os.Remove(filepath.Join(dir, f.name)); failed == nil {
+			r.Deleted, r.Bytes = append(r.Deleted, f.name), r.Bytes+f.Info.StoredSize
+		} else if !errors.Is(failed, fs.ErrNotExist) {
+			err = cmp.Or(err, failed)
+		}
+	}
+	return r, err
+}
+
+// unkept returns those of the files before own that no rule keeps, the oldest first.
+func unkept(earlier []file, own file, rules store.Keep) (files []file) {
+	slices.SortFunc(earlier, compare)
+	var bases []store.Base
+	for _, f := range earlier {
+		bases = append(bases, f.Base)
+	}
+	for i, kept := range rules.Select(append(bases, own.Base), own.Time)[:len(earlier)] {
+		if !kept {
+			files = append(files, earlier[i])
+		}
+	}
+	return files
+}
