@@ -30,6 +30,21 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 	}
 }
 
+// FileSpec is SourceSpec for a command that also reads snapshot files and data directories. path and dataDir may be empty.
+// Neither is signed, so it refuses the flag that demands a signature.
+func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.Spec, error) {
+	spec := s.SourceSpec(f, etcd)
+	spec.Path, spec.DataDir = path, dataDir
+	switch {
+	case path+dataDir == "":
+	case len(f.Trusted) > 0:
+		return spec, AgainWithout(Usagef("leave out --trusted-writer: only archives are signed, not snapshot files and data directories"), "--trusted-writer")
+	case len(spec.Archive.Trusted) > 0:
+		s.Noticef("note: %s is only for archives, so it is not checked who wrote %s", TrustedEnv, path+dataDir)
+	}
+	return spec, nil
+}
+
 // OpenListing opens an archive for a command that reads only names and metadata, and so needs no private key.
 func (s *Session) OpenListing(ctx context.Context, f ArchiveFlags, etcd string) (*source.Opened, error) {
 	spec := s.SourceSpec(f, etcd)

@@ -299,3 +299,75 @@ func TestBackupKeepsWhatTheRulesSay(t *testing.T) {
 		t.Errorf("the folder has %q, want %q", left, want)
 	}
 }
+
+// No snapshot is signed, so no command may act as if it had checked that.
+func TestEveryCommandRefusesTrustedWriterForSnapshots(t *testing.T) {
+	t.Parallel()
+	site := startFileSite(t)
+	plain, stderr := site.backUp(t, map[string]string{cli.SignKeyEnv: "key"}, "-f", "-")
+	if !strings.Contains(stderr, "note: "+cli.SignKeyEnv) {
+		t.Errorf("the signing key got no note:\n%s", stderr)
+	}
+	for name, args := range site.snapshotReaders(t, writeTemp(t, []byte(plain))) {
+		code, stdout, stderr := runIn(t, nil, slices.Concat([]string{name, "--trusted-writer", "key"}, args)...)
+		if code != cli.ExitUsage || stdout != "" || !strings.Contains(stderr, "only archives are signed") {
+			t.Errorf("%s: code %d\n%s%s", name, code, stdout, stderr)
+		}
+		code, _, stderr = runIn(t, map[string]string{cli.TrustedEnv: "key"}, append([]string{name}, args...)...)
+		if code == cli.ExitUsage || strings.Count(stderr, "note: "+cli.TrustedEnv) != 1 {
+			t.Errorf("%s with the variable: code %d\n%s", name, code, stderr)
+		}
+	}
+}
+
+// For each state of etcd and each place of a backup, --cluster-uid lets it be written, or nothing at all.
+func TestClusterUIDGuardsEveryBackup(t *testing.T) {
+	site := startFileSite(t)
+	archive := []string{"--archive", "nas", "--archive-name", "a", "--no-encryption", "--scratch-dir", t.TempDir()}
+	for _, state := range []struct {
+		name, namespace string
+		file, archive   bool
+	}{
+		{name: "no namespace"},
+		{"its own", `{"metadata":{"uid":"` + ownUID + `"}}`, true, true},
+		{"another", `{"metadata":{"uid":"` + otherUID + `"}}`, false, false},
+		{"encrypted", "k8s:enc:aescbc:v1:key:x", false, true},
+	} {
+		if state.namespace != "" {
+			etcdtest.Put(t, site.Open(0).Raw(), systemKey, state.namespace)
+		}
+		for _, place := range []struct {
+			flags  []string
+			passes bool
+		}{
+			{nil, state.file}, {[]string{"-f", "s.db"}, state.file}, {[]string{"-f", "-"}, state.file}, {[]string{"--keep-last", "1"}, state.file},
+			{archive, state.archive}, {append(slices.Clip(archive), "--archive-etcd", "events"), true},
+		} {
+			t.Chdir(t.TempDir())
+			code, stdout, stderr := runIn(t, nil, slices.Concat([]string{"backup", "--cluster-uid", ownUID}, place.flags, site.reach)...)
+			left, _ := os.ReadDir(".")
+			if (code == 0) != place.passes || (len(left) > 0 || stdout != "") != place.passes || !place.passes && !strings.Contains(stderr, "--cluster-uid") {
+				t.Errorf("%s, %q: code %d, files %v\n%s", state.name, place.flags, code, left, stderr)
+			}
+		}
+	}
+}
+
+func TestEmptyEtcdReplacesNoSnapshot(t *testing.T) {
+	t.Parallel()
+	site := startFileSite(t)
+	site.setCluster(t, ownUID)
+	empty := fileSite{reach: []string{"--endpoints", etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Members[0].ClientURL}}
+	for _, flags := range [][]string{nil, {"--recipient", site.identity.Recipient().String()}} {
+		dir := t.TempDir()
+		flags = append(flags, "--overwrite", "-f", filepath.Join(dir, "s.db"))
+		empty.backUp(t, nil, flags...)
+		site.backUp(t, nil, flags...)
+		site.backUp(t, nil, flags...)
+		_, before := onlyFile(t, dir)
+		code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, flags, empty.reach)...)
+		if _, after := onlyFile(t, dir); code != cli.ExitError || !bytes.Equal(before, after) || !strings.Contains(stderr, "lost its data") {
+			t.Errorf("%q: code %d\n%s", flags, code, stderr)
+		}
+	}
+}

@@ -122,7 +122,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Rate, "rate", "0", "maximum `SPEED` of a full backup per second, such as 20MB; 0 for no limit")
 	flags.StringVar(&o.Metrics, "metrics", "", "with --follow: serve Prometheus metrics on this `ADDRESS`, such as 127.0.0.1:9979")
 	o.Keep.add(flags)
-	flags.StringVar(&o.uid, "cluster-uid", "", "with --endpoints or --on-node: refuse an etcd whose namespace kube-system has another `UID`")
+	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its namespace kube-system has this `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
 	flags.BoolVar(&o.Keep.All, "keep-all", false, "keep all backups forever, as without any rule; --follow needs this or a rule")
 }
@@ -168,8 +168,14 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if o.from, err = resolveFrom(ctx, c, o.from, o.Timeout); err != nil {
 		return err
 	}
+	if err := o.checkClusterUID(ctx, c, sources); err != nil {
+		return err
+	}
 	if o.toArchive() {
 		return o.runArchive(ctx, c, sources)
+	}
+	if err := o.checkOverwrite(ctx, c, sources); err != nil {
+		return err
 	}
 	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {

@@ -66,7 +66,10 @@ func (o *Options) completeArchive() (err error) {
 		return o.intoArchive(cli.Usagef("--follow works only with an archive: add --archive LOCATION"))
 	case signs && !o.toArchive():
 		return o.intoArchive(cli.Usagef("--sign-key works only with an archive: add --archive LOCATION"))
-	case !o.toArchive():
+	case o.Given("cluster-uid") && o.uid == "" && !o.InPod:
+		o.Noticef("warning: --cluster-uid is empty, so any cluster is accepted")
+	}
+	if !o.toArchive() {
 		return o.completeFile()
 	}
 	if o.Follow {

@@ -11,6 +11,9 @@ func (o *Options) completeFile() (err error) {
 	if err := o.Keep.completeRunning(o.Session); err != nil {
 		return err
 	}
+	if o.Getenv(cli.SignKeyEnv) != "" {
+		o.Noticef("note: %s is only for archives, so this snapshot is not signed", cli.SignKeyEnv)
+	}
 	if len(o.Recipients) > 0 {
 		o.Writer.Recipients, err = o.WriterRecipients(o.ArchiveFlags)
 		return err

@@ -145,3 +145,25 @@ func TestBackupView(t *testing.T) {
 		t.Errorf("%s is missing in %s", want, out.String())
 	}
 }
+
+// With a kubeconfig, the API server shows the UID where etcd can't.
+func TestClusterUIDFromTheAPIServer(t *testing.T) {
+	o := &Options{archiving: archiving{uid: "own"}}
+	for _, test := range []struct {
+		fromAPI        string
+		id             backup.Identity
+		isMain, passes bool
+	}{
+		{"own", backup.Identity{Fingerprint: "encrypted"}, true, true},
+		{"own", backup.Identity{}, false, true},
+		{"other", backup.Identity{}, false, false},
+		{"", backup.Identity{}, false, false},
+		{"", backup.Identity{}, true, false},
+		{"own", backup.Identity{KubeSystemUID: "other"}, true, false},
+		{"own", backup.Identity{NoNamespace: true}, true, false},
+	} {
+		if err := o.otherCluster(test.fromAPI, test.id, test.isMain); (err == nil) != test.passes {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
+}

@@ -24,8 +24,10 @@ type snapshotVerification struct {
 }
 
 func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candidate) (err error) {
-	spec := o.SourceSpec(o.ArchiveFlags, "")
-	spec.Path, spec.Archive = o.file, source.Archive{}
+	spec, err := o.FileSpec(o.ArchiveFlags, "", o.file, "")
+	if err != nil {
+		return err
+	}
 	read, err := source.Preview(ctx, spec, source.Moment{}, o.scratch)
 	if err != nil {
 		return err

@@ -115,8 +115,10 @@ func (o *objectOptions) completeType(kind string) error {
 	if err := o.readKeys(); err != nil {
 		return err
 	}
-	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
-	o.spec.Path, o.spec.Keys = o.file, o.keys
+	if o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.file, ""); err != nil {
+		return err
+	}
+	o.spec.Keys = o.keys
 	o.spec.Prefix, o.spec.ClusterUID = input.KeyPrefix(o.prefix), o.clusterUID
 	return nil
 }

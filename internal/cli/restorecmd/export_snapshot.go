@@ -31,8 +31,10 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 	if _, err := os.Lstat(o.file); err == nil {
 		return fmt.Errorf("%s: %w", o.file, os.ErrExist)
 	}
-	spec := o.SourceSpec(o.ArchiveFlags, "")
-	spec.Path, spec.Archive = o.fromFile, source.Archive{}
+	spec, err := o.FileSpec(o.ArchiveFlags, "", o.fromFile, "")
+	if err != nil {
+		return err
+	}
 	from, err := source.Snapshot(ctx, spec, moment, filepath.Dir(o.file))
 	if err != nil {
 		return err

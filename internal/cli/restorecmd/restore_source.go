@@ -60,8 +60,6 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 		return err
 	}
 	switch {
-	case len(o.Trusted) > 0 && (o.fromFile != "" || o.fromDataDir != ""):
-		return cli.AgainWithout(cli.Usagef("leave out --trusted-writer: only archives are signed, not snapshot files and data directories"), "--trusted-writer")
 	case o.fromDataDir != "" && (o.fromFile != "" || o.Location != ""):
 		return cli.AgainWithout(cli.Usagef("--from-data-dir, --from-file and --archive can't be combined: keep only one of them"), "--from-data-dir")
 	case o.fromFile != "" && o.Location != "":
@@ -70,8 +68,9 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	if o.moment, err = o.parseMoment(o.Session, o.now()); err != nil {
 		return err
 	}
-	o.spec = o.SourceSpec(o.ArchiveFlags, o.Name)
-	o.spec.Path, o.spec.DataDir = o.fromFile, o.fromDataDir
+	if o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.fromFile, o.fromDataDir); err != nil {
+		return err
+	}
 	o.spec.LogDir, o.spec.SkipHashCheck = o.fromLogDir, o.skipHashCheck
 	switch o.spec = o.spec.For(o.moment); {
 	case o.fromLogDir != "" && !o.spec.NamesDataDir():

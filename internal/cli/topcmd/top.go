@@ -103,8 +103,9 @@ func (o *options) complete(args []string) (err error) {
 	if len(args) > 0 {
 		name = cmp.Or(name, args[0])
 	}
-	o.spec = o.SourceSpec(o.ArchiveFlags, name)
-	o.spec.Path = o.file
+	if o.spec, err = o.FileSpec(o.ArchiveFlags, name, o.file, ""); err != nil {
+		return err
+	}
 	o.spec = o.spec.For(o.first, o.last)
 	switch {
 	case o.file != "" && o.spec.NamesArchive():

@@ -1,0 +1,105 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"filippo.io/age"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// checkClusterUID refuses an etcd that is not known to be the one of --cluster-uid.
+func (o *Options) checkClusterUID(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	if o.uid == "" {
+		return nil
+	}
+	var fromAPI string
+	if c.Kubernetes != nil {
+		fromAPI, _ = c.Kubernetes.UID(ctx) // without it, etcd has to show the UID
+	}
+	isMain := len(o.URLs) > 0 || c.Name == "main"
+	if o.toArchive() && o.archiveEtcd != "" {
+		isMain = o.archiveEtcd == "main"
+	}
+	var id backup.Identity
+	if isMain { // another etcd has no namespaces, or those of a hosted cluster
+		var err error
+		if id, err = backup.Identify(ctx, o.chosen(sources), o.uid); err != nil {
+			return explainBackup(ctx, c, err)
+		}
+	}
+	if err := o.otherCluster(fromAPI, id, isMain); err != nil {
+		return cli.WithHint(err, "nothing was saved. Check that the kubeconfig or the addresses lead to the right etcd; to back up this one anyway: %s",
+			rerun.Without("--cluster-uid", "--overwrite"))
+	}
+	return nil
+}
+
+// otherCluster returns why an etcd doesn't pass --cluster-uid. fromAPI is the UID that its API server gave, if any.
+func (o *Options) otherCluster(fromAPI string, id backup.Identity, isMain bool) error {
+	for _, found := range []string{fromAPI, id.KubeSystemUID} {
+		if found != "" && found != o.uid {
+			return fmt.Errorf("this etcd is of another cluster: its namespace kube-system has the UID %s, and --cluster-uid is %s", found, o.uid)
+		}
+	}
+	encrypted := id.Fingerprint != ""
+	switch {
+	case id.NoNamespace:
+		return errors.New("this etcd has no namespace kube-system for --cluster-uid: it is empty, only for Events, or of another cluster")
+	case fromAPI != "" || id.KubeSystemUID != "":
+		return nil
+	case o.toArchive() && (encrypted || !isMain): // the UID names the cluster, and the archive compares etcd with its earlier backups
+		return nil
+	case encrypted:
+		return errors.New("--cluster-uid can't be checked, because the namespace kube-system is encrypted in etcd")
+	case !isMain:
+		return errors.New("--cluster-uid can't be checked, because only the main etcd has the namespace kube-system")
+	}
+	return errors.New("--cluster-uid can't be checked, because the namespace kube-system can't be read in etcd")
+}
+
+// checkOverwrite refuses to replace a cluster's snapshot with one of an etcd that has lost its data. An archive has the same
+// guard. The old file is read only if etcd has no namespace kube-system.
+func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	if info, err := os.Stat(o.file); !o.overwrite || o.toStdout() || err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	id, err := backup.Identify(ctx, o.chosen(sources), o.uid)
+	if errors.Is(err, etcd.ErrProxy) { // it still passes on a snapshot
+		o.Noticef("warning: through a proxy, it is not checked that etcd still has the cluster in %s; connect to the members themselves", o.file)
+		return nil
+	}
+	if err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	if !id.NoNamespace {
+		return nil
+	}
+	lost := id.Revision <= 1 && isEncrypted(o.file) // all that can be known without its key
+	if old, err := snapshot.Open(ctx, o.file); err == nil {
+		lost = old.Contents.Kubernetes && !old.Contents.Partial
+	}
+	if !lost {
+		return nil
+	}
+	return cli.WithHint(fmt.Errorf("%s is not replaced, because etcd may have lost its data: it has no namespace kube-system", o.file),
+		"restore etcd first; or write to another file: %s", rerun.Set("--file", rerun.File).Without("--overwrite", o.file))
+}
+
+func isEncrypted(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close() //nolint:errcheck // only read
+	_, err = age.ExtractHeader(file)
+	return err == nil
+}
