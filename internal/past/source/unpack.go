@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 
@@ -53,14 +54,7 @@ func (f file) read(ctx context.Context, o unpack.Options) (unpack.Data, error) {
 	if !f.Fetches() {
 		return unpack.Open(ctx, f.path, o)
 	}
-	fetched, err := o.Scratch(0)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.Fetch(ctx, f.path, fetched); err != nil {
-		return nil, errors.Join(err, fetched.Close())
-	}
-	return unpack.From(ctx, fetched, f.path, o)
+	return unpack.Fetch(ctx, f.path, func(ctx context.Context, w io.Writer) error { return f.Fetch(ctx, f.path, w) }, o)
 }
 
 // failed adds the file's name to an error.

@@ -58,11 +58,6 @@ func Open(ctx context.Context, path string, o Options) (Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	return From(ctx, file, path, o)
-}
-
-// From is Open for a file that is open. It closes the file, unless it returns it.
-func From(ctx context.Context, file Data, name string, o Options) (_ Data, err error) {
 	s := &search{Options: o}
 	head, _ := io.ReadAll(io.NewSectionReader(file, 0, snapshot.HeadSize)) // a read that fails here fails again later
 	switch f := formatOf(head); {
@@ -71,9 +66,31 @@ func From(ctx context.Context, file Data, name string, o Options) (_ Data, err e
 	case f == zipped:
 		err = s.inZip(ctx, file, 0)
 	default:
-		err = s.in(ctx, io.NewSectionReader(file, 0, file.Size()), name, 0)
+		err = s.in(ctx, io.NewSectionReader(file, 0, file.Size()), path, 0)
 	}
 	return s.result(ctx, errors.Join(err, file.Close()))
+}
+
+// Fetch is Open for what write writes. It stops write once the search has ended.
+func Fetch(ctx context.Context, name string, write func(context.Context, io.Writer) error, o Options) (Data, error) {
+	writing, stop := context.WithCancel(ctx)
+	defer stop()
+	r, w := io.Pipe()
+	done := make(chan error, 1)
+	go func() {
+		err := write(writing, w)
+		if writing.Err() != nil { // that was the search's doing, or the caller's
+			done <- nil
+		} else {
+			done <- err
+		}
+		_ = w.CloseWithError(err)
+	}()
+	s := &search{Options: o}
+	err := s.in(ctx, r, name, 0)
+	stop()
+	_ = r.Close() // a pipe in memory
+	return s.result(ctx, cmp.Or(<-done, err))
 }
 
 type sizedFile struct {
@@ -165,16 +182,8 @@ func (s *search) in(ctx context.Context, r io.Reader, name string, depth int) er
 		return s.inTar(ctx, r, depth)
 	case ageEncrypted:
 		return s.inAge(ctx, r, head, name, depth)
-	case zipped: // its list of files is at the end
-		spool, err := s.Scratch(0)
-		if err != nil {
-			return err
-		}
-		defer spool.Close() //nolint:errcheck // a temporary file
-		if _, err := io.Copy(spool, r); err != nil {
-			return err
-		}
-		return s.inZip(ctx, spool, depth)
+	case zipped:
+		return s.inZipStream(ctx, r, depth)
 	default:
 		inner, err := decompress(f, r)
 		if err != nil {
@@ -245,12 +254,12 @@ func (s *search) inZip(ctx context.Context, data Data, depth int) error {
 		return damaged(err)
 	}
 	for _, file := range files.File {
-		if file.Flags&1 != 0 {
-			return fmt.Errorf("%w: it is a zip file with a password: unpack it first", snapshot.ErrNotSnapshot)
+		if file.Flags&zipHasPassword != 0 {
+			return errZipPassword
 		}
 		r, err := file.Open()
 		if errors.Is(err, zip.ErrAlgorithm) {
-			return fmt.Errorf("%w: it is a zip file with an unusual compression: unpack it first", snapshot.ErrNotSnapshot)
+			return errZipMethod
 		}
 		if err != nil {
 			return damaged(err)
