@@ -210,6 +210,7 @@ func readSigner(path string, passphrase func(string) (string, error)) (ed25519.P
 	if err != nil {
 		return nil, err
 	}
+	content = unfolded(content)
 	raw, err := parseSSHKey(content, func() (string, error) { return ask(passphrase, path) })
 	if err != nil {
 		return nil, err
