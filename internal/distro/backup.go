@@ -21,6 +21,10 @@ func (s System) Keep() string {
 			" yourself: a new machine can't start from the backup without that token"
 	case s.ID == Kubespray:
 		return "keep your inventory, /etc/kubernetes and /etc/ssl/etcd yourself: the backup has only etcd, and can't rebuild lost machines"
+	case s.ID == K0s:
+		return "keep the whole file of k0s backup: k0s restores only from that, because it also needs the keys in it"
+	case s.ID == Talos:
+		return "keep the machine configs or secrets.yaml yourself: they have the cluster's keys, and the backup has only etcd"
 	case s.ID == External:
 		return "keep the keys and settings of etcd and the control plane yourself: the backup has only etcd, and can't rebuild lost machines"
 	}

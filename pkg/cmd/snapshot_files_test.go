@@ -371,3 +371,14 @@ func TestEmptyEtcdReplacesNoSnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestVerifyKnowsTheDistributionAsRestoreDoes(t *testing.T) {
+	t.Parallel()
+	site := startFileSite(t)
+	site.setCluster(t, ownUID)
+	etcdtest.Put(t, site.Open(0).Raw(), "/registry/etcd.k0sproject.io/etcdmembers/node0", "{}")
+	plain, _ := site.backUp(t, nil, "-f", "-")
+	if code, output := withStdin(t, []byte(plain), "verify", "-"); code != 0 || !strings.Contains(output, "k0s backup") || strings.Contains(output, "etc/kubernetes") {
+		t.Errorf("code %d\n%s", code, output)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -62,5 +63,11 @@ func (o *verifyOptions) checkSnapshot(ctx context.Context, file *snapshot.File, 
 	if err != nil {
 		return err
 	}
-	return check.fit(ctx, data, given, o.now())
+	if err := check.fit(ctx, data, given, o.now()); err != nil {
+		return err
+	}
+	if check.keep == "" && given == nil {
+		check.keep = roster.OriginOf(ctx, r, size).Keep()
+	}
+	return nil
 }
