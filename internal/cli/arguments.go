@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 )
 
 // timeAfterAt removes the minus from the time in "at -1h", because it would be parsed as a flag.
@@ -18,7 +20,7 @@ func timeAfterAt(args []string) []string {
 }
 
 // IsLocation reports whether an argument is an archive's URL, such as s3://bucket/etcd.
-func IsLocation(arg string) bool { return strings.Contains(arg, "://") }
+func IsLocation(arg string) bool { return source.IsAddress(arg) }
 
 // IsFile reports whether an argument is a file, and not an etcd's name: main, events, NAMESPACE/NAME.
 func IsFile(arg string) bool {

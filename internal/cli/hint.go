@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -81,7 +82,7 @@ func (s *Session) hintFlagsOf(flags *pflag.FlagSet) command.Flags {
 	if dash := flags.ArgsLenAtDash(); dash >= 0 {
 		own = own[:dash]
 	}
-	switch at := slices.IndexFunc(own, IsLocation); {
+	switch at := slices.IndexFunc(own, func(arg string) bool { return source.KindOf(arg) == source.KindArchive }); {
 	case slices.Contains(found.Archive, "--archive"):
 	case at >= 0:
 		found.Archive = append([]string{"--archive", userinfo.ReplaceAllString(own[at], "://")}, found.Archive...)

@@ -35,6 +35,13 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.Spec, error) {
 	spec := s.SourceSpec(f, etcd)
 	spec.Path, spec.DataDir = path, dataDir
+	if userinfo.MatchString(path) { // messages name the snapshot as it is given
+		return spec, Usagef("the snapshot's address has a user or a password").Hint(
+			"leave them out, and put the store's keys into its variables, such as AWS_ACCESS_KEY_ID")
+	}
+	if _, err := store.ParseLocation(path); err != nil && source.IsAddress(path) {
+		return spec, Usage(err).Hint("write s3://BUCKET/NAME, https://HOST/BUCKET/NAME, gs://… or azblob://…; or download the snapshot, and name that file")
+	}
 	switch {
 	case path+dataDir == "":
 	case len(f.Trusted) > 0:

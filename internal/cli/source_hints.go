@@ -73,6 +73,12 @@ var sourceRules = rules{
 	is(source.ErrSigned, "%s", SignPublicHint),
 	ofType[*source.WriterError]("%s", SignPublicHint),
 	badNameToRead,
+	as(func(err *source.ObjectError) []command.Text {
+		if err.Exists {
+			return Texts("a snapshot is read with --from-file, for example: %s", RestoreCommand(err.Address))
+		}
+		return Texts("correct the address; if it is that of an archive, pass it in --archive")
+	}),
 	as(func(err *source.NoArchiveError) []command.Text {
 		if len(err.Others) == 0 {
 			return Texts("correct the location, or take a first backup there: %s", TakeBase)

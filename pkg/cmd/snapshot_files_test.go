@@ -20,6 +20,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 const plainSecret = "hunter2hunter2"
@@ -204,14 +206,16 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 	}
 	for name := range site.snapshotReaders(t, "") {
 		want, _ := run(name, plain, map[string]string{cli.IdentityEnv: "no-such-file"})
-		if code, output := run(name, encrypted, nil, "--identity", otherKey, "--identity", site.keyFile); code != want || strings.Contains(output, "read snapshot") {
+		both := []string{"--identity", otherKey, "--identity", site.keyFile}
+		if code, output := run(name, encrypted, nil, both...); code != want || strings.Contains(output, "read snapshot") {
 			t.Errorf("%s with the key: code %d, want %d\n%s", name, code, want, output)
 		}
 		if code, output := run(name, encrypted, map[string]string{cli.IdentityEnv: site.keyFile}); code != want || strings.Contains(output, "read snapshot") {
 			t.Errorf("%s with the variable: code %d, want %d\n%s", name, code, want, output)
 		}
 		for says, flags := range map[string][]string{"no private key is given": nil, "for another key": {"--identity", otherKey}} {
-			if code, output := run(name, encrypted, nil, flags...); code != cli.ExitError || !strings.Contains(output, says) || !strings.Contains(output, "--identity FILE") {
+			code, output := run(name, encrypted, nil, flags...)
+			if code != cli.ExitError || !strings.Contains(output, says) || !strings.Contains(output, "--identity FILE") {
 				t.Errorf("%s %q: code %d\n%s", name, flags, code, output)
 			}
 		}
@@ -248,7 +252,8 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 			t.Errorf("%s: code %d, %v\n%s", name, code, p.err, output)
 		}
 	}
-	if _, output := run("restore", encrypted, nil, "--identity", site.keyFile, "--member", "a", "--initial-cluster", "a=http://a:2380,b=http://b:2380"); !strings.Contains(output, site.keyFile) {
+	_, output := run("restore", encrypted, nil, "--identity", site.keyFile, "--member", "a", "--initial-cluster", "a=http://a:2380,b=http://b:2380")
+	if !strings.Contains(output, site.keyFile) {
 		t.Errorf("the command for the other member lacks the key:\n%s", output)
 	}
 }
@@ -378,7 +383,57 @@ func TestVerifyKnowsTheDistributionAsRestoreDoes(t *testing.T) {
 	site.setCluster(t, ownUID)
 	etcdtest.Put(t, site.Open(0).Raw(), "/registry/etcd.k0sproject.io/etcdmembers/node0", "{}")
 	plain, _ := site.backUp(t, nil, "-f", "-")
-	if code, output := withStdin(t, []byte(plain), "verify", "-"); code != 0 || !strings.Contains(output, "k0s backup") || strings.Contains(output, "etc/kubernetes") {
+	code, output := withStdin(t, []byte(plain), "verify", "-")
+	if code != 0 || !strings.Contains(output, "k0s backup") || strings.Contains(output, "etc/kubernetes") {
 		t.Errorf("code %d\n%s", code, output)
+	}
+}
+
+// Each command ends for an object's address as it does for the file.
+func TestEveryCommandReadsSnapshotsInABucket(t *testing.T) {
+	site, server := startFileSite(t), s3.StartFake(t)
+	server.Login(t)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	plain, _ := site.backUp(t, nil, "-f", "-")
+	bucket, err := store.OpenBucket(t.Context(), server.URL("rke2"), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bucket.Close()
+	const usual = "etcd-snapshot-server1-1798743200"
+	for _, name := range []string{usual, "odd"} {
+		if err := bucket.WriteAll(t.Context(), name, []byte(plain), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(name, place string) (int, string) {
+		code, stdout, stderr := runIn(t, nil, append([]string{name}, site.snapshotReaders(t, place)[name]...)...)
+		return code, stdout + stderr
+	}
+	for name := range site.snapshotReaders(t, "") {
+		want, _ := run(name, writeTemp(t, []byte(plain)))
+		if code, output := run(name, server.URL("rke2/"+usual)); code != want || strings.Contains(output, "read snapshot") {
+			t.Errorf("%s: code %d, want %d\n%s", name, code, want, output)
+		}
+		if code, output := run(name, server.URL("rke2/missing.db")); code != cli.ExitError || !strings.Contains(output, "no object with that name") {
+			t.Errorf("%s of a missing object: code %d\n%s", name, code, output)
+		}
+		if code, output := run(name, "s3://user:"+plainSecret+"@bucket/s.db?endpoint="+server.Endpoint); code == 0 || strings.Contains(output, plainSecret) {
+			t.Errorf("%s with a password: code %d\n%s", name, code, output)
+		}
+	}
+	if code, output := run("verify", server.URL("rke2/odd")); code != cli.ExitError || !strings.Contains(output, "restore --from-file") {
+		t.Errorf("an unusual name as an argument: code %d\n%s", code, output)
+	}
+	if code, output := run("export", server.URL("rke2/odd")); code != 0 {
+		t.Errorf("an unusual name in --from-file: code %d\n%s", code, output)
+	}
+
+	archive := t.TempDir()
+	site.backUp(t, nil, "--archive", archive, "--archive-name", "a", "--no-encryption", "--scratch-dir", t.TempDir())
+	for _, args := range [][]string{{"verify"}, {"top", "--scratch-dir", t.TempDir()}, {"restore", "--latest", "--dry-run"}} {
+		if code, _, stderr := runIn(t, nil, append(args, archive)...); code != 0 || !strings.Contains(stderr, "reading archive a/main") {
+			t.Errorf("%s of an archive's folder: code %d\n%s", args[0], code, stderr)
+		}
 	}
 }

@@ -87,7 +87,9 @@ func TestOnlyItsOwnFilesAreDeleted(t *testing.T) {
 	goes := []string{"." + old + ".123.part", old, old + ".age"}
 	later := []string{nameOf("a", 99, start), nameOf("a", 2, now.Add(day))}
 	others := []string{nameOf("b", 1, start), "etcd-main-20260101T120000Z.db"}
-	stays := slices.Concat(later, others, []string{"snapshot.db", old + ".gz", "copy-" + old, "etcd-events" + old[len("etcd-main"):], "." + others[0] + ".1.part"})
+	stays := slices.Concat(later, others, []string{
+		"snapshot.db", old + ".gz", "copy-" + old, "etcd-events" + old[len("etcd-main"):], "." + others[0] + ".1.part",
+	})
 	for _, name := range slices.Concat(goes, stays) {
 		write(t, dir, name, start)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"time"
@@ -93,11 +92,10 @@ func (o *verifyOptions) complete(args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	info, err := os.Stat(args[0])
-	switch {
+	switch kind := source.KindOf(args[0]); {
 	case o.Location != "":
 		return cli.AgainWithout(cli.Usagef("both %s and --archive are given: leave out one", args[0]), args[0])
-	case cli.IsLocation(args[0]) || err == nil && info.IsDir() && !source.HasDatabase(args[0]):
+	case kind == source.KindArchive || kind == source.KindFolder:
 		o.Location = args[0]
 		o.HintFlags.Archive = append(o.HintFlags.Archive, "--archive", args[0])
 	default:

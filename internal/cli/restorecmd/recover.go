@@ -108,7 +108,7 @@ func (o *recoverOptions) complete(args []string) error {
 		return cli.Usagef("--from-this-node and --from-data-dir work only as root on a control plane node").Hint(
 			"run this there: %s", rerun.Add("--on-node").Without("--ssh"))
 	}
-	archive := o.source.Location != "" || len(args) > 0 && cli.IsLocation(args[0])
+	archive := o.source.Location != "" || len(args) > 0 && source.KindOf(args[0]) == source.KindArchive
 	if o.newest = (!o.onNode || o.rebuild.wanted) && archive && o.source.given() == 0; o.newest {
 		o.source.latest = true
 	}

@@ -50,7 +50,11 @@ func missingArchive(err error) error {
 
 // completeSource checks the flags and the argument that choose the source.
 func (o *restoreOptions) completeSource(args []string) (err error) {
-	if len(args) > 0 && native.IsName(args[0]) && o.fromFile == "" {
+	switch {
+	case len(args) == 0:
+	case source.KindOf(args[0]) == source.KindArchive && o.Location == "":
+		o.Location, args = args[0], args[1:]
+	case source.KindOf(args[0]) == source.KindSnapshot && o.fromFile == "" && (cli.IsLocation(args[0]) || native.IsName(args[0])):
 		o.fromFile, args = args[0], args[1:]
 	}
 	if len(args) > 0 && !cli.IsLocation(args[0]) && !cli.IsFile(args[0]) {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -126,20 +124,15 @@ func (o *options) takePlace(args []string) (rest []string, err error) {
 	if len(args) == 0 || args[0] == "main" || args[0] == "events" {
 		return args, nil
 	}
-	info, err := os.Stat(args[0])
 	if o.file != "" {
 		return nil, cli.AgainWithout(cli.Usagef("both %s and --from-file are given: leave out one", args[0]), "--from-file")
 	}
-	if err != nil && native.IsName(args[0]) {
-		o.file = args[0]
-		return nil, nil
-	}
-	if err != nil {
+	switch kind := source.KindOf(args[0]); {
+	case kind == source.KindUnknown || kind == source.KindArchive && o.Location != "":
 		return cli.TakePlace(args, &o.file, &o.Location)
-	}
-	if info.IsDir() && !source.HasDatabase(args[0]) && o.Location == "" {
+	case kind != source.KindSnapshot && o.Location == "":
 		o.Location = args[0]
-	} else {
+	default:
 		o.file = args[0]
 	}
 	return nil, nil

@@ -33,7 +33,7 @@ import (
 // Spec says where to read the past. Set at most one of Path, DataDir and an Archive that is not the default. With none
 // of them, the source is Etcd; without that, it is the default archive.
 type Spec struct {
-	Path    string // of a snapshot file or a data directory
+	Path    string // of a snapshot file or a data directory, or the address of a snapshot in a bucket
 	DataDir string
 	LogDir  string    // of the data directory's write-ahead log, if it is elsewhere
 	Stdin   io.Reader // is read for the Path "-"
@@ -129,8 +129,10 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Fetches reports whether Path is the name of a snapshot of k3s or RKE2, and no file.
-func (s Spec) Fetches() bool { return s.Fetch != nil && native.IsName(s.Path) && !exists(s.Path) }
+// Fetches reports whether Path is no file, but an object's address or the name of a snapshot of k3s or RKE2.
+func (s Spec) Fetches() bool {
+	return IsAddress(s.Path) || s.Fetch != nil && native.IsName(s.Path) && !exists(s.Path)
+}
 
 // NamesBackup reports whether s names a snapshot file, a data directory or an archive.
 func (s Spec) NamesBackup() bool { return s.Path != "" || s.DataDir != "" || s.NamesArchive() }

@@ -49,8 +49,11 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 	return &unpacked{found, data.Close}, nil
 }
 
-// read opens the file, or fetches the snapshot with its name into an encrypted temporary file.
+// read opens the file, or fetches the snapshot with its name or address into an encrypted temporary file.
 func (f file) read(ctx context.Context, o unpack.Options) (unpack.Data, error) {
+	if IsAddress(f.path) {
+		return unpack.Fetch(ctx, f.path, f.download, o)
+	}
 	if !f.Fetches() {
 		return unpack.Open(ctx, f.path, o)
 	}
