@@ -152,6 +152,11 @@ func TestWaitingChangesAreNamed(t *testing.T) {
 	if warnings := s.WaitingChanges(t.Context(), installed); len(warnings) != 1 || !strings.Contains(warnings[0], "agent on a has changes") {
 		t.Errorf("during an outage: %v", warnings)
 	}
+	s.Dial = func(context.Context, string, string, int) (net.Conn, error) { return nil, context.DeadlineExceeded }
+	warnings := s.WaitingChanges(t.Context(), installed)
+	if len(warnings) == 0 || !strings.Contains(warnings[0], "not known whether the agent on a has changes") {
+		t.Errorf("if no agent answers in time: %v", warnings)
+	}
 }
 
 func TestImageThatCannotBePulled(t *testing.T) {

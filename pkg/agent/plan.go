@@ -107,7 +107,7 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 	return other
 }
 
-// WaitingChanges warns of installed agents that have changes which the store has not taken yet.
+// WaitingChanges warns of installed agents that have changes which the store has not taken yet, or can't be asked.
 func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []string) {
 	if installed.DaemonSet == nil {
 		return nil
@@ -116,6 +116,10 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
 			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it ends: if you can, let it upload them first")
+		}
+		if a.Silent != "" && !a.Single {
+			warnings = append(warnings, fmt.Sprintf(
+				"it is not known whether the agent on %s has changes that wait for the store, which are lost when it ends: %s", a.Node, a.Silent))
 		}
 	}
 	return warnings
