@@ -249,29 +249,45 @@ func (w *world) hasNamespace(ctx context.Context, name string) (bool, error) {
 // decrypt blocks the listing of its whole resource, and so does a plain one if they accept only encrypted ones. If we
 // can read it, it can still be recreated through the API server.
 func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
-	key := registry.EncryptionKey(o.stored.Stored().Value)
+	if w.unreadable[o.stored.Key] {
+		return &Left{Reason: reason.Unreadable, newUID: o.stored.Encrypted != nil}, nil
+	}
+	key := nameOfKey(o.stored.KeyValue)
 	directory := strings.TrimSuffix(o.stored.Key, o.Name)
 	if o.Namespace != "" {
 		directory = strings.TrimSuffix(directory, o.Namespace+"/")
 	}
 	if key == "" { // a cluster that encrypts anything encrypts Secrets
-		if alone, err := w.isAlone(ctx, w.target.prefix+"secrets/", key); err != nil || !alone {
+		if alone, err := w.isAlone(ctx, w.target.prefix+"secrets/", key, nameOfKey); err != nil || !alone {
 			return nil, err
 		}
 	}
-	alone, err := w.isAlone(ctx, directory, key)
+	alone, err := w.isAlone(ctx, directory, key, nameOfKey)
 	switch {
-	case err != nil || !alone:
+	case err != nil || !alone && key == "":
 		return nil, err
+	case !alone:
+		if alone, err := w.isAlone(ctx, directory, identityOfKey(o.stored.KeyValue), identityOfKey); err != nil || !alone {
+			return nil, err
+		}
+		return &Left{Reason: reason.OtherKey, newUID: o.meta != nil}, nil
 	case key == "":
 		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
 	}
 	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, which no other %s use: if the API servers no longer have that key, listing them would fail", key, o.Resource), newUID: o.meta != nil}, nil
 }
 
-// isAlone reports whether everything currently in a directory is encrypted with other keys. An empty key stands for
-// values that are not encrypted.
-func (w *world) isAlone(ctx context.Context, directory, key string) (alone bool, err error) {
+// nameOfKey returns the name of the key with which a value is encrypted, or "".
+func nameOfKey(kv past.KeyValue) string { return registry.EncryptionKey(kv.Stored().Value) }
+
+// identityOfKey tells keys of one name apart, as far as that is possible: a key that we have is not one that we lack.
+func identityOfKey(kv past.KeyValue) string {
+	return fmt.Sprint(nameOfKey(kv), " ", kv.Encrypted != nil)
+}
+
+// isAlone reports whether everything currently in a directory is encrypted with other keys, according to keyOf. An empty
+// key stands for values that are not encrypted.
+func (w *world) isAlone(ctx context.Context, directory, key string, keyOf func(past.KeyValue) string) (alone bool, err error) {
 	alone, known := w.alone[directory+key]
 	if known {
 		return alone, nil
@@ -280,7 +296,7 @@ func (w *world) isAlone(ctx context.Context, directory, key string) (alone bool,
 		if err != nil {
 			return false, err
 		}
-		if alone = registry.EncryptionKey(kv.Stored().Value) != key; !alone {
+		if alone = keyOf(kv) != key; !alone {
 			break
 		}
 	}

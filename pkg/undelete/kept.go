@@ -64,6 +64,7 @@ type Kept struct {
 
 	readAt     map[string]int64 // a revision at which a key had its value, unless it was written later
 	guessed    map[string]bool  // see world; etcd may forget why
+	unreadable map[string]bool  // see world
 	unfinished bool             // Find has come upon a deletion that had not ended
 }
 
@@ -96,6 +97,7 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	k.guessed = guessed
 	plan := &Plan{Target: k.Target, Revision: k.At, DeletedAt: k.DeletedAt, kept: k}
 	w := &world{source: past.Join(k.Then, now, k.Revision), target: k.Target, then: k.Revision, now: k.Seen, waited: k.Waited != nil, guessed: guessed}
+	w.unreadable = k.unreadable
 	var err error
 	if plan.OtherCluster, err = otherCluster(ctx, w.source, w.target, w.then, w.now); err != nil && !errors.Is(err, past.ErrForgotten) {
 		return nil, err // only the running etcd forgets, and that is one cluster
@@ -266,5 +268,17 @@ func (p *Plan) With(ctx context.Context, more Kept, now past.Source) (*Plan, err
 	k := p.kept
 	k.Target, k.Values = k.Target.with(slices.Collect(maps.Keys(more.Target.chosen))), slices.Concat(more.Values, k.Values)
 	k.Then, k.Waited = cmp.Or(more.Then, k.Then), cmp.Or(more.Waited, k.Waited)
+	return k.Plan(ctx, now)
+}
+
+// Without plans again, for API servers that can't read the stored values of some objects. Neither this plan nor one that is
+// made from it writes these values. If one was decrypted, its object gets a new UID instead.
+func (p *Plan) Without(ctx context.Context, unreadable []Object, now past.Source) (*Plan, error) {
+	k := p.kept
+	k.unreadable = map[string]bool{}
+	maps.Copy(k.unreadable, p.kept.unreadable)
+	for _, o := range unreadable {
+		k.unreadable[o.stored.Key] = true
+	}
 	return k.Plan(ctx, now)
 }

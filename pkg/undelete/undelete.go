@@ -108,6 +108,9 @@ type Object struct {
 	service string                        // key of the Service that an IP address belongs to
 }
 
+// Stored returns the object's key, and the value that comes back.
+func (o Object) Stored() past.KeyValue { return o.stored.KeyValue }
+
 // HoldsOthers reports whether the object is a namespace or a definition, which must exist before its objects.
 func (o Object) HoldsOthers() bool {
 	return o.Resource == crds || o.Resource == namespaces && o.Group == ""

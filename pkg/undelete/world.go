@@ -23,6 +23,8 @@ type world struct {
 	guessed   map[string]bool // the keys of encrypted objects that probably belong to the target
 	waited    bool            // the deletions that were under way had time to end
 
+	unreadable map[string]bool // the keys of the values that the API servers are known not to read
+
 	// back has the objects that come back, as far as is known so far.
 	back map[registry.Object]*Object
 	uids map[types.UID]bool

@@ -183,6 +183,7 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 	if run.Plan, err = run.First(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
+	run.API = func() (undelete.API, error) { return undelete.API{}, errors.ErrUnsupported }
 	waited := false
 	run.Plan.Say = func(string) {
 		waited = true

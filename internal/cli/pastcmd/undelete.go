@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -46,6 +47,7 @@ this needs no backup. What was deleted outside of Kubernetes, such as a disk, do
 
 If a volume, a claim or a custom resource is stuck in Terminating, its deletion is cancelled. Other
 existing objects are never overwritten. If something stays deleted, the exit code is 1.
+What the API server can't read, such as a Secret whose key was replaced, is not left in etcd.
 If the command is interrupted, run it again to bring back the rest.
 
 The objects are written directly to etcd, so admission controllers and the API server's audit log don't
@@ -228,6 +230,9 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if err != nil {
 		return err
 	}
+	if plan, err = u.withoutUnreadable(ctx, plan); err != nil {
+		return err
+	}
 	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
 	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)
@@ -257,6 +262,26 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 		return err
 	}
 	return u.bringBack(ctx, plan)
+}
+
+// withoutUnreadable returns a plan that writes no value of which it is known that the API server can't read it.
+func (u *undeleter) withoutUnreadable(ctx context.Context, plan *undelete.Plan) (*undelete.Plan, error) {
+	if u.mode != bringback.Direct {
+		return plan, nil
+	}
+	api, err := u.api()
+	if err != nil {
+		return nil, err
+	}
+	unreadable := bringback.Unreadable(ctx, api, u.client, plan)
+	if len(unreadable) == 0 {
+		return plan, nil
+	}
+	if plan, err = plan.Without(ctx, unreadable, u.client); err != nil {
+		return nil, err
+	}
+	u.omitted = accident.Add(plan, u.omitted)
+	return plan, nil
 }
 
 func isGone(o undelete.Object) bool { return o.Held == "" }

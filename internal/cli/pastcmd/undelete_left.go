@@ -94,6 +94,9 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 			hints = append(hints, u.revertHint(plan, l))
 		case reason.Undated, reason.SealedOwner, reason.SealedLabels, reason.Stuck:
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
+		case reason.Unreadable, reason.OtherKey:
+			hints = append(hints, u.unreadableHints(l)...)
+		case reason.NeedsUnreadable: // the hint for what it needs brings it back too
 		case reason.TooLate, reason.Earlier:
 			hints = append(hints, u.earlierHints(l)...)
 		case reason.NoNamespace(l.Namespace):
@@ -116,6 +119,22 @@ func (u *undeleter) placeHint(left []undelete.Left, place registry.Object) []com
 		return nil
 	}
 	return []command.Text{command.Textf("bring back %s, with all that it held: %s", nameOfTarget(undelete.Target{Object: place}), u.again(u.alone(place)...))}
+}
+
+// unreadableHints say how to get an object whose stored value the API server can't read.
+func (u *undeleter) unreadableHints(l undelete.Left) []command.Text {
+	switch stored := l.Stored(); {
+	case stored.Encrypted != nil:
+		return []command.Text{command.Textf("add its old key to the API servers' --encryption-provider-config, then run this again: %s", u.same())}
+	case registry.EncryptionKey(stored.Value) == "":
+		earlier := u.again(append(u.alone(l.Object.Object), "--at", rerun.Moment.String())...)
+		return []command.Text{command.Textf("choose an earlier time, at which its value was intact: %s", earlier)}
+	}
+	withKey := u.same().Set("--encryption-config", rerun.File)
+	return []command.Text{
+		command.Textf("to create it with today's key, pass the EncryptionConfiguration that has its old key: %s", withKey),
+		command.Textf("without that key, nothing can read its content: create the object again"),
+	}
 }
 
 // earlierHints say how to get an object whose deletion had already begun.

@@ -94,10 +94,14 @@ func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
 // bringBack writes the objects, shows the result, and checks that they stay.
 func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err error) {
 	run := &bringback.Run{Planner: u.planner(), Plan: plan, Mode: u.mode, Core: u.core, API: u.api, Early: u.early, Report: u.report, Log: u.Log}
+	run.Remove = u.client.Remove
 	if run.Servers, err = u.servers(u.cluster.Kubernetes); err != nil {
 		return err
 	}
 	outcome, err := run.Write(ctx)
+	if harm, ok := errors.AsType[*bringback.HarmError](err); ok {
+		return u.explainHarm(ctx, harm)
+	}
 	if partial, ok := errors.AsType[*bringback.WriteError](err); ok {
 		u.nameRest()
 		if ctx.Err() != nil { // the error and its hint are not shown then
@@ -112,6 +116,9 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	planned := *plan                  // the check changes its objects
 	done := undeletion{Plan: &planned, Outcome: &outcome}
 	err = run.Check(ctx, u.wait, u.metadataAPI)
+	if harm, ok := errors.AsType[*bringback.HarmError](err); ok {
+		return u.explainHarm(ctx, harm)
+	}
 	planned.Left, done.Unchecked = plan.Left, u.unchecked
 	if u.unchecked {
 		err = ctx.Err()
@@ -125,6 +132,18 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	}
 	u.missing = len(done.missing()) > 0
 	return errors.Join(u.print(done), err, u.stillDeleted(plan, outcome))
+}
+
+// explainHarm says how to remove by hand what the command could not take back.
+func (u *undeleter) explainHarm(ctx context.Context, harm *bringback.HarmError) error {
+	lines := []string{"remove it now, with etcdctl's flags for this etcd:"}
+	for _, key := range harm.Keys {
+		lines = append(lines, "  "+command.Join([]string{"etcdctl", "del", key}))
+	}
+	if ctx.Err() != nil { // the error and its hint are not shown then
+		u.Noticef("warning: %v\n%s", harm, strings.Join(lines, "\n"))
+	}
+	return cli.WithHint(harm, "%s", strings.Join(lines, "\n"))
 }
 
 const restartCollector = "restart the leading kube-controller-manager: see which one leads with kubectl get lease kube-controller-manager -n kube-system, and on that node run crictl stop $(crictl ps -q --name kube-controller-manager)"
@@ -153,6 +172,14 @@ func (u *undeleter) report(e bringback.Event) {
 	case bringback.Unchecked:
 		u.unchecked = true
 		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
+	case bringback.TakenBack:
+		u.NoticeWrapped("warning: the write of %s was taken back, because %s", nameSome(e.Objects), etcd.Shorten(e.Err))
+	case bringback.Copying:
+		u.NoticeWrapped("creating %s through the API server instead, with a new UID", nameSome(e.Objects))
+	case bringback.NotReadBack:
+		u.NoticeWrapped("warning: it is not known whether the API server can read %s: %s", nameSome(e.Objects), etcd.Shorten(e.Err))
+		u.Noticef("check that now, because one value that it can't read keeps it from listing the whole type: %s",
+			command.Join(append([]string{"kubectl", "get"}, objectArgs(e.Objects[0].Object)...)))
 	case bringback.Stayed:
 		u.Noticef("done: the objects are still there")
 	}

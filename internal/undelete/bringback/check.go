@@ -69,6 +69,9 @@ func (r *Run) missingOnServer(client metadata.Interface, mapper meta.RESTMapper)
 			if lists = err == nil; lists || ctx.Err() != nil {
 				return missing, err
 			}
+			if unreadable, readErr := r.readBack(ctx, &undelete.Outcome{}); unreadable { // it may not have answered after the write
+				return nil, cmp.Or(readErr, err)
+			}
 			r.Report(Event{Kind: CheckedInEtcd, Err: err})
 		}
 		return r.Plan.MissingIn(ctx, r.Etcd)

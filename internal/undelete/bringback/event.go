@@ -32,4 +32,10 @@ const (
 	Unchecked
 	// Stayed: the check has ended, and all Objects are still there.
 	Stayed
+	// TakenBack: Objects were written and removed again, because the API server can't read them, or what they need: Err.
+	TakenBack
+	// Copying: Objects were taken back, and are now created through the API server.
+	Copying
+	// NotReadBack: because of Err, it is not known whether the API server can read Objects.
+	NotReadBack
 )

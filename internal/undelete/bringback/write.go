@@ -2,6 +2,7 @@ package bringback
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -33,8 +35,10 @@ type Run struct {
 	Mode    Mode
 
 	Core    coreclient.CoreV1Interface   // needed only for Direct
-	API     func() (undelete.API, error) // called only if an object needs a new UID
+	API     func() (undelete.API, error) // not called for EtcdOnly
 	Servers undelete.Servers
+	// Remove deletes a key unless it has changed, as [past.Live.Remove] does. It takes back what the API server can't read.
+	Remove func(context.Context, past.KeyValue) error
 	// Early lets the check end as soon as the garbage collector can delete none of the objects.
 	Early bool
 
@@ -52,7 +56,8 @@ type WriteError struct{ Err error }
 func (e *WriteError) Error() string { return e.Err.Error() }
 func (e *WriteError) Unwrap() error { return e.Err }
 
-// Write brings the objects back, and gives protected volumes their reclaim policy again.
+// Write brings the objects back, and gives protected volumes their reclaim policy again. It takes back what the API server
+// then can't read, also after an error or an interrupt.
 func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
 	if r.Mode != ThroughAPI {
 		if err := r.Plan.Cancel(ctx, r.Etcd); err != nil {
@@ -76,6 +81,12 @@ func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
 		}
 	}
 	done, err := r.write(ctx, orderOf(r.Plan, r.Mode))
+	unreadable := false
+	if r.Mode != ThroughAPI {
+		var readErr error
+		unreadable, readErr = r.readBack(ctx, &done)
+		err = errors.Join(readErr, err)
+	}
 	if err != nil {
 		return done, &WriteError{err}
 	}
@@ -86,7 +97,7 @@ func (r *Run) Write(ctx context.Context) (undelete.Outcome, error) {
 			r.Report(Event{Kind: CollectorUnsafe, Err: err})
 		}
 	}
-	if r.Waited != nil {
+	if r.Waited != nil && !unreadable { // otherwise a claim may lack its owner, and be deleted again
 		if err := r.Waited.Release(ctx); err != nil { // the caller names the volumes that stay retained
 			r.Log.Info("a volume keeps the policy Retain", "because", err)
 		}

@@ -76,6 +76,7 @@ func deletedShop(t *testing.T) (*Run, *clientv3.Client) {
 		t.Fatal(err)
 	}
 	r := &Run{Planner: Planner{Target: shop, Etcd: live, Then: live}, Report: func(Event) {}, Log: slog.New(slog.DiscardHandler)}
+	r.API = func() (undelete.API, error) { return undelete.API{}, errForbidden }
 	if r.Plan, err = r.First(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +134,6 @@ func TestWriteStopsAtAnError(t *testing.T) {
 	t.Parallel()
 	r, raw := deletedShop(t)
 	r.Mode, r.Plan.NewUID = Direct, []undelete.Left{{Object: undelete.Object{Object: shop.Object}}}
-	r.API = func() (undelete.API, error) { return undelete.API{}, errForbidden }
 	_, err := r.Write(t.Context())
 	if _, ok := errors.AsType[*WriteError](err); !ok || !errors.Is(err, errForbidden) {
 		t.Errorf("got %v", err)

@@ -15,6 +15,13 @@ const (
 	SealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
 )
 
+// An object's stored value would keep the API server from listing its type.
+const (
+	Unreadable      = "the API server can't read its stored value"
+	OtherKey        = "it is encrypted with another key than the existing ones, under the same key name"
+	NeedsUnreadable = "the API server can't read its namespace, its definition or its claim"
+)
+
 // NoNamespace means that an object's namespace has to come back first.
 func NoNamespace(name string) string {
 	return "namespace " + name + " does not exist, or is being deleted"
