@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -236,6 +238,27 @@ func (s *Session) RESTConfig() (*rest.Config, error) {
 	config.WarningHandler = rest.NoWarnings{}
 	config.UserAgent = "kubectl-etcd/" + s.Version
 	return config, nil
+}
+
+// HasKubeconfig reports whether there is a kubeconfig, or the user has named one, even if it can't be used. Only without one
+// may a command pass over an error of [Session.RESTConfig] in silence.
+func (s *Session) HasKubeconfig() bool {
+	raw, err := s.Kube.ToRawKubeConfigLoader().RawConfig()
+	if s.NamesKubeconfig() || err != nil || len(raw.Clusters)+len(raw.Contexts)+len(raw.AuthInfos) > 0 || raw.CurrentContext != "" {
+		return true
+	}
+	listed := filepath.SplitList(s.Getenv("KUBECONFIG")) // client-go skips those that don't exist
+	return *s.Kube.KubeConfig == "" && len(listed) > 0 && !slices.ContainsFunc(listed, func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	})
+}
+
+// NamesKubeconfig reports whether a flag chooses a kubeconfig, or something in it. The null device stands for none.
+func (s *Session) NamesKubeconfig() bool {
+	k := s.Kube
+	return *k.KubeConfig != "" && *k.KubeConfig != os.DevNull || slices.ContainsFunc([]*string{k.Context, k.ClusterName, k.AuthInfoName, k.APIServer},
+		func(flag *string) bool { return flag != nil && *flag != "" })
 }
 
 func (s *Session) checkKubeconfig() error {

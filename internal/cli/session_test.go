@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -40,3 +42,18 @@ func runError(ctx context.Context, err error) (code int, stderr string) {
 }
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+
+func TestHasKubeconfig(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"empty": "", "bare": "{apiVersion: v1, kind: Config}", "broken": "{", "no-cluster": "current-context: c"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, want := range map[string]bool{"empty": false, "bare": false, "broken": true, "no-cluster": true, "missing": true} {
+		t.Setenv("KUBECONFIG", filepath.Join(dir, name))
+		if got := NewSession(genericiooptions.IOStreams{}, os.Getenv).HasKubeconfig(); got != want {
+			t.Errorf("KUBECONFIG is %s: got %t", name, got)
+		}
+	}
+}

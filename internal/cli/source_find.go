@@ -76,7 +76,7 @@ func (s *Session) kubeconfigAgent() *source.Agent {
 	config, err := s.RESTConfig()
 	if err != nil {
 		s.Log.Info("can't look for the backup agent", "because", err)
-		if *s.Kube.KubeConfig != "" || *s.Kube.Context != "" {
+		if s.HasKubeconfig() {
 			s.Noticef("note: no agent is looked for: %v", err)
 		}
 		return nil

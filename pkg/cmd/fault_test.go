@@ -25,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
@@ -96,7 +97,7 @@ var sentinels = map[string]error{
 	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,
 	"dial.ErrOwnMachine": dial.ErrOwnMachine, "dial.ErrPagesElsewhere": dial.ErrPagesElsewhere,
 	"unpack.ErrTooLarge": unpack.ErrTooLarge, "unpack.ErrEncrypted": unpack.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
-	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted,
+	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "bringback.ErrMayBeCopy": bringback.ErrMayBeCopy,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
 	"accident.ErrTooMuch":   accident.ErrTooMuch,
 	"recover.ErrOnlyMember": recover.ErrOnlyMember,
@@ -127,6 +128,8 @@ var within = map[string]bool{
 	"segment.ErrTimeBack":   true, // another segment is begun
 	"undelete.ErrCollector": true, // a note
 	"cli.ErrCancelled":      true, // the user's own answer needs no hint
+
+	"bringback.ErrMayBeCopy": true, // undelete and revert add their own hints
 }
 
 // Whatever goes wrong, a hint gives the next step.

@@ -145,15 +145,16 @@ func TestClustersThatShareAnEtcd(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	beta := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	beta := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
+		if now, err := client.Get(r.Context(), "any"); err == nil && r.URL.Path == "/api/v1/namespaces" {
+			_, _ = fmt.Fprintf(w, `{"apiVersion":"v1","kind":"NamespaceList","metadata":{"resourceVersion":"%d"}}`, now.Header.Revision)
+			return
+		}
 		_, _ = io.WriteString(w, namespace("kube-system", "/registry/beta"))
 	}))
 	defer beta.Close()
-	empty := filepath.Join(t.TempDir(), "kubeconfig")
-	if err := os.WriteFile(empty, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	reach := []string{"--kubeconfig", os.DevNull, "--endpoints", cluster.Members[0].ClientURL}
 	for _, test := range []struct {
 		flags string
 		code  int
@@ -163,7 +164,7 @@ func TestClustersThatShareAnEtcd(t *testing.T) {
 		{"--server " + beta.URL, 0, "[/registry/beta]"},
 		{"--etcd-prefix tenants/gamma/", 0, "[/registry/beta /tenants/gamma]"},
 	} {
-		code, stdout, stderr := upkeep(t.Context(), "undelete cm/settings --yes --wait 0 "+test.flags, []string{"--kubeconfig", empty, "--endpoints", cluster.Members[0].ClientURL})
+		code, stdout, stderr := upkeep(t.Context(), "undelete cm/settings --yes --wait 0 "+test.flags, reach)
 		var back []string
 		for _, prefix := range prefixes {
 			if got, err := client.Get(t.Context(), prefix+settings); err != nil || got.Count > 0 {

@@ -5,6 +5,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +22,7 @@ type server struct {
 	uid    string
 	ahead  int64               // how many revisions it is ahead of the stage's etcd
 	mutate func(string) string // its webhook
+	faults map[string]int      // the status for a path; 200 means an empty list
 	fixed  string              // a text that every update has to keep
 }
 
@@ -29,6 +33,10 @@ func (s *stage) serve(api server) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			text := answer(r)
+			if code := api.faults[r.URL.Path]; code != 0 {
+				w.WriteHeader(code)
+				text = `{"apiVersion": "v1", "kind": "List"}`
+			}
 			if text == invalid {
 				w.WriteHeader(http.StatusUnprocessableEntity)
 			}
@@ -107,6 +115,58 @@ func TestEtcdOfAnotherCluster(t *testing.T) {
 	s.says(1, "undelete clusterrole/reader --etcd-prefix /registry"+atOnce, "it has no namespace kube-system")
 	s.reach = append(s.reach[:4:4], "--server", "http://"+etcdtest.FreeAddr(t), "--cache-dir", t.TempDir()) // it is down
 	s.says(0, "undelete clusterrole/reader --etcd-prefix /registry"+atOnce, "it is not known whether this etcd")
+}
+
+// Whichever request of the comparison fails, and however, nothing is written until the user insists.
+func TestEtcdThatCannotBeCompared(t *testing.T) {
+	s := newStage(t)
+	const role, settings, list = "clusterroles/reader", "configmaps/default/settings", "/api/v1/namespaces"
+	s.put(role)
+	for _, path := range []string{list, list + "/kube-system"} {
+		for _, code := range []int{http.StatusOK, http.StatusUnauthorized, http.StatusForbidden, http.StatusInternalServerError, http.StatusGatewayTimeout} {
+			s.put(settings, `/"data": {"color": "green"}`)
+			revert := fmt.Sprint("revert cm/settings -n default --yes --at ", s.remove(role))
+			s.put(settings, `/"data": {"color": "red"}`)
+			s.serve(server{uid: ownUID, faults: map[string]int{path: code}})
+			s.says(1, "undelete clusterrole/reader --dry-run", "--force")
+			s.says(1, "undelete clusterrole/reader"+atOnce, "nothing was changed", "--force")
+			s.says(1, revert)
+			s.want(false, role)
+			s.want(true, settings)
+			s.says(0, "undelete clusterrole/reader --force"+atOnce, "the API server is not used")
+			if path == list {
+				s.says(0, revert+" --force", "is again as it was")
+			}
+		}
+	}
+}
+
+func TestKubeconfigThatCannotBeUsed(t *testing.T) {
+	s := newStage(t)
+	const role = "clusterroles/reader"
+	const config = `{current-context: %q, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}],
+  users: [{name: u, user: {%s}}]}`
+	good := s.file("good", fmt.Sprintf(config, "c", ""))
+	s.put(role)
+	for _, flags := range [][]string{
+		{good, "--context", "typo"}, {good, "--cluster", "typo"}, {good, "--user", "typo"}, {os.DevNull, "--context", "typo"},
+		{filepath.Join(s.home, "missing")}, {s.home}, {s.file("empty", "")}, {s.file("cut", config[:40])}, {s.file("pod", "kind: Pod\napiVersion: v1")},
+		{s.file("no-context", fmt.Sprintf(config, "", ""))}, {s.file("other-context", fmt.Sprintf(config, "gone", ""))},
+		{s.file("no-key", fmt.Sprintf(config, "c", "client-certificate: missing.crt, client-key: missing.key"))},
+		{s.file("bad-key", fmt.Sprintf(config, "c", "client-certificate-data: AAAA, client-key-data: AAAA"))},
+		{s.file("no-plugin", fmt.Sprintf(config, "c", "exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: ./missing}"))},
+	} {
+		s.remove(role)
+		s.reach = slices.Concat(s.reach[:3], flags, []string{"--cache-dir", t.TempDir()})
+		for _, line := range []string{"undelete clusterrole/reader", "undelete --since 1"} {
+			s.says(1, line+atOnce, uncompared, "--force")
+		}
+		s.want(false, role)
+		s.says(0, "undelete", "clusterrole reader") // the list needs no guard
+		s.says(0, "undelete clusterrole/reader --force"+atOnce, uncompared)
+	}
+	s.reach = []string{s.reach[0], s.reach[1], "--kubeconfig", good, "--context", "typo"}
+	s.says(1, "undelete cm/a secret/b --force"+atOnce, "read the context's namespace")
 }
 
 func TestRevertReadsBack(t *testing.T) {

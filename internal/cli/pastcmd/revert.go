@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -96,9 +97,9 @@ func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, targe
 	if err != nil {
 		return err
 	}
-	if api, err := o.api(); err == nil && o.change && !o.force && !o.isEvent() { // compare reports what else is wrong with the API server
-		if err := askOwner(ctx, api, cluster, live, target); errors.Is(err, undelete.ErrOtherCluster) {
-			return refuseOther(err, revertAnyway)
+	if o.change && !o.force && !o.isEvent() {
+		if err := o.checkOwner(ctx, cluster, live, target); err != nil {
+			return err
 		}
 	}
 	state, err := o.openEarlier(ctx, cluster, live, target, func(state *source.State) error { return o.compare(ctx, state, target) })
@@ -106,6 +107,28 @@ func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, targe
 		return err
 	}
 	return state.Close()
+}
+
+// checkOwner returns an error unless the etcd is known to be that of the kubeconfig's cluster.
+func (o *revertOptions) checkOwner(ctx context.Context, cluster *connect.Cluster, live past.Source, target undelete.Target) error {
+	api, err := o.api()
+	if err != nil {
+		return err
+	}
+	switch err := askOwner(ctx, api, cluster, live, target); {
+	case errors.Is(err, undelete.ErrOtherCluster):
+		return refuseOther(err, revertAnyway)
+	case errors.Is(err, bringback.ErrMayBeCopy) && ctx.Err() == nil:
+		return refuseUncompared(err, revertAnyway)
+	case errors.As(err, new(*url.Error)) && ctx.Err() == nil:
+		return o.needsAPIServer(err, target)
+	default: // --force would not help
+		return err
+	}
+}
+
+func (o *revertOptions) needsAPIServer(err error, target undelete.Target) error {
+	return cli.WithHint(err, "this needs the API server; without it, see the object's changes: %s", o.withSource("history", objectArgs(target.Object)...))
 }
 
 const revertAnyway = "to give the object in your kubeconfig's cluster that earlier state anyway"
@@ -131,7 +154,7 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	}
 	switch err = api.Owns(ctx, earlier, target, revision); {
 	case errors.As(err, new(*url.Error)) && ctx.Err() == nil:
-		return cli.WithHint(err, "this needs the API server; without it, see the object's changes: %s", o.withSource("history", objectArgs(target.Object)...))
+		return o.needsAPIServer(err, target)
 	case !errors.Is(err, undelete.ErrOtherCluster):
 		if err != nil {
 			return err

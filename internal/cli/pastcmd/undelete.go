@@ -101,7 +101,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.at, "at", "", "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
 	o.addObject(flags, earlierFile)
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
-	flags.BoolVar(&o.force, "force", false, "write to this etcd even if it is not that of your kubeconfig's cluster")
+	flags.BoolVar(&o.force, "force", false, "write to this etcd even if it is not known to be that of your kubeconfig's cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
 	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to check that the objects stay; 0 to skip the check (default until they are safe)")

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
@@ -22,49 +24,91 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // checkAPI sets how the objects come back. However etcd is reached, the kubeconfig's API server is used if it is that of
-// this etcd. If it is another cluster's, that is an error. If it can't tell, a note says why.
+// this etcd. Otherwise [bringback.ModeFor] decides between an error and a note.
 func (u *undeleter) checkAPI(ctx context.Context) error {
-	wanted, found := bringback.Direct, u.cluster.Kubernetes != nil
+	wanted, access := bringback.Direct, accessTo(u.cluster)
 	if u.throughAPI {
 		wanted = bringback.ThroughAPI
 	}
 	api, owns := u.api()
-	if owns != nil && !found {
-		return nil //nolint:nilerr // there is no kubeconfig, and none is needed
-	}
-	if owns == nil {
+	switch {
+	case owns == nil:
 		owns = askOwner(ctx, api, u.cluster, u.client, u.target)
+	case !u.HasKubeconfig():
+		return nil //nolint:nilerr // there is no kubeconfig, and none is needed
+	case u.NamesKubeconfig(): // the user means a cluster, and it may not be this node's
+		access = bringback.ByAddress
 	}
-	mode, err := bringback.ModeFor(wanted, owns, u.force)
+	mode, err := bringback.ModeFor(wanted, owns, access, u.force)
 	switch other := errors.Is(owns, undelete.ErrOtherCluster); {
-	case err != nil && other && u.throughAPI:
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case u.throughAPI && (other || errors.Is(err, bringback.ErrMayBeCopy)):
 		return cli.WithHint(err, "%s", otherKubeconfig)
-	case err != nil && other:
-		return refuseOther(err, "if you do mean this etcd, write to it without an API server")
-	case err != nil && found:
+	case err != nil && u.throughAPI:
 		return err
-	case err == nil && mode == wanted:
+	case err != nil && other:
+		return refuseOther(err, writeAnyway)
+	case err != nil:
+		return refuseUncompared(err, writeAnyway)
+	case mode == wanted:
 		u.mode = mode
 		u.core, err = u.coreAPI()
 		return err
 	case other:
 		u.NoticeWrapped("note: the API server is not used, because your kubeconfig is for another cluster")
 	default:
-		u.NoticeWrapped("note: the API server is not used, and it is not known whether this etcd is that of your kubeconfig's cluster: %s", etcd.Shorten(owns))
+		u.NoticeWrapped("note: the API server is not used, and %s: %s", uncompared, etcd.Shorten(owns))
 	}
 	u.cluster.Kubernetes = nil
-	return ctx.Err()
+	return nil
+}
+
+const (
+	writeAnyway = "if you do mean this etcd, write to it without an API server"
+	uncompared  = "it is not known whether this etcd is that of your kubeconfig's cluster"
+)
+
+// accessTo returns how an etcd was chosen.
+func accessTo(c *connect.Cluster) bringback.Access {
+	switch {
+	case c.Kubernetes != nil && c.Name == "main":
+		return bringback.ByAPIServer
+	case c.Kubernetes != nil:
+		return bringback.InCluster
+	case c.Transport == connect.OnNode:
+		return bringback.ByNode
+	}
+	return bringback.ByAddress
+}
+
+// refuseUncompared returns the error for an etcd that could not be compared with the kubeconfig's cluster. insist says what
+// --force does.
+func refuseUncompared(cause error, insist string) error {
+	var hints []command.Text
+	switch hinted, ok := errors.AsType[*cli.HintedError](cause); {
+	case ok:
+		hints = slices.Clone(hinted.Hints[:min(len(hinted.Hints), 1)]) // the others lead to etcd, which is not the problem
+	case errors.Is(cause, registry.ErrEncrypted):
+		hints = []command.Text{command.Textf("pass the API server's keys: %s", rerun.Set("--encryption-config", rerun.File))}
+	case apierrors.IsForbidden(cause):
+		other := rerun.Set("--kubeconfig", rerun.File).Without("--context")
+		hints = []command.Text{command.Textf("use a kubeconfig that may get and list namespaces: %s", other)}
+	}
+	hints = append(hints, command.Textf("%s: %s", insist, rerun.Add("--force").Without("--yes")))
+	return cli.WithHints(fmt.Errorf("nothing was changed, because %s: %w", uncompared, cause), hints...)
 }
 
 // askOwner is [bringback.Owns] with a time limit.
 func askOwner(ctx context.Context, api undelete.API, c *connect.Cluster, live past.Source, target undelete.Target) error {
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
-	return bringback.Owns(ctx, api, live, target, c.Kubernetes != nil && c.Name == "main")
+	return bringback.Owns(ctx, api, live, target, accessTo(c) == bringback.ByAPIServer)
 }
 
 var otherKubeconfig = command.Textf("use the etcd and the kubeconfig of one cluster: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context", "--cluster", "--server"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -71,7 +72,10 @@ func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (e
 	}
 	namespace := o.namespace
 	if namespace == "" {
-		namespace, _, _ = o.Kube.ToRawKubeConfigLoader().Namespace() // with --endpoints, there may be no kubeconfig
+		namespace, _, err = o.Kube.ToRawKubeConfigLoader().Namespace()
+		if err != nil && o.HasKubeconfig() && !o.everywhere { // with --endpoints, there may be none
+			return cli.WithHint(fmt.Errorf("read the context's namespace: %w", err), "fix the kubeconfig, or name the namespace with -n")
+		}
 	}
 	if namespace = cmp.Or(namespace, metav1.NamespaceDefault); len(args) == 0 {
 		o.filter.Names, err = o.readManifests(ctx, namespace)

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/url"
+	"slices"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,27 +18,34 @@ import (
 )
 
 func TestModeFor(t *testing.T) {
-	other := fmt.Errorf("read: %w", undelete.ErrOtherCluster)
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Resource: "namespaces"}, "kube-system", io.EOF)
-	for _, test := range []struct {
-		wanted  Mode
-		owns    error
-		want    Mode
-		fails   bool
-		insists bool
-	}{
-		{Direct, nil, Direct, false, false},
-		{Direct, nil, Direct, false, true},
-		{Direct, other, Direct, true, false},
-		{Direct, other, EtcdOnly, false, true},
-		{Direct, forbidden, EtcdOnly, false, false},
-		{Direct, io.EOF, Direct, true, false},
-		{ThroughAPI, nil, ThroughAPI, false, false},
-		{ThroughAPI, other, ThroughAPI, true, true},
-		{ThroughAPI, forbidden, ThroughAPI, true, false},
+	down := &url.Error{Err: &net.OpError{Op: "dial", Err: io.ErrClosedPipe}}
+	for owns, goesOn := range map[error][]Access{
+		fmt.Errorf("read: %w", undelete.ErrOtherCluster): nil,
+		fmt.Errorf("%w: %w", ErrMayBeCopy, forbidden):    nil,
+		fmt.Errorf("%w: %w", ErrMayBeCopy, down):         nil,
+		forbidden:                                        {ByNode, ByAPIServer},
+		down:                                             {ByNode, ByAddress},
+		&url.Error{Err: context.DeadlineExceeded}:        {ByNode, ByAddress},
+		&url.Error{Err: io.EOF}:                          {ByNode, ByAddress},
+		&url.Error{Err: &net.OpError{Op: "remote error", Err: errors.New("bad certificate")}}: {ByNode},
+		&url.Error{Err: errors.New("getting credentials")}:                                    {ByNode},
+		apierrors.NewUnauthorized("expired"):                                                  {ByNode},
+		context.DeadlineExceeded:                                                              {ByNode}, // of etcd
 	} {
-		if got, err := ModeFor(test.wanted, test.owns, test.insists); got != test.want || (err != nil) != test.fails {
-			t.Errorf("%+v: got %v, %v", test, got, err)
+		for _, access := range []Access{ByAddress, ByNode, InCluster, ByAPIServer} {
+			for _, insists := range []bool{false, true} {
+				got, err := ModeFor(Direct, owns, access, insists)
+				if want := insists || slices.Contains(goesOn, access); (err == nil) != want || want && got != EtcdOnly {
+					t.Errorf("%v, access %d, insists %t: got %v, %v", owns, access, insists, got, err)
+				}
+				if _, err := ModeFor(ThroughAPI, owns, access, insists); err == nil {
+					t.Errorf("%v, access %d, insists %t: it goes on through the API server", owns, access, insists)
+				}
+				if got, err := ModeFor(Direct, nil, access, insists); got != Direct || err != nil {
+					t.Errorf("its own etcd, access %d, insists %t: got %v, %v", access, insists, got, err)
+				}
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package bringback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ func (e *OtherEtcdError) Error() string {
 }
 
 func (e *OtherEtcdError) Unwrap() error { return undelete.ErrOtherCluster }
+
+// ErrMayBeCopy means that nothing speaks against an etcd's UIDs, but its revision could not be compared.
+var ErrMayBeCopy = errors.New("it may be a restored copy")
 
 var namespaces = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
 
@@ -58,17 +62,19 @@ func Owns(ctx context.Context, api undelete.API, live past.Source, target undele
 }
 
 // checkRevision tells an etcd from a restored copy, which has the same UIDs. The resourceVersion of a list is etcd's
-// revision at some moment during the request (GetList in k8s.io/apiserver's pkg/storage/etcd3). If one of the requests
-// fails, nothing speaks against the UIDs.
-func checkRevision(ctx context.Context, api undelete.API, live past.Source) *OtherEtcdError {
+// revision at some moment during the request (GetList in k8s.io/apiserver's pkg/storage/etcd3).
+func checkRevision(ctx context.Context, api undelete.API, live past.Source) error {
 	_, before, beforeErr := live.Bounds(ctx)
 	list, listErr := api.Client.Resource(namespaces).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + metav1.NamespaceSystem})
 	_, after, afterErr := live.Bounds(ctx)
-	if errors.Join(beforeErr, listErr, afterErr) != nil {
-		return nil
+	if err := cmp.Or(beforeErr, listErr, afterErr); err != nil {
+		return fmt.Errorf("%w: compare the revisions in a list of namespaces: %w", ErrMayBeCopy, err)
 	}
 	served, err := strconv.ParseInt(list.GetResourceVersion(), 10, 64)
-	if err != nil || before <= served && served <= after {
+	if err != nil {
+		return fmt.Errorf("%w: the API server's list of namespaces has no revision", ErrMayBeCopy)
+	}
+	if before <= served && served <= after {
 		return nil
 	}
 	return &OtherEtcdError{fmt.Sprintf("it is at revision %d and the API server at %d, so it may be a restored copy", after, served)}
