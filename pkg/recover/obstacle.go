@@ -26,7 +26,7 @@ type ObstacleKind string
 
 // The kinds of obstacles.
 const (
-	BadCertificate ObstacleKind = "certificate" // it is missing, or not valid now
+	BadCertificate ObstacleKind = "certificate" // it, a key or a kubeconfig is missing, damaged, or not valid now
 	ForcedCluster  ObstacleKind = "force-new-cluster"
 	NoKubelet      ObstacleKind = "kubelet"
 	UnknownKeys    ObstacleKind = "encryption-config" // the file is not understood; the API server may still accept it
@@ -88,7 +88,7 @@ func (e *ObstacleError) lines(format string, text func(Obstacle) string) []strin
 // Obstacles returns what would make any recovery fail on this node. [Node.Lacks] and [Node.Meet] find those that depend
 // on the data and on the other nodes.
 func (n *Node) Obstacles() []Obstacle {
-	found := append(n.badCertificates(time.Now()), n.missingFiles()...)
+	found := append(n.badCertificates(time.Now()), n.obstacles(BadCertificate, checks.Credentials(n.host()))...)
 	found = slices.Concat(found, n.obstacles(checks.AddressKind, checks.Addresses(n.host())), n.obstacles(checks.VolumeKind, checks.Volume(n.host())))
 	if len(found) == 0 { // otherwise they are replaced anyway
 		found = n.obstacles(BadCertificate, checks.Certificates(n.host()))
@@ -145,28 +145,6 @@ var neededCertificates = []struct {
 	{node.APIServer, "etcd-certfile", "etcd-keyfile"}, {node.APIServer, "tls-cert-file", "tls-private-key-file"},
 }
 
-// neededFiles are the flags for further certificates and keys that a pod reads at its start. It keeps running when one is
-// deleted, but would then start with neither the new data nor the old.
-var neededFiles = []struct {
-	part node.Part
-	flag string
-}{
-	{node.APIServer, "service-account-key-file"}, {node.APIServer, "service-account-signing-key-file"},
-	{node.APIServer, "kubelet-client-certificate"}, {node.APIServer, "kubelet-client-key"},
-	{node.APIServer, "proxy-client-cert-file"}, {node.APIServer, "proxy-client-key-file"},
-	{node.APIServer, "requestheader-client-ca-file"}, {node.ControllerManager, "root-ca-file"},
-}
-
-func (n *Node) missingFiles() (found []Obstacle) {
-	for _, needed := range neededFiles {
-		file := n.file(needed.part, needed.flag)
-		if _, err := os.Stat(file); file != "" && errors.Is(err, fs.ErrNotExist) {
-			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("%s can't start, because %s is missing", needed.part, file), "put that file back"))
-		}
-	}
-	return found
-}
-
 func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 	var expired []string
 	for _, flag := range neededCertificates {
@@ -174,7 +152,11 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 		if file == "" {
 			continue
 		}
-		switch c, err := readCertificate(file, n.file(flag.part, flag.key)); {
+		c, err := readCertificate(file, n.file(flag.part, flag.key))
+		if err == nil && flag.key == "" {
+			err = checks.ParseCAs(flag.part, flag.certificate, file)
+		}
+		switch {
 		case errors.Is(err, fs.ErrPermission): // only root can recover, and it may read everything
 		case err != nil:
 			found = append(found, n.obstacle(BadCertificate, fmt.Sprintf("can't use the certificate %s: %v", file, err), "put that certificate and its key back"))

@@ -195,12 +195,21 @@ func TestObstacles(t *testing.T) {
 		"an expired scheduler": {func(d *disk) {
 			pair := authority.Issue(etcdtest.Expired("scheduler"))
 			put(t, d.pki, map[string]string{"scheduler.conf": fmt.Sprintf(
-				"{current-context: c, contexts: [{name: c, context: {user: u}}], users: [{name: u, user: {client-certificate-data: %s, client-key-data: %s}}]}",
+				"{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://127.0.0.1:1'}}], "+
+					"users: [{name: u, user: {client-certificate-data: %s, client-key-data: %s}}]}",
 				base64.StdEncoding.EncodeToString(pair.CertPEM), base64.StdEncoding.EncodeToString(pair.KeyPEM))})
 			d.set(controllerPods[1], "--kubeconfig=/certs/scheduler.conf")
 		}, BadCertificate, "scheduler.conf (20"},
-		"a missing key":       {func(d *disk) { d.remove("etcd/server.key") }, BadCertificate, "server.key"},
-		"no key for tokens":   {func(d *disk) { d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key") }, BadCertificate, "sa.key is missing"},
+		"a missing key":     {func(d *disk) { d.remove("etcd/server.key") }, BadCertificate, "server.key"},
+		"no key for tokens": {func(d *disk) { d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key") }, BadCertificate, "sa.key is missing"},
+		"an empty key for tokens": {func(d *disk) {
+			put(t, d.pki, map[string]string{"sa.key": ""})
+			d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key")
+		}, BadCertificate, "sa.key: the file is empty"},
+		"a damaged CA beside a good one": {func(d *disk) {
+			put(t, d.pki, map[string]string{"clients.crt": string(authority.PEM) + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"})
+			d.set(apiServerPod, "--client-ca-file=/certs/clients.crt")
+		}, BadCertificate, "clients.crt"},
 		"no CA of Kubernetes": {func(d *disk) { d.remove("ca.crt") }, BadCertificate, "ca.crt is missing"},
 		"a wrong clock": {func(d *disk) {
 			d.issue("etcd/server", etcdtest.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -84,8 +85,9 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	host := hostOf(here)
 	s = State{Member: here.Member, Host: here.Host, File: host.Config(node.Etcd), Probe: here.Probe(ctx)}
 	// What a recovery can't start with, a restart can't either. The API server is not restarted, and Job shows a restart.
+	others := checks.Credentials(host)
 	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool {
-		return o.Kind == recover.UnknownKeys || o.Kind == node.RestartObstacle
+		return o.Kind == recover.UnknownKeys || o.Kind == node.RestartObstacle || slices.Contains(others, checks.Finding{Problem: o.Problem, Fix: o.Fix})
 	})
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
 		return s, errors.New(s.File + " is a link; put the file itself there")
