@@ -22,7 +22,7 @@ import (
 // compared.
 type Origin struct {
 	Own     bool              `json:",omitempty"` // it is a node's data, and not a backup
-	Version string            `json:",omitempty"` // in kubeadm-config, such as v1.33.4
+	Version string            `json:",omitempty"` // in kubeadm-config, or else that of the newest API server, such as v1.33.4
 	Images  map[string]string `json:",omitempty"` // of the control plane's pods, by their names
 	CA      string            `json:",omitempty"` // the certificates that clients trusted
 	// Signers has the ID of each key that has signed a token in a Secret. Time is when the data was written, if it has any.
@@ -110,6 +110,9 @@ func (s Objects) Origin(ctx context.Context, own bool) Origin {
 				o.Images[pod.Name] = c.Image
 			}
 		})
+	}
+	if o.Version == "" {
+		o.Version = newestAPIServer(o.Images)
 	}
 	s.eachBelow(ctx, "secrets/", func(value []byte) {
 		if !bytes.Contains(value, []byte(corev1.SecretTypeServiceAccountToken)) { // decoding all would be slow

@@ -45,6 +45,16 @@ func reference(image string) string {
 
 func minorOfImage(image string) minor { return minorOf(strings.TrimPrefix(reference(image), ":")) }
 
+// newestAPIServer returns the highest version in the tags of the API servers among some pods' images, or "".
+func newestAPIServer(images map[string]string) (version string) {
+	for _, pod := range slices.Sorted(maps.Keys(images)) {
+		if strings.HasPrefix(pod, string(node.APIServer)) && minorOfImage(images[pod]) > minorOf(version) {
+			version = fullVersion.FindString(reference(images[pod]))
+		}
+	}
+	return version
+}
+
 // Versions compares the version of Kubernetes on a node with that of some data.
 type Versions struct {
 	Host   node.Host
@@ -108,6 +118,9 @@ func (v Versions) Other() (found []Finding, older bool) {
 // Warnings returns what a user should know even if [Versions.Other] finds nothing.
 func (v Versions) Warnings() []string {
 	want, server := minorOf(v.Origin.Version), v.apiServer()
+	if image := v.Host.Image(node.APIServer); want == 0 && image != "" && image != v.then(node.APIServer) { // k3s has no image
+		return []string{fmt.Sprintf("can't tell which version of Kubernetes %s is from; check that it has the minor version of %s", v.Origin.name(), image)}
+	}
 	if want != 0 && server == 0 {
 		return []string{fmt.Sprintf("can't tell the version of %s from its image; check that it is %s, as in %s", node.APIServer, want, v.Origin.name())}
 	}

@@ -45,6 +45,7 @@ func newVersions(t *testing.T, reference string, then ...string) (Versions, node
 }
 
 func TestOtherVersion(t *testing.T) {
+	onlyPods := func(v *Versions) { v.Origin.Version = newestAPIServer(v.Origin.Images) } // there is no kubeadm-config
 	for name, c := range map[string]struct {
 		image    string
 		then     []string
@@ -60,7 +61,11 @@ func TestOtherVersion(t *testing.T) {
 		"the backup's digest":             {image: "@sha256:00", then: []string{"@sha256:00"}},
 		"another digest":                  {image: "@sha256:01", then: []string{"@sha256:00"}, cautions: "check that it is 1.33"},
 		"a digest that runs":              {image: "@sha256:01", change: func(v *Versions) { v.Running = func() string { return "v1.34.3" } }, problem: "is version 1.34"},
-		"no kubeadm-config":               {image: ":v1.34.3", change: func(v *Versions) { v.Origin.Version = "" }},
+		"no version":                      {image: ":v1.34.3", cautions: "which version", change: func(v *Versions) { v.Origin.Version = "" }},
+		"no version, the same digest":     {image: "@sha256:00", then: []string{"@sha256:00"}, change: onlyPods},
+		"only pods, another patch":        {image: ":v1.33.0", then: []string{":v1.33.4"}, change: onlyPods},
+		"only pods, newer":                {image: ":v1.33.4", then: []string{":v1.36.0@sha256:00"}, change: onlyPods, problem: "is from Kubernetes 1.36"},
+		"only pods, during an upgrade":    {image: ":v1.32.9", then: []string{":v1.32.9", ":v1.33.4"}, change: onlyPods},
 		"not yet upgraded, then as now":   {image: ":v1.32.9", then: []string{":v1.32.9", ":v1.33.4"}},
 		"upgraded then, but not now":      {image: ":v1.32.9", then: []string{":v1.33.4", ":v1.32.9"}, problem: "is version 1.32"},
 		"no server has the config's":      {image: ":v1.34.3", then: []string{":v1.34.3"}, problem: "middle of an upgrade"},
