@@ -192,6 +192,7 @@ linters:
             - google.golang.org/protobuf/encoding/protowire
             - k8s.io/apimachinery
             - k8s.io/client-go/kubernetes/scheme
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml
         tune-is-pure: # the measuring is given to it as funcs; advice comes of what they say alone
           list-mode: strict
           files: ["**/pkg/tune/**", "!$test"]

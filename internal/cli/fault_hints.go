@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
@@ -89,6 +90,7 @@ var causeRules = rules{
 	keyAsPath,
 	is(rpctypes.ErrUserEmpty, "%s", logIn), // from etcd's own client
 	is(input.ErrTooLarge, "check that you named the right file"),
+	is(safeyaml.ErrAliases, "check that you named the right file"),
 	as(missingBuildHints),
 	as(notStartedHints),
 	withoutPods,

@@ -328,5 +328,7 @@ func (s *Session) kubeconfigPlace() string {
 	if p := s.Getenv("KUBECONFIG"); p != "" {
 		return p
 	}
-	return "~/.kube/config"
+	return defaultKubeconfig
 }
+
+const defaultKubeconfig = "~/.kube/config"

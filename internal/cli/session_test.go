@@ -57,3 +57,14 @@ func TestHasKubeconfig(t *testing.T) {
 		}
 	}
 }
+
+func TestKubeconfigWithHugeAliases(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(path, []byte("a: &a "+strings.Repeat("x", 100_000)+"\nb: ["+strings.Repeat("*a,", 1000)+"]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s, _, _ := testSession(map[string]string{"KUBECONFIG": path})
+	if err := s.refuseHugeKubeconfig(); err == nil || !strings.Contains(err.Error(), "aliases") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
@@ -103,7 +104,7 @@ var sentinels = map[string]error{
 	"recover.ErrOnlyMember": recover.ErrOnlyMember,
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
-	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost,
+	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "safeyaml.ErrAliases": safeyaml.ErrAliases,
 	"top.ErrSlow":         top.ErrSlow,
 	"past.ErrSilent":      past.ErrSilent,
 	"tune.ErrNoStart":     tune.ErrNoStart,

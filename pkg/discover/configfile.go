@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 // sections maps sections of etcd's config file to a prefix. The section's keys, with the prefix, are
@@ -32,7 +32,7 @@ func (d disk) readConfigFile(name string) (Settings, error) {
 }
 
 func decodeConfigFile(data []byte) (map[string]any, error) {
-	asJSON, err := yaml.YAMLToJSON(data)
+	asJSON, err := safeyaml.ToJSON(data)
 	if err != nil {
 		return nil, fmt.Errorf("parse config file: %w", err)
 	}

@@ -10,8 +10,7 @@ import (
 	"path"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -56,7 +55,7 @@ func (m *machine) k0sInstalls() (all []install) {
 func (m *machine) k0sController(home, file string, single bool) install {
 	var config struct{ Spec struct{ Storage k0sStorage } }
 	if text, err := m.read(file); err == nil {
-		_ = yaml.Unmarshal(text, &config) // k0s's log names a damaged file, and its etcd may still run
+		_ = safeyaml.Unmarshal(text, &config) // k0s's log names a damaged file, and its etcd may still run
 	}
 	storage, dir, pki := config.Spec.Storage, home+"/etcd", home+"/pki/etcd/"
 	switch external := storage.Etcd.ExternalCluster; {

@@ -12,9 +12,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 )
 
@@ -44,7 +44,7 @@ func (m *machine) manifestDirs() []string {
 		StaticPodPath string `json:"staticPodPath"`
 	}
 	data, err := m.read(kubeletConfig)
-	if err == nil && yaml.Unmarshal(data, &kubelet) == nil && kubelet.StaticPodPath != "" &&
+	if err == nil && safeyaml.Unmarshal(data, &kubelet) == nil && kubelet.StaticPodPath != "" &&
 		filepath.Clean(kubelet.StaticPodPath) != kubeadmManifests {
 		dirs = append([]string{kubelet.StaticPodPath}, dirs...)
 	}

@@ -10,7 +10,8 @@ import (
 	"fmt"
 
 	"golang.org/x/crypto/nacl/secretbox"
-	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 // ErrNoKeys means that a file is not an EncryptionConfiguration, or has no usable keys.
@@ -57,7 +58,7 @@ func ParseProviders(config []byte) (Keys, error) {
 		} `json:"resources"`
 	}
 	// API servers also accept the older name (k8s.io/apiserver's pkg/apis/apiserver/v1/register.go).
-	if err := yaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
+	if err := safeyaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
 		return nil, fmt.Errorf("%w: it is not a valid EncryptionConfiguration", ErrNoKeys) // err might quote a key
 	}
 	keys := Keys{}

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 // config is kubeadm's ClusterConfiguration, as far as it decides flags and mounts.
@@ -52,7 +52,7 @@ func (a *arguments) UnmarshalJSON(text []byte) error {
 
 func parse(text string) (*config, error) {
 	c := &config{}
-	if err := yaml.Unmarshal([]byte(text), c); err != nil {
+	if err := safeyaml.Unmarshal([]byte(text), c); err != nil {
 		return nil, err
 	}
 	if c.Kind != "ClusterConfiguration" {

@@ -6,15 +6,15 @@ import (
 	"os"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 // Parse returns the pod in a manifest. It has at least one container.
 func Parse(manifest string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
-	if err := yaml.Unmarshal([]byte(manifest), pod); err != nil {
+	if err := safeyaml.Unmarshal([]byte(manifest), pod); err != nil {
 		return nil, err
 	}
 	if pod.Kind != "Pod" || len(pod.Spec.Containers) == 0 {

@@ -10,8 +10,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -100,7 +100,7 @@ func (s Objects) Origin(ctx context.Context, own bool) Origin {
 		o.Bootstrap = s.bootstrap(ctx)
 	}
 	var config struct{ KubernetesVersion string }
-	if yaml.Unmarshal([]byte(s.entry(ctx, "kubeadm-config", "ClusterConfiguration")), &config) == nil {
+	if safeyaml.Unmarshal([]byte(s.entry(ctx, "kubeadm-config", "ClusterConfiguration")), &config) == nil {
 		o.Version = fullVersion.FindString(config.KubernetesVersion)
 	}
 	for _, part := range append([]node.Part{node.Etcd}, kubernetesParts...) {

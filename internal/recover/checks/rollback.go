@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -171,6 +170,6 @@ func (v Versions) copyKubeletConfig(upgrade time.Time) string {
 
 func socketIn(kubeletConfig []byte) string {
 	var config struct{ ContainerRuntimeEndpoint string }
-	_ = yaml.Unmarshal(kubeletConfig, &config) // a file that can't be read has none
+	_ = safeyaml.Unmarshal(kubeletConfig, &config) // a file that can't be read has none
 	return config.ContainerRuntimeEndpoint
 }

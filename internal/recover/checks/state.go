@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -35,7 +35,7 @@ func Deleting(ctx context.Context, data past.Source, prefix string) (map[string]
 func EncryptsPods(text []byte) bool {
 	type rule struct{ Resources []string }
 	var config struct{ Resources []rule }
-	return yaml.Unmarshal(text, &config) != nil || slices.ContainsFunc(config.Resources, func(r rule) bool {
+	return safeyaml.Unmarshal(text, &config) != nil || slices.ContainsFunc(config.Resources, func(r rule) bool {
 		return slices.ContainsFunc(r.Resources, func(name string) bool { return slices.Contains([]string{"pods", "pods.", "*.", "*.*"}, name) })
 	})
 }

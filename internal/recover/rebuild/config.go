@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 const flagsFile = nodefiles.KubeletFlags
@@ -35,7 +36,7 @@ func set[T any](d document, field string, value T) {
 // configure writes kubeadm's configuration of the node, with the cluster's own two ConfigMaps.
 func (p *Plan) configure(m Survey, o *old) error {
 	var cluster, kubelet document
-	if err := errors.Join(yaml.Unmarshal([]byte(o.Configuration), &cluster), yaml.Unmarshal([]byte(o.Kubelet), &kubelet)); err != nil || cluster == nil {
+	if err := errors.Join(safeyaml.Unmarshal([]byte(o.Configuration), &cluster), safeyaml.Unmarshal([]byte(o.Kubelet), &kubelet)); err != nil || cluster == nil {
 		return refuse("use a backup from before they were edited", "the backup's ConfigMaps kubeadm-config and kubelet-config can't be read: %v", err)
 	}
 	var apiServer document

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -47,6 +48,9 @@ func (p *Plan) chooseIdentity(m Survey, o *old, r Request) error {
 // publishedEndpoint returns where cluster-info sends workers, or "" if the old API server didn't accept that host. After an
 // earlier rebuild, that is still the first node's address.
 func (o *old) publishedEndpoint() string {
+	if safeyaml.Check([]byte(o.ClusterInfo)) != nil {
+		return ""
+	}
 	config, err := clientcmd.Load([]byte(o.ClusterInfo))
 	serving, missing := cert.ParseCertsPEM(o.files[path.Join(o.CertificatesDir, "apiserver.crt")].Data)
 	if err != nil || missing != nil {

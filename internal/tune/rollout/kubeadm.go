@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -64,7 +65,7 @@ func Saved(ctx context.Context, client coreclient.ConfigMapsGetter) (Flags, erro
 			Local struct{ ExtraArgs json.RawMessage }
 		}
 	}
-	if err := yaml.Unmarshal([]byte(config.Data[configKey]), &parsed); err != nil {
+	if err := safeyaml.Unmarshal([]byte(config.Data[configKey]), &parsed); err != nil {
 		return nil, err
 	}
 	var list []extraArg
@@ -141,7 +142,7 @@ func withExtraArgs(config string, flags Flags) (text string, changed bool, err e
 		top, etcd, local object
 		version          string
 	)
-	if err := yaml.Unmarshal([]byte(config), &top); err != nil {
+	if err := safeyaml.Unmarshal([]byte(config), &top); err != nil {
 		return "", false, err
 	}
 	if json.Unmarshal(top["etcd"], &etcd) != nil || json.Unmarshal(etcd["local"], &local) != nil || local == nil {

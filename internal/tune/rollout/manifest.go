@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -101,7 +102,7 @@ func edit(manifest string, flags Flags) (Edit, error) {
 	if edited, err := parsePod(e.after); err == nil && reflect.DeepEqual(edited, pod) {
 		return e, nil
 	}
-	if err := yaml.UnmarshalStrict([]byte(manifest), &corev1.Pod{}); err != nil {
+	if err := safeyaml.UnmarshalStrict([]byte(manifest), &corev1.Pod{}); err != nil {
 		return e, fmt.Errorf("it can't be written again without loss: %w", err)
 	}
 	text, err := yaml.Marshal(pod)
@@ -158,14 +159,14 @@ func editLine(text, old, arg string, instead bool) string {
 	lines := strings.SplitAfter(text, "\n")
 	for i, line := range lines {
 		var item []string
-		if yaml.Unmarshal([]byte(line), &item) != nil || !slices.Equal(item, []string{old}) {
+		if safeyaml.Unmarshal([]byte(line), &item) != nil || !slices.Equal(item, []string{old}) {
 			continue
 		}
 		if arg == "" {
 			lines[i] = ""
 			break
 		}
-		if yaml.Unmarshal([]byte("- "+arg), &item) != nil || !slices.Equal(item, []string{arg}) {
+		if safeyaml.Unmarshal([]byte("- "+arg), &item) != nil || !slices.Equal(item, []string{arg}) {
 			arg = strconv.Quote(arg)
 		}
 		indent, _, _ := strings.Cut(line, "-")

@@ -47,8 +47,10 @@ func TestForms(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
+	repeats := configMap("a") + "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [*a, *a, *a, *a, *a]"
 	for manifest, want := range map[string]string{
 		"# off\n": "-: it names no object",
+		repeats:   "aliases expand to more than 4 MiB",
 		configMap("a") + "---\nkind: Secret\ndata: hunter2: x\n":             "document 2 is not a Kubernetes object in YAML or JSON: see line 7",
 		configMap("a") + "---\nmetadata: {name: hunter2}\n":                  "document 2 has no kind, or no valid name: see line 5",
 		"kind: Secret\nmetadata: [hunter2]\n":                                "document 1 is not a Kubernetes object",

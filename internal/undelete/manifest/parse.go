@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 )
 
@@ -120,9 +120,12 @@ func toJSON(t text) ([]byte, error) {
 	if len(t.content) > maxYAML {
 		return nil, fmt.Errorf("%w: the object in line %d has more than %d MiB of YAML", errLimit, t.line, maxYAML>>20)
 	}
-	converted, err := yaml.YAMLToJSON(t.content)
+	converted, err := safeyaml.ToJSON(t.content)
 	if err == nil {
 		return converted, nil
+	}
+	if errors.Is(err, safeyaml.ErrAliases) {
+		return nil, fmt.Errorf("%w: the object in line %d: %w", errLimit, t.line, err)
 	}
 	if found := lineOfError.FindStringSubmatch(err.Error()); found != nil {
 		line, _ := strconv.Atoi(found[1])

@@ -7,8 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -87,7 +87,7 @@ func (c *Cluster) parseConfiguration() error {
 			External *struct{} `json:"external"`
 		} `json:"etcd"`
 	}
-	switch err := yaml.Unmarshal([]byte(c.Configuration), &config); {
+	switch err := safeyaml.Unmarshal([]byte(c.Configuration), &config); {
 	case c.Configuration == "":
 		return reject(Incomplete, "if kubeadm has set up this cluster, use a backup of its main etcd from before that ConfigMap was lost",
 			"the backup has no ConfigMap kube-system/kubeadm-config, and only kubeadm's clusters can be rebuilt")
@@ -110,7 +110,7 @@ func (b *backup) externalEtcd(ctx context.Context) (distro.System, error) {
 		Etcd struct{ External *struct{ CertFile string } }
 	}
 	configMap, _ := decode[corev1.ConfigMap](kv.Value) // it is empty if it is encrypted
-	if readable := yaml.Unmarshal([]byte(configMap.Data["ClusterConfiguration"]), &config) == nil; !readable || config.Etcd.External == nil {
+	if readable := safeyaml.Unmarshal([]byte(configMap.Data["ClusterConfiguration"]), &config) == nil; !readable || config.Etcd.External == nil {
 		return distro.System{}, nil
 	}
 	return distro.System{ID: cmp.Or(distro.ByPath(config.Etcd.External.CertFile).ID, distro.External)}, nil
@@ -125,7 +125,7 @@ func (c *Cluster) publishedCA() (bundle []byte) {
 			} `json:"cluster"`
 		} `json:"clusters"`
 	}
-	if yaml.Unmarshal([]byte(c.ClusterInfo), &config) != nil || len(config.Clusters) == 0 {
+	if safeyaml.Unmarshal([]byte(c.ClusterInfo), &config) != nil || len(config.Clusters) == 0 {
 		return nil
 	}
 	return config.Clusters[0].Cluster.CA

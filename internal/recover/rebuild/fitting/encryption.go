@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
-	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -42,7 +42,7 @@ func parseEncryption(file string, text []byte) (*encryption, error) {
 			Providers []provider `json:"providers"`
 		} `json:"resources"`
 	}
-	if yaml.Unmarshal(text, &config) != nil { // the error might quote a key
+	if safeyaml.Unmarshal(text, &config) != nil { // the error might quote a key
 		return nil, registry.ErrNoKeys
 	}
 	providers := map[schema.GroupResource][]provider{}
