@@ -42,6 +42,9 @@ func memberPath(name string) (string, error) {
 	return path.Join("/", name), nil
 }
 
+// appleDouble begins the member ._NAME, in which macOS's tar keeps the extended attributes of NAME (RFC 1740).
+const appleDouble = "\x00\x05\x16\x07"
+
 // add adds an entry, whose content is next in r.
 func (t *members) add(h *tar.Header, r io.Reader) error {
 	name, err := memberPath(h.Name)
@@ -70,6 +73,9 @@ func (t *members) add(h *tar.Header, r io.Reader) error {
 		t.size, m.size, m.data = t.size+h.Size, h.Size, make([]byte, h.Size)
 		if _, err := io.ReadFull(r, m.data); err != nil {
 			return err
+		}
+		if strings.HasPrefix(path.Base(name), "._") && bytes.HasPrefix(m.data, []byte(appleDouble)) {
+			return nil
 		}
 	default:
 		return invalid("%s is not a file, a folder or a link", name)

@@ -133,6 +133,22 @@ func TestReadTarLeavesOutNeighbors(t *testing.T) {
 	}
 }
 
+func TestReadTarOfMacOS(t *testing.T) {
+	for content, accepted := range map[string]bool{"\x00\x05\x16\x07\x00\x02\x00\x00Mac OS X": true, "something else": false} {
+		var packed bytes.Buffer
+		w := tar.NewWriter(&packed)
+		for _, name := range []string{"._etc", "etc/._kubernetes", "etc/kubernetes/._pki", "etc/kubernetes/pki/._ca.key", "etc/kubernetes/pki/ca.key"} {
+			must(t, w.WriteHeader(&tar.Header{Name: name, Size: int64(len(content)), Mode: 0o600}))
+			_, err := w.Write([]byte(content))
+			must(t, err)
+		}
+		must(t, w.Close())
+		if set, err := nodefiles.ReadTar(&packed); (err == nil) != accepted || accepted && len(set.Files) != 1 {
+			t.Errorf("%q: %+v, %v", content, set, err)
+		}
+	}
+}
+
 func FuzzReadTar(f *testing.F) {
 	f.Add(tarOf(f, tar.Header{Typeflag: tar.TypeSymlink, Name: "etc/kubernetes/ssl", Linkname: "pki"}))
 	f.Fuzz(func(t *testing.T, packed []byte) {
