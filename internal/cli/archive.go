@@ -198,6 +198,9 @@ func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Clus
 		etcdName = "" // with --endpoints the name is an address
 	}
 	a, err := quiet.OpenListing(ctx, *f, etcdName)
+	if errors.Is(err, store.ErrNotFound) && (etcdName == "" || etcdName == "main") { // many don't back up their other etcds
+		return health.Known(health.Archive{Location: WithoutPassword(f.Location)})
+	}
 	if err != nil {
 		return unknown(etcd.Shorten(err))
 	}
