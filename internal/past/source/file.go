@@ -42,7 +42,8 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 	switch {
 	case m.hasTime():
 		var end time.Time
-		if state.Revision, end, err = s.revisionAt(ctx, state, m.at); err == nil && m.at.After(end) {
+		state.Revision, end, err = s.revisionOrEnd(ctx, state, m.at)
+		if err == nil && m.at.After(end) {
 			s.notice("warning: the backup ends at %s, before %s, so its end is read, revision %d", stamp(end), stamp(m.at), state.Revision)
 			state.Time = end
 		}
@@ -76,9 +77,19 @@ func (s Spec) revisionAt(ctx context.Context, database past.Source, at time.Time
 	return revision, clock.Now, err
 }
 
+// revisionOrEnd is revisionAt, but a time after the last renewal of a Lease means the database's newest revision: it may have
+// changes after that renewal.
+func (s Spec) revisionOrEnd(ctx context.Context, database past.Source, at time.Time) (revision int64, end time.Time, err error) {
+	revision, end, err = s.revisionAt(ctx, database, at)
+	if err == nil && at.After(end) {
+		_, revision, err = database.Bounds(ctx)
+	}
+	return revision, end, err
+}
+
 // revisionIn returns the revision that a restore of a database goes back to for a time. name is for notices.
 func (s Spec) revisionIn(ctx context.Context, records *past.Records, m Moment, name string) (int64, error) {
-	revision, end, err := s.revisionAt(ctx, records, m.at)
+	revision, end, err := s.revisionOrEnd(ctx, records, m.at)
 	if errors.Is(err, past.ErrNoPrefix) || errors.Is(err, past.ErrNoClock) {
 		err = ErrNoTimes
 	}

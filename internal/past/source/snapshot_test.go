@@ -66,6 +66,28 @@ func TestSnapshotAtATime(t *testing.T) {
 	}
 }
 
+// However soon after the last renewal of a Lease a time is, the changes after that renewal count.
+func TestTimeAfterASnapshotIsItsEnd(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
+	client := cluster.Open(0).Raw()
+	renew(t, client, "a", noon.Add(-time.Minute))
+	renewed := renew(t, client, "a", noon)
+	etcdtest.Put(t, client, "/registry/secrets/default/db", "{}")
+	cluster.Members[0].Stop()
+	spec := Spec{Path: saveSnapshot(t, cluster.Members[0].Dir), Notice: func(command.Text) {}}
+	for after, want := range map[time.Duration]int64{0: renewed, time.Second: renewed + 1, 10 * time.Second: renewed + 1, time.Hour: renewed + 1} {
+		m := parsed(t, "1m", noon.Add(after+time.Minute))
+		state, err := Open(t.Context(), spec, m, func(*State) error { return nil })
+		if err != nil || state.Revision != want || state.Close() != nil {
+			t.Errorf("reading %s after: %+v, %v; want revision %d", after, state, err, want)
+		}
+		if r, err := ForNode(t.Context(), spec, m); err != nil || r.Revision != want || r.Close() != nil {
+			t.Errorf("restoring %s after: %+v, %v; want revision %d", after, r, err, want)
+		}
+	}
+}
+
 // saveSnapshot writes the snapshot of a data directory into a file, and returns its path.
 func saveSnapshot(t *testing.T, dataDir string) string {
 	t.Helper()
