@@ -1,6 +1,7 @@
 package pastcmd
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -198,6 +199,29 @@ func TestRevertReadsBack(t *testing.T) {
 		}
 	}
 	s.says(0, "diff"+object, "+  deletionTimestamp")
+}
+
+func TestDiffAndRevertAsJSON(t *testing.T) {
+	s := newStage(t)
+	const settings = "configmaps/default/settings"
+	s.put(settings, `/"data": {"color": "green"}`)
+	at := s.remove(settings) - 1
+	s.put(settings, `/"data": {"color": "red"}`)
+	s.serve(server{uid: ownUID})
+	for _, step := range []struct {
+		line, diff string
+		changed    bool
+	}{
+		{"diff", "+  color: red", false}, {"revert --dry-run", "+  color: green", false}, {"revert --yes", "+  color: green", true},
+		{"diff", "", false}, {"revert", "", false},
+	} {
+		out, _ := s.run(0, strings.Fields(fmt.Sprint(step.line, " cm/settings -n default -o json --at ", at))...)
+		var got objectDifference
+		err := json.Unmarshal([]byte(out), &got)
+		if err != nil || got.Revision != at || got.Changed != step.changed || !strings.Contains(got.Diff, step.diff) || (got.Diff == "") != (step.diff == "") {
+			t.Errorf("%s: %v in:\n%s", step.line, err, out)
+		}
+	}
 }
 
 func TestRevertLeavesOutWhatCannotChange(t *testing.T) {

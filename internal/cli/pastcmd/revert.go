@@ -173,7 +173,21 @@ func (o *revertOptions) compare(ctx context.Context, earlier *source.State, targ
 	if err != nil {
 		return fmt.Errorf("%s: %w", nameOfTarget(target), err)
 	}
-	return reversion{revertOptions: o, object: target.Object, revision: revision, then: then, client: client, foreign: foreign}.run(ctx, now)
+	result := &objectDifference{Object: target.Object, Revision: revision}
+	err = reversion{revertOptions: o, object: target.Object, revision: revision, then: then, client: client, foreign: foreign, result: result}.run(ctx, now)
+	if !o.Format.Structured() || err != nil && !result.Changed {
+		return err
+	}
+	return errors.Join(o.Format.Print(o.Out, render.Object{Kind: "ObjectDifference", Name: target.Name, Value: *result}), err)
+}
+
+// objectDifference is the result of diff with an object, and of revert.
+type objectDifference struct {
+	Object   registry.Object `json:"object"`
+	Revision int64           `json:"revision"`          // of the earlier state
+	Diff     string          `json:"diff"`              // in the unified format; empty if nothing differs
+	LeftOut  []string        `json:"leftOut,omitempty"` // the fields that revert can't change back
+	Changed  bool            `json:"changed"`           // revert has written the object
 }
 
 // diffSide is one of two texts to compare.
@@ -231,15 +245,19 @@ func showDifference(ctx context.Context, s *cli.Session, sides [2]diffSide) erro
 		}
 		return nil
 	}
-	text, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
-		A: difflib.SplitLines(sides[0].text), B: difflib.SplitLines(sides[1].text), FromFile: sides[0].name, ToFile: sides[1].name, Context: 3,
-	})
+	text, err := unified(sides)
 	if err != nil {
 		return err
 	}
 	screen := s.Screen()
 	viewDifference(screen, text)
 	return screen.Flush()
+}
+
+func unified(sides [2]diffSide) (string, error) {
+	return difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
+		A: difflib.SplitLines(sides[0].text), B: difflib.SplitLines(sides[1].text), FromFile: sides[0].name, ToFile: sides[1].name, Context: 3,
+	})
 }
 
 // externalDiff runs a program on two folders, as kubectl does.

@@ -30,8 +30,9 @@ type reversion struct {
 	revision int64
 	then     *unstructured.Unstructured
 	client   dynamic.ResourceInterface
-	foreign  bool     // then is from another cluster
-	leftOut  []string // the fields that can't be changed back; then has their present values
+	foreign  bool              // then is from another cluster
+	leftOut  []string          // the fields that can't be changed back; then has their present values
+	result   *objectDifference // is filled in on the way
 }
 
 func (r reversion) name() string { return nameOfTarget(undelete.Target{Object: r.object}) }
@@ -47,7 +48,23 @@ func (r reversion) differs(ctx context.Context, now *unstructured.Unstructured) 
 	if err != nil || sides[0].text == sides[1].text {
 		return false, err
 	}
-	return true, showDifference(ctx, r.Session, sides)
+	if r.result.Diff, err = unified(sides); err != nil {
+		return true, err
+	}
+	return true, r.show(ctx, sides)
+}
+
+// show shows a difference to people. If the standard output is for a program, they need it only before and after a change.
+func (r reversion) show(ctx context.Context, sides [2]diffSide) error {
+	if !r.Format.Structured() {
+		return showDifference(ctx, r.Session, sides)
+	}
+	if !r.change || r.dryRun {
+		return nil
+	}
+	aside := *r.Session
+	aside.Out = r.ErrOut
+	return showDifference(ctx, &aside, sides)
 }
 
 // counters are annotations that Kubernetes raises with each change, also with a revert.
@@ -121,6 +138,7 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 			return err
 		}
 	}
+	r.result.LeftOut = r.leftOut
 	fixed := strings.Join(r.leftOut, ", ")
 	differs, err := r.differs(ctx, now)
 	going := r.change && now.GetDeletionTimestamp() != nil
@@ -153,6 +171,7 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 	if _, err = r.client.Update(ctx, r.reverted(now), metav1.UpdateOptions{FieldManager: undelete.FieldManager}); err != nil {
 		return r.notChanged(err)
 	}
+	r.result.Changed = true
 	return r.readBack(ctx)
 }
 
@@ -184,7 +203,7 @@ func (r reversion) readBack(ctx context.Context) error {
 		return nil
 	}
 	r.Noticef("after the change, this still differs:")
-	return errors.Join(showDifference(ctx, r.Session, sides), cli.WithHints(
+	return errors.Join(r.show(ctx, sides), cli.WithHints(
 		fmt.Errorf("%s is not as it was at revision %d: a controller or a webhook has changed it again", r.name(), r.revision),
 		command.Textf("see which client writes it, and pause that first: %s", r.history()),
 		command.Textf("if no other client has written it, look for the webhook: kubectl get mutatingwebhookconfigurations")))
