@@ -241,8 +241,9 @@ func newPastFixture(t *testing.T) *pastFixture {
 	member, dir := cluster.Members[0], t.TempDir()
 	f := &pastFixture{
 		dir: dir, file: dir + "/snapshot.db", dataDir: dir + "/data", archive: dir + "/archive",
-		start: time.Now(), client: cluster.Open(0).Raw(), endpoint: member.ClientURL, kubeconfig: pastKubeconfig(t),
+		start: time.Now(), client: cluster.Open(0).Raw(), endpoint: member.ClientURL,
 	}
+	f.kubeconfig = f.serve(t)
 	backup := func(flags string) {
 		if code, _, stderr := upkeep(t.Context(), "backup "+flags, []string{"--endpoints", f.endpoint, "--kubeconfig", f.kubeconfig}); code != cli.ExitOK {
 			t.Fatal(stderr)
@@ -330,9 +331,15 @@ func (f *pastFixture) archiveChanges(t *testing.T, first, last int64, at time.Ti
 	}, &body))
 }
 
-// pastKubeconfig starts an API server that has the namespace shop and no pods, and returns a kubeconfig for it.
-func pastKubeconfig(t *testing.T) string {
+// serve starts an API server that has the namespace shop and no pods, and returns a kubeconfig for it.
+func (f *pastFixture) serve(t *testing.T) string {
 	api := http.NewServeMux()
+	api.HandleFunc("GET /api/v1/namespaces", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if now, err := f.client.Get(r.Context(), "any"); err == nil {
+			_, _ = fmt.Fprintf(w, `{"kind": "NamespaceList", "apiVersion": "v1", "metadata": {"resourceVersion": "%d"}}`, now.Header.Revision)
+		}
+	})
 	const noPods = `{"kind": "PodList", "apiVersion": "v1", "items": []}`
 	for path, answer := range map[string]string{
 		"/api":                           `{"kind": "APIVersions", "versions": ["v1"]}`,
