@@ -88,7 +88,8 @@ func onlyFile(t *testing.T, dir string) (name string, content []byte) {
 	if err != nil || len(entries) != 1 {
 		t.Fatalf("the folder has %v, %v", entries, err)
 	}
-	if content, err = os.ReadFile(filepath.Join(dir, entries[0].Name())); err != nil {
+	content, err = os.ReadFile(filepath.Join(dir, entries[0].Name()))
+	if err != nil {
 		t.Fatal(err)
 	}
 	return entries[0].Name(), content
@@ -288,7 +289,8 @@ func TestBackupKeepsWhatTheRulesSay(t *testing.T) {
 	for i := range 5 {
 		flags := []string{"--keep-last", "2", "--recipient", site.identity.Recipient().String()}
 		r, _ := take(ownUID, flags[:2+2*(i%2)]...)
-		if own = append(own, r.Path); !slices.Equal(r.Pruned.Deleted, own[max(0, i-2):max(0, i-1)]) || r.Warnings != nil || len(r.Pruned.Notes) != 1 {
+		own = append(own, r.Path)
+		if !slices.Equal(r.Pruned.Deleted, own[max(0, i-2):max(0, i-1)]) || r.Warnings != nil || len(r.Pruned.Notes) != 1 {
 			t.Errorf("backup %d: %+v", i, r)
 		}
 	}

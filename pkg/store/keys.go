@@ -177,7 +177,8 @@ func ask(passphrase func(string) (string, error), path string) (string, error) {
 }
 
 func parseKeyFile(content []byte, passphrase func() (string, error)) (list []age.Identity, text []byte, err error) {
-	switch text = unfolded(input.Lines(content)); {
+	text = unfolded(input.Lines(content))
+	switch {
 	case bytes.HasPrefix(content, []byte("age-encryption.org/")): // not a text
 		text, err = decryptKeyFile(bytes.NewReader(content), passphrase)
 	case bytes.HasPrefix(text, []byte(armor.Header)):

@@ -296,7 +296,8 @@ func (w *world) isAlone(ctx context.Context, directory, key string, keyOf func(p
 		if err != nil {
 			return false, err
 		}
-		if alone = keyOf(kv) != key; !alone {
+		alone = keyOf(kv) != key
+		if !alone {
 			break
 		}
 	}

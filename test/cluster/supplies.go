@@ -46,7 +46,8 @@ type supplies struct {
 func fetchSupplies(ctx context.Context, log io.Writer, release binaries.Release) (supplies, error) {
 	s := supplies{release: release}
 	var err error
-	if s.kubernetes, err = release.Programs(ctx, log); err != nil {
+	s.kubernetes, err = release.Programs(ctx, log)
+	if err != nil {
 		return s, err
 	}
 	if s.debian, err = binaries.Ensure(ctx, log, binaries.Debian); err != nil {

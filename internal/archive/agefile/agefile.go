@@ -31,7 +31,8 @@ func NewWriter(w io.Writer, recipients []age.Recipient) (*Writer, error) {
 	e := &Writer{first: &keyKeeper{Recipient: recipients[0]}, sum: sha256.New()}
 	e.out = bufio.NewWriterSize(io.MultiWriter(w, e.sum, &e.size), 256<<10)
 	var err error
-	if e.WriteCloser, err = age.Encrypt(e.out, slices.Concat([]age.Recipient{e.first}, recipients[1:])...); err != nil {
+	e.WriteCloser, err = age.Encrypt(e.out, slices.Concat([]age.Recipient{e.first}, recipients[1:])...)
+	if err != nil {
 		return nil, err
 	}
 	return e, nil

@@ -258,7 +258,8 @@ func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.S
 	var unknown error
 	var mark string
 	if o.file == "" && !o.Keep.Rules.IsZero() {
-		if id, unknown = backup.Identify(ctx, o.chosen(sources), ""); unknown == nil {
+		id, unknown = backup.Identify(ctx, o.chosen(sources), "")
+		if unknown == nil {
 			mark = series.Mark(id)
 		}
 	}

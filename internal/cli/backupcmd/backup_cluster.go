@@ -32,7 +32,8 @@ func (o *Options) checkClusterUID(ctx context.Context, c *connect.Cluster, sourc
 	var id backup.Identity
 	if isMain { // another etcd has no namespaces, or those of a hosted cluster
 		var err error
-		if id, err = backup.Identify(ctx, o.chosen(sources), o.uid); err != nil {
+		id, err = backup.Identify(ctx, o.chosen(sources), o.uid)
+		if err != nil {
 			return explainBackup(ctx, c, err)
 		}
 	}

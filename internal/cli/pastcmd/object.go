@@ -115,7 +115,8 @@ func (o *objectOptions) completeType(kind string) error {
 	if err := o.readKeys(); err != nil {
 		return err
 	}
-	if o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.file, ""); err != nil {
+	o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.file, "")
+	if err != nil {
 		return err
 	}
 	o.spec.Keys = o.keys

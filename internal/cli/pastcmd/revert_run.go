@@ -48,7 +48,8 @@ func (r reversion) differs(ctx context.Context, now *unstructured.Unstructured) 
 	if err != nil || sides[0].text == sides[1].text {
 		return false, err
 	}
-	if r.result.Diff, err = unified(sides); err != nil {
+	r.result.Diff, err = unified(sides)
+	if err != nil {
 		return true, err
 	}
 	return true, r.show(ctx, sides)

@@ -230,7 +230,8 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if err != nil {
 		return err
 	}
-	if plan, err = u.withoutUnreadable(ctx, plan); err != nil {
+	plan, err = u.withoutUnreadable(ctx, plan)
+	if err != nil {
 		return err
 	}
 	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
@@ -277,7 +278,8 @@ func (u *undeleter) withoutUnreadable(ctx context.Context, plan *undelete.Plan) 
 	if len(unreadable) == 0 {
 		return plan, nil
 	}
-	if plan, err = plan.Without(ctx, unreadable, u.client); err != nil {
+	plan, err = plan.Without(ctx, unreadable, u.client)
+	if err != nil {
 		return nil, err
 	}
 	u.omitted = accident.Add(plan, u.omitted)

@@ -87,7 +87,8 @@ func (s *stage) serveStored(fault func(*http.Request) int) {
 		}
 		var value []byte
 		for _, kv := range stored.Kvs {
-			if value = kv.Value; registry.EncryptionKey(value) != "" {
+			value = kv.Value
+			if registry.EncryptionKey(value) != "" {
 				value, _ = keys.Decrypt(key, value)
 			}
 			if value == nil || strings.Contains(string(value), "garbled") {

@@ -72,7 +72,8 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	if o.moment, err = o.parseMoment(o.Session, o.now()); err != nil {
 		return err
 	}
-	if o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.fromFile, o.fromDataDir); err != nil {
+	o.spec, err = o.FileSpec(o.ArchiveFlags, o.Name, o.fromFile, o.fromDataDir)
+	if err != nil {
 		return err
 	}
 	o.spec.LogDir, o.spec.SkipHashCheck = o.fromLogDir, o.skipHashCheck

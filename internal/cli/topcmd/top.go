@@ -101,7 +101,8 @@ func (o *options) complete(args []string) (err error) {
 	if len(args) > 0 {
 		name = cmp.Or(name, args[0])
 	}
-	if o.spec, err = o.FileSpec(o.ArchiveFlags, name, o.file, ""); err != nil {
+	o.spec, err = o.FileSpec(o.ArchiveFlags, name, o.file, "")
+	if err != nil {
 		return err
 	}
 	o.spec = o.spec.For(o.first, o.last)

@@ -59,7 +59,8 @@ func IsAddress(text string) bool { return strings.Contains(text, "://") }
 // splitAddress returns the location of an object's folder, and the object's name. That is empty for a bucket or a folder.
 func splitAddress(address string) (folder, name string) {
 	place, options, hasOptions := strings.Cut(address, "?")
-	if folder, name = path.Split(place); hasOptions {
+	folder, name = path.Split(place)
+	if hasOptions {
 		folder += "?" + options
 	}
 	if _, err := store.ParseLocation(folder); err != nil {

@@ -61,7 +61,8 @@ func (s *search) inZipStream(ctx context.Context, stream io.Reader, depth int) e
 			return err
 		}
 		if header.Flags&zipHasDescriptor != 0 {
-			if header.CRC, err = readDescriptor(r); err != nil {
+			header.CRC, err = readDescriptor(r)
+			if err != nil {
 				return damaged(err)
 			}
 		}

@@ -78,7 +78,8 @@ func TestEveryDamagedCredentialIsNamed(t *testing.T) {
 		}
 		for damage, text := range damages {
 			files := maps.Clone(good)
-			if files[name] = text; damage == "missing" {
+			files[name] = text
+			if damage == "missing" {
 				delete(files, name)
 			}
 			want := strings.Replace(name, ".pem", ".conf", 1)

@@ -102,11 +102,13 @@ func readAll(ctx context.Context, api undelete.API, objects []undelete.Object, a
 		group.SetLimit(16)
 		for i, o := range objects {
 			client, err := types.client(o)
-			if errs[i] = err; err != nil {
+			errs[i] = err
+			if err != nil {
 				continue
 			}
 			group.Go(func() error {
-				if errs[i] = read(asking, client, o, ask); errors.Is(errs[i], context.DeadlineExceeded) {
+				errs[i] = read(asking, client, o, ask)
+				if errors.Is(errs[i], context.DeadlineExceeded) {
 					return errs[i] // each of the others would wait as long
 				}
 				return nil
@@ -118,11 +120,13 @@ func readAll(ctx context.Context, api undelete.API, objects []undelete.Object, a
 			if errors.Is(errs[i], context.Canceled) && late != nil {
 				errs[i] = late
 			}
-			if failures[o.Object] = errs[i]; mayPass(errs[i]) {
+			failures[o.Object] = errs[i]
+			if mayPass(errs[i]) {
 				again = append(again, o)
 			}
 		}
-		if objects = again; len(again) == 0 || try == readTries || wait.Sleep(ctx, readPause) != nil {
+		objects = again
+		if len(again) == 0 || try == readTries || wait.Sleep(ctx, readPause) != nil {
 			break
 		}
 	}

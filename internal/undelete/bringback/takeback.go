@@ -59,7 +59,8 @@ func (r *Run) readBack(ctx context.Context, done *undelete.Outcome) (found bool,
 	if len(removed) > 0 {
 		r.Report(Event{Kind: TakenBack, Err: why, Objects: removed})
 	}
-	if r.latest, err = cmp.Or(r.latest, r.Plan).Without(ctx, unreadable, r.Etcd); err != nil { // or the check would write them again
+	r.latest, err = cmp.Or(r.latest, r.Plan).Without(ctx, unreadable, r.Etcd)
+	if err != nil { // or the check would write them again
 		return true, err
 	}
 	var copies []undelete.Object
@@ -93,7 +94,8 @@ func (r *Run) findUnreadable(ctx context.Context, objects []undelete.Object) (un
 	unasked := errors.New("no API server is used")
 	if r.Mode == Direct {
 		var api undelete.API
-		if api, unasked = r.API(); unasked == nil {
+		api, unasked = r.API()
+		if unasked == nil {
 			failures = readAll(ctx, api, objects, get)
 		}
 	}
