@@ -177,7 +177,7 @@ func (s fileSite) snapshotReaders(t *testing.T, path string) map[string][]string
 		"at":       slices.Concat([]string{"3"}, from, []string{"--", os.Args[0], "-test.list=^$"}),
 		"history":  object,
 		"diff":     append(slices.Clip(object), "--at", "3"),
-		"revert":   append(slices.Clip(object), "--at", "3", "--dry-run"),
+		"revert":   append(slices.Clip(object), "--at", "3", "--dry-run", "--force"),
 		"undelete": append(slices.Clip(object), "--dry-run"),
 	}
 	session, _, _ := clitest.NewSession(nil)
@@ -377,6 +377,23 @@ func TestEmptyEtcdReplacesNoSnapshot(t *testing.T) {
 			t.Errorf("%q: code %d\n%s", flags, code, stderr)
 		}
 	}
+}
+
+// An API server that finds etcd empty creates the namespace kube-system again.
+func TestNewClusterReplacesNoSnapshot(t *testing.T) {
+	t.Parallel()
+	site, dir := startFileSite(t), t.TempDir()
+	flags := []string{"--overwrite", "-f", filepath.Join(dir, "s.db")}
+	site.setCluster(t, ownUID)
+	site.backUp(t, nil, flags...)
+	_, before := onlyFile(t, dir)
+	site.setCluster(t, otherUID)
+	code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, flags, site.reach)...)
+	if _, after := onlyFile(t, dir); code != cli.ExitError || !bytes.Equal(before, after) || !strings.Contains(stderr, "the file's has "+ownUID) {
+		t.Errorf("code %d\n%s", code, stderr)
+	}
+	site.backUp(t, nil, append(flags, "--cluster-uid", otherUID)...)
+	site.backUp(t, nil, flags...)
 }
 
 func TestVerifyKnowsTheDistributionAsRestoreDoes(t *testing.T) {

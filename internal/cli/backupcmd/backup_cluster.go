@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -67,8 +69,8 @@ func (o *Options) otherCluster(fromAPI string, id backup.Identity, isMain bool) 
 	return errors.New("--cluster-uid can't be checked, because the namespace kube-system can't be read in etcd")
 }
 
-// checkOverwrite refuses to replace a cluster's snapshot with one of an etcd that has lost its data. An archive has the same
-// guard. The old file is read only if etcd has no namespace kube-system.
+// checkOverwrite refuses to replace a cluster's snapshot with one of another cluster, or of an etcd that has lost its data.
+// An archive has the same guard.
 func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
 	if info, err := os.Stat(o.file); !o.overwrite || o.toStdout() || err != nil || !info.Mode().IsRegular() {
 		return nil
@@ -82,7 +84,7 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 		return explainBackup(ctx, c, err)
 	}
 	if !id.NoNamespace {
-		return nil
+		return o.checkSameCluster(ctx, id.KubeSystemUID)
 	}
 	lost := id.Revision <= 1 && isEncrypted(o.file) // all that can be known without its key
 	if old, err := snapshot.Open(ctx, o.file); err == nil {
@@ -93,6 +95,21 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 	}
 	return cli.WithHint(fmt.Errorf("%s is not replaced, because etcd may have lost its data: it has no namespace kube-system", o.file),
 		"restore etcd first; or write to another file: %s", rerun.Set("--file", rerun.File).Without("--overwrite", o.file))
+}
+
+// checkSameCluster refuses to replace a snapshot whose namespace kube-system has another UID, unless the user has named the
+// new one. An API server that finds etcd empty creates that namespace again within a minute.
+func (o *Options) checkSameCluster(ctx context.Context, uid string) error {
+	if uid == "" || uid == o.uid {
+		return nil
+	}
+	old, _ := series.ClusterUIDs(ctx, o.file) // a damaged file may be replaced, and an encrypted one can't be read
+	if len(old) == 0 || slices.Contains(old, uid) {
+		return ctx.Err()
+	}
+	err := fmt.Errorf("%s is not replaced, because etcd may have lost its data, or is of another cluster: "+
+		"its namespace kube-system has the UID %s, and the file's has %s", o.file, uid, old[0])
+	return cli.WithHint(err, "restore etcd first; or write to another file: %s", rerun.Set("--file", rerun.File).Without("--overwrite", o.file))
 }
 
 func isEncrypted(path string) bool {
