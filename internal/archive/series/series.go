@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -32,7 +33,7 @@ import (
 const timeLayout = "20060102T150405Z"
 
 var (
-	namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+))?\.db(?:\.age)?$`)
+	namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+)|-[0-9a-f]{8}-r\d+-doubtful)?\.db(?:\.age)?$`)
 	// partPattern matches the temporary name that package durable gives to a file.
 	partPattern = regexp.MustCompile(`^\.(.*)\.\d+\.part$`)
 )
@@ -44,10 +45,22 @@ func Mark(id backup.Identity) string {
 	return fmt.Sprintf("-%x-r%d", sum[:4], id.Revision)
 }
 
+// SetAside renames a file with a [Mark] that may lack data, and returns its new path. No rule counts it then, so it can't
+// take the place of a good one later.
+func SetAside(path string) (string, error) {
+	dir, name := filepath.Split(path)
+	end := strings.LastIndex(name, ".db")
+	aside := dir + name[:end] + "-doubtful" + name[end:]
+	if err := os.Rename(path, aside); err != nil {
+		return path, err
+	}
+	return aside, durable.SyncDir(filepath.Dir(path))
+}
+
 // file is a snapshot that backup has named.
 type file struct {
 	name, etcd string
-	cluster    string // empty if the name has no Mark
+	cluster    string // empty if the name has no Mark, or was set aside
 	store.Base
 }
 

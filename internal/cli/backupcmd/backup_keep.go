@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
@@ -43,7 +44,14 @@ func (o *Options) finishPruning(p *pruned) (warnings []string, err error) {
 	if p.err == nil {
 		return p.warnings, nil
 	}
-	return append(p.warnings, "not all old backups were deleted"), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", p.err)
+	cause := p.err
+	if errors.As(cause, new(*cli.UsageError)) { // its exit code would say that nothing was done
+		cause = errors.New(cause.Error())
+		if hinted, ok := errors.AsType[*cli.HintedError](p.err); ok {
+			cause = cli.WithHints(cause, hinted.Hints...)
+		}
+	}
+	return append(p.warnings, "not all old backups were deleted"), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)
 }
 
 // pruneFiles applies the rules after a snapshot. id is the etcd that its name says, unless unknown is set.
@@ -59,6 +67,7 @@ func (o *Options) pruneFiles(report *backup.Report, id backup.Identity, unknown 
 		p.skip("it is not known which cluster this is: %s", etcd.Shorten(unknown))
 	case report.Doubtful || report.ClusterID != id.ClusterID || report.Contents.Revision < id.Revision:
 		p.skip("this snapshot may lack data that the older ones have")
+		report.Path, p.err = series.SetAside(report.Path)
 	default:
 		result, err := series.Prune(report.Path, o.Keep.Rules)
 		p.Deleted, p.Bytes = append(p.Deleted, result.Deleted...), result.Bytes
@@ -69,7 +78,7 @@ func (o *Options) pruneFiles(report *backup.Report, id backup.Identity, unknown 
 			p.Notes = append(p.Notes, "not counted or deleted, because the revision or the time is after this backup's: "+firstOf(result.Later))
 		}
 		if len(result.Others) > 0 {
-			p.Notes = append(p.Notes, "never deleted, because written without a --keep rule, before a restore or for another cluster: "+firstOf(result.Others))
+			p.Notes = append(p.Notes, "never deleted (doubtful, without a --keep rule, from before a restore, or of another cluster): "+firstOf(result.Others))
 		}
 	}
 	return p
