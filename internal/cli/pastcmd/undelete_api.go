@@ -39,6 +39,9 @@ func (u *undeleter) checkAPI(ctx context.Context) error {
 	switch {
 	case owns == nil:
 		owns = askOwner(ctx, api, u.cluster, u.client, u.target)
+		if apierrors.IsForbidden(owns) && !u.HasKubeconfig() { // in a pod, client-go takes its account, which the user has not chosen
+			access = bringback.ByNode
+		}
 	case !u.HasKubeconfig():
 		return nil //nolint:nilerr // there is no kubeconfig, and none is needed
 	case u.NamesKubeconfig(): // the user means a cluster, and it may not be this node's

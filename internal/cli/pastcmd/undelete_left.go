@@ -129,6 +129,8 @@ func (u *undeleter) unreadableHints(l undelete.Left) []command.Text {
 	case registry.EncryptionKey(stored.Value) == "":
 		earlier := u.again(append(u.alone(l.Object.Object), "--at", rerun.Moment.String())...)
 		return []command.Text{command.Textf("choose an earlier time, at which its value was intact: %s", earlier)}
+	case strings.HasPrefix(registry.EncryptionKey(stored.Value), "k8s:enc:kms:"):
+		return []command.Text{command.Textf("check that the API servers' KMS plugin works and has the old key, then run this again at once: %s", u.same())}
 	}
 	withKey := u.same().Set("--encryption-config", rerun.File)
 	return []command.Text{
