@@ -1,7 +1,7 @@
 # Every target can be repeated. The test cluster needs root on Linux.
 MODULE  := github.com/kubectl-etcd/kubectl-etcd
 # For the targets that start a cluster, VERSION on the command line is that of Kubernetes, not of the program.
-ifeq ($(origin VERSION) $(if $(filter cluster test-cluster test-all demo-cluster accidents,$(MAKECMDGOALS)),cluster),command line cluster)
+ifeq ($(origin VERSION) $(if $(filter cluster demo-cluster drills accidents test-%,$(MAKECMDGOALS)),cluster),command line cluster)
 export KUBECTL_ETCD_KUBERNETES := $(VERSION)
 override undefine VERSION
 MAKEOVERRIDES := $(filter-out VERSION=%,$(MAKEOVERRIDES))

@@ -52,7 +52,7 @@ func (r repository) change(base string, log io.Writer) (change, error) {
 // lastPassed returns the newest commit in the checkout's history that is known to have passed, or nothing.
 func (r repository) lastPassed(base string) (string, error) {
 	// This fails for a base that the checkout lacks, such as the commit before a forced push.
-	named, _ := r.git("merge-base", "--end-of-options", "HEAD", base)
+	named, _ := r.git("rev-parse", "--verify", "--end-of-options", base+"^{commit}")
 	history, err := r.git("log", "--format=%H %T", "--topo-order", "HEAD")
 	if err != nil {
 		return "", err

@@ -116,6 +116,7 @@ func TestWhatTheRaceDetectorWatches(t *testing.T) {
 		"pkg/recover/a.go":       `import "sync/atomic"`,
 		"internal/locks/a.go":    `import "sync"`,
 		"internal/group/a.go":    `import "golang.org/x/sync/errgroup"`,
+		"internal/maps/a.go":     `import "` + module + `internal/base/parallel"`,
 		"internal/timer/a.go":    "var t = time.AfterFunc(0, f)",
 	} {
 		tree[file] = &fstest.MapFile{Data: []byte("package p\n" + code)}
@@ -124,7 +125,7 @@ func TestWhatTheRaceDetectorWatches(t *testing.T) {
 		"pkg/pure/a.go pkg/pure/a_test.go internal/locks/README.md pkg/gone/a.go": "",
 		"pkg/pure/starts/b_test.go internal/locks/deleted.go":                     "[./internal/locks ./pkg/pure/starts]",
 		"pkg/recover/a.go": "[./pkg/recover]",
-		"":                 "[./pkg/recover][./internal/group ./internal/locks ./internal/timer ./pkg/pure/starts]",
+		"":                 "[./pkg/recover][./internal/group ./internal/locks ./internal/maps ./internal/timer ./pkg/pure/starts]",
 	} {
 		calls, err := racesOf(tree, change{files: strings.Fields(files), everything: files == ""})
 		got := ""

@@ -60,7 +60,7 @@ func (c change) hasCodeIn(dir string) bool {
 	return c.everything || slices.ContainsFunc(c.files, func(file string) bool { return path.Dir(file) == dir && path.Ext(file) == ".go" })
 }
 
-// isConcurrent reports whether a file starts a goroutine, or has a channel or a lock.
+// isConcurrent reports whether a file starts a goroutine, itself or through a helper, or has a channel or a lock.
 func isConcurrent(source fs.FS, file string) (bool, error) {
 	content, err := fs.ReadFile(source, file)
 	if err != nil {
@@ -75,12 +75,12 @@ func isConcurrent(source fs.FS, file string) (bool, error) {
 		case *ast.GoStmt, *ast.ChanType:
 			return true, nil
 		case *ast.SelectorExpr:
-			if node.Sel.Name == "AfterFunc" { // of time or context
+			if node.Sel.Name == "AfterFunc" || node.Sel.Name == "Each" { // of time or context, and of internal/node
 				return true, nil
 			}
 		case *ast.ImportSpec:
 			name := strings.Trim(node.Path.Value, `"`)
-			if slices.Contains(strings.Split(name, "/"), "sync") || name == module+"internal/base/pipeline" {
+			if slices.Contains(strings.Split(name, "/"), "sync") || slices.Contains([]string{"pipeline", "parallel"}, path.Base(name)) {
 				return true, nil
 			}
 		}
