@@ -169,7 +169,7 @@ func TestHintsAreComplete(t *testing.T) {
 		"LOCATION is the folder or bucket":      store.ErrNoBase,
 		"agent install or keygen wrote":         store.ErrSealed,
 		"wait a moment":                         new(defragOptions).resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}, false),
-		"a new key can't open an existing arch": store.ErrIdentity,
+		"a new key can't open an existing back": store.ErrIdentity,
 	} {
 		s, _, _ := clitest.NewSession(nil)
 		s.HintFlags.Archive = []string{"--archive", "LOCATION"}
