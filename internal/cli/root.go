@@ -46,7 +46,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
 			conflict := mergeSpellings(c.Flags())
-			s.HintFlags.Typed = typed(c)
+			s.HintFlags.Typed, s.HintFlags.Trim = typed(c), s.trim
 			if conflict != nil {
 				return conflict
 			}
@@ -67,7 +67,10 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 			}
 			s.running = c
 			c.SetContext(ContextOf(c))
-			return s.refuseSpecial(c)
+			if err := s.refuseSpecial(c); err != nil {
+				return err
+			}
+			return s.checkModes(s.modes[c])
 		},
 	}
 	root.AddCommand(commands...)

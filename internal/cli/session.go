@@ -60,6 +60,8 @@ type Session struct {
 	running *cobra.Command // nil until its line is accepted: before that, HintFlags.Typed may differ from it
 	flags   *pflag.FlagSet // of the command that runs
 
+	modes map[*cobra.Command][]Mode // see Declare
+
 	saidOfBuilds *sync.Map // the notices of Builds
 
 	system *atomic.Pointer[distro.System] // of the cluster that was last opened

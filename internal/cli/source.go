@@ -31,7 +31,6 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 }
 
 // FileSpec is SourceSpec for a command that also reads snapshot files and data directories. path and dataDir may be empty.
-// Neither is signed, so it refuses the flag that demands a signature.
 func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.Spec, error) {
 	spec := s.SourceSpec(f, etcd)
 	spec.Path, spec.DataDir = path, dataDir
@@ -42,11 +41,7 @@ func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.S
 	if _, err := store.ParseLocation(path); err != nil && source.IsAddress(path) {
 		return spec, Usage(err).Hint("write s3://BUCKET/NAME, https://HOST/BUCKET/NAME, gs://… or azblob://…; or download the snapshot, and name that file")
 	}
-	switch {
-	case path+dataDir == "":
-	case len(f.Trusted) > 0:
-		return spec, AgainWithout(Usagef("leave out --trusted-writer: only archives are signed, not snapshot files and data directories"), "--trusted-writer")
-	case len(spec.Archive.Trusted) > 0:
+	if path+dataDir != "" && len(spec.Archive.Trusted) > 0 {
 		s.Noticef("note: %s is only for archives, so it is not checked who wrote %s", TrustedEnv, path+dataDir)
 	}
 	return spec, nil

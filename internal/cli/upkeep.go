@@ -25,6 +25,9 @@ type UpkeepFlags struct {
 	overrideOwner bool
 }
 
+// ConsentFlags are those of [UpkeepFlags.AddConsent], for a [Mode].
+const ConsentFlags = "dry-run override-owner"
+
 // AddConsent adds --dry-run, --yes and --override-owner.
 func (f *UpkeepFlags) AddConsent(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.DryRun, "dry-run", false, "show the plan, and change nothing")

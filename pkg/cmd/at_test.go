@@ -145,6 +145,15 @@ func TestAt(t *testing.T) {
 		t.Errorf("the kubeconfig's folder is still there: %v", err)
 	}
 
+	ctx, interrupt = context.WithTimeout(t.Context(), commandLimit)
+	defer interrupt()
+	s, asJSON, errOut := clitest.NewSession(nil)
+	s.Out = writerFunc(func(p []byte) (int, error) { interrupt(); return asJSON.Write(p) })
+	s.Execute(ctx, newRootCommand(s), append([]string{"at", fmt.Sprint(first), "--serve", "-o", "json"}, reach...))
+	if !strings.Contains(asJSON.String(), `"kubeconfig": "`) {
+		t.Errorf("-o json: %s%s", asJSON, errOut)
+	}
+
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	if code, _, stderr := upkeep(t.Context(), "backup -f "+file, reach); code != cli.ExitOK {
 		t.Fatal(stderr)

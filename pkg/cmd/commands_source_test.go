@@ -256,6 +256,14 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	if code := s.Execute(ctx, root, args); code == cli.ExitUsage && strings.Contains(errOut.String(), "error: ") {
 		t.Errorf("%s\n%s", line, errOut)
 	}
+	checkUsesAllFlags(t, args)
+	for _, way := range []string{
+		"--endpoints http://127.0.0.1:1 --kubeconfig k --context c", // undelete uses all of these
+		"--kubeconfig k --context c --namespace n --relay --relay-image i --helper-image i --program p",
+		"--on-node --node-root /mnt --context c",
+	} {
+		checkUsesAllFlags(t, shellWords(printed.With(command.Flags{Cluster: strings.Fields(way), Archive: flags.Archive, Trim: s.HintFlags.Trim}))[2:])
+	}
 	reached := slices.DeleteFunc(slices.Clone(s.HintFlags.Cluster), func(flag string) bool { return flag == "--all-members" }) // of the same cluster
 	if printed.Needs&command.Cluster != 0 && !slices.Equal(reached, flags.Cluster) {
 		t.Errorf("%s\nleads to the cluster of %q", line, s.HintFlags.Cluster)

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 const completionExample = `  # Enable completion of "kubectl etcd" in your shell
@@ -44,6 +45,11 @@ func newCompletionCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
+// completion is the result of "kubectl etcd completion install".
+type completion struct {
+	Path string `json:"path"` // of the script
+}
+
 func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 	dir := ""
 	c := &cobra.Command{
@@ -54,7 +60,9 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(s.Out, "ok: kubectl completes \"%s\" by %s\n", cli.CommandName, path)
+			err = s.Print(render.Object{Kind: "Completion", Name: completionName, Value: completion{path}}, func(screen *render.Screen) {
+				screen.Line(render.Cell{Text: fmt.Sprintf("ok: kubectl completes %q by %s", cli.CommandName, path)})
+			})
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
 				s.Noticef("warning: kubectl does not find it; add its folder to your PATH: export PATH=%s:\"$PATH\"", command.Quote(filepath.Dir(path)))
 			} else if !input.SameFile(found, path) {
@@ -64,6 +72,7 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&dir, "dir", "", "`DIR` to write the script to (default next to the plugin)")
+	s.Declare(c, "dir")
 	return c
 }
 

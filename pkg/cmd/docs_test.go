@@ -52,6 +52,9 @@ func TestDocumentedCommands(t *testing.T) {
 		if err := checkLine(line); err != nil && (line.Typed || !speaksOfFlag(err)) {
 			t.Errorf("%s:%d: %s: %v", line.Page, line.Number, line.Text, err)
 		}
+		if words := shellWords(line.Text); line.Plugin() && line.Typed {
+			checkUsesAllFlags(t, words[slices.Index([]string{"kubectl-etcd", "kubectl"}, words[0])+1:])
+		}
 		if line.Typed && !slices.Contains(runs, line.Text) {
 			t.Errorf("%s:%d: %s: exampleRuns of test/e2e/examples_test.go does not say how it is run", line.Page, line.Number, line.Text)
 		}

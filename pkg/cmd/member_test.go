@@ -85,7 +85,7 @@ func TestAgentDefragUsage(t *testing.T) {
 	for line, want := range map[string]string{
 		"agent manifest --defrag":                                             "--image is missing",
 		"agent manifest --defrag --image x --schedule sundays":                `--schedule "sundays" is not a cron schedule`,
-		"agent manifest --defrag --image x --archive /a --recipient age1":     "--defrag and --archive can't be combined",
+		"agent manifest --defrag --image x --archive /a":                      "--defrag and --archive can't be combined",
 		"agent manifest --defrag --image x --min-free lots":                   `--min-free "lots" is not a size`,
 		"agent manifest --defrag --image x --min-fragmentation 200%":          `--min-fragmentation "200%" is not a share`,
 		"agent manifest --defrag --image x --settle -1s":                      `--settle "-1s" is less than 0`,

@@ -12,7 +12,7 @@ import (
 
 // newOptionsCommand builds "kubectl etcd options".
 func newOptionsCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:     "options",
 		Short:   "List the flags that all commands share, and exit codes",
 		Example: "  kubectl etcd options",
@@ -25,13 +25,37 @@ func newOptionsCommand(s *cli.Session) *cobra.Command {
 			connecting := cli.NewTarget(s)
 			access := pflag.NewFlagSet("connect", pflag.ContinueOnError)
 			connecting.AddFlags(access)
+			if s.Format.Structured() {
+				return s.Format.Print(s.Out, listOptions(own, access, kube))
+			}
 			screen := help.Screen(s, s.Out)
 			screen.Line(render.Cell{Text: "These flags go after the command: " + cli.CommandName + " status --context NAME"})
 			help.WriteSection(screen, help.SharedTitle, own)
 			help.WriteSection(screen, help.ConnectTitle, access)
 			help.WriteSection(screen, "kubectl's own flags", kube)
+			help.WriteModes(screen, help.ConnectModes(access))
 			help.WriteExitCodes(screen)
 			return screen.Flush()
 		},
 	}
+	s.Declare(c, "")
+	return c
+}
+
+// option is a flag, for -o json.
+type option struct {
+	Flag    string `json:"flag"`
+	Usage   string `json:"usage"`
+	Default string `json:"default,omitempty"`
+}
+
+func listOptions(sets ...*pflag.FlagSet) render.List {
+	var all []option
+	for _, set := range sets {
+		set.VisitAll(func(f *pflag.Flag) {
+			_, usage := pflag.UnquoteUsage(f)
+			all = append(all, option{"--" + f.Name, usage, f.DefValue})
+		})
+	}
+	return cli.ListOf("Option", all, func(o option) string { return o.Flag[2:] })
 }

@@ -19,7 +19,7 @@ const referenceFile = "../../docs/commands.md"
 // TestReference: docs/commands.md matches the commands' help.
 func TestReference(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
-	want := reference(newRootCommand(s))
+	want := reference(s, newRootCommand(s))
 	if *clitest.Update {
 		if err := os.WriteFile(referenceFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -35,7 +35,7 @@ func TestReference(t *testing.T) {
 }
 
 // reference is every command's help, with the common parts shown once.
-func reference(root *cobra.Command) string {
+func reference(s *cli.Session, root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})
 	_, target := help.FlagsOf(status)
@@ -43,11 +43,12 @@ func reference(root *cobra.Command) string {
 	fence(&b, "Exit codes", cli.ExitCodesHelp)
 	fence(&b, help.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
 	fence(&b, help.ConnectTitle, target.FlagUsagesWrapped(100))
-	describeAll(&b, root)
+	listModes(&b, help.ConnectModes(target))
+	describeAll(&b, s, root)
 	return b.String()
 }
 
-func describeAll(b *strings.Builder, c *cobra.Command) {
+func describeAll(b *strings.Builder, s *cli.Session, c *cobra.Command) {
 	for _, child := range c.Commands() {
 		if !child.IsAvailableCommand() {
 			continue
@@ -58,7 +59,7 @@ func describeAll(b *strings.Builder, c *cobra.Command) {
 		}
 		fmt.Fprintf(b, "\n## %s\n\n%s.\n", child.CommandPath(), child.Short)
 		if child.HasAvailableSubCommands() && !help.TakesArguments(child) {
-			describeAll(b, child)
+			describeAll(b, s, child)
 			continue
 		}
 		if about != child.Short+"." {
@@ -70,8 +71,15 @@ func describeAll(b *strings.Builder, c *cobra.Command) {
 			text += "\n" + flags
 		}
 		fence(b, "", text)
+		listModes(b, help.Modes(s.Modes(child), own))
 		fence(b, "", strings.TrimRight(child.Example, "\n")+"\n")
-		describeAll(b, child)
+		describeAll(b, s, child)
+	}
+}
+
+func listModes(b *strings.Builder, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(b, "\n%s:\n\n- %s\n", help.ModesTitle, strings.Join(lines, "\n- "))
 	}
 }
 

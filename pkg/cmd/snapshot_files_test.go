@@ -317,7 +317,7 @@ func TestEveryCommandRefusesTrustedWriterForSnapshots(t *testing.T) {
 	}
 	for name, args := range site.snapshotReaders(t, writeTemp(t, []byte(plain))) {
 		code, stdout, stderr := runIn(t, nil, slices.Concat([]string{name, "--trusted-writer", "key"}, args)...)
-		if code != cli.ExitUsage || stdout != "" || !strings.Contains(stderr, "only archives are signed") {
+		if code != cli.ExitUsage || stdout != "" || !strings.Contains(stderr, "--trusted-writer can't be used here: it works only with an archive") {
 			t.Errorf("%s: code %d\n%s%s", name, code, stdout, stderr)
 		}
 		code, _, stderr = runIn(t, map[string]string{cli.TrustedEnv: "key"}, append([]string{name}, args...)...)

@@ -67,13 +67,15 @@ func readBuild() build {
 
 // newVersionCommand builds "kubectl etcd version".
 func newVersionCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:     "version",
 		Short:   "Show the version",
 		Example: "  kubectl etcd version\n\n  kubectl etcd version -o jsonpath={.version}",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return printVersion(s, readBuild()) },
 	}
+	s.Declare(c, "")
+	return c
 }
 
 func printVersion(s *cli.Session, b build) error {

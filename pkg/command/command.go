@@ -49,6 +49,8 @@ type Line struct {
 type Flags struct {
 	Cluster, Archive []string
 	Typed            Line
+	// Trim, unless it is nil, removes from a whole command line those of these flags that its command doesn't use.
+	Trim func(argv []string) []string
 }
 
 // With returns the command line with the flags that c needs, quoted for a shell.
@@ -68,6 +70,9 @@ func (c Command) With(flags Flags) string {
 	}
 	if c.Needs&FoundArchive != 0 {
 		argv = append(argv, toFindArchive(flags)...)
+	}
+	if flags.Trim != nil {
+		argv = flags.Trim(argv)
 	}
 	return Join(argv)
 }

@@ -153,7 +153,7 @@ func (l Line) With(flags command.Flags) string {
 	if i := slices.Index(arguments, "--"); i >= 0 {
 		arguments, rest = arguments[:i], arguments[i:]
 	}
-	return command.Join(slices.Concat([]string{"kubectl", "etcd"}, typed.Command, arguments, slices.Concat(kept...), rest))
+	return command.Command{Args: slices.Concat(typed.Command, arguments, slices.Concat(kept...), rest)}.With(flags)
 }
 
 // String returns the corrections alone, because only With knows what the user typed.

@@ -57,6 +57,9 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 	if err != nil {
 		return err
 	}
+	if err := o.checkClusterUID(ctx, k); err != nil {
+		return err
+	}
 	if err := refuseOwnedDefrag(cluster); err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 			"run it elsewhere on a schedule: %s", command.New(command.Nothing, "defrag", "--auto", "--yes",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
-	return o.printYAML(agent.Defragmentation(agent.Options{
+	return o.printManifest(agent.Defragmentation(agent.Options{
 		Namespace: o.space, Name: o.name, Image: o.image, CA: files.CA, Cert: files.Cert, Key: files.Key, Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
 		Args: o.defragArgs(flags, cluster),
 	}, o.schedule))

@@ -87,6 +87,7 @@ func (o *installOptions) command() *cobra.Command {
 		}
 	})
 	o.AddFlags(o.flags)
+	declareInstall(o.Session, c)
 	return c
 }
 

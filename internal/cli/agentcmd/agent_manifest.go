@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -73,6 +74,7 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
 	o.AddArchiveFlags(flags)
 	o.AddFlags(flags)
+	declareManifest(s, c)
 	return c
 }
 
@@ -83,7 +85,8 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if err := o.Target.Complete(args); err != nil { // not that of backup
 		return err
 	}
-	if err := o.completeAgent(); err != nil || o.DryRun {
+	o.URLs, o.OnNode = nil, false // the agents' etcd is always found through Kubernetes
+	if err := o.completeAgent(); err != nil {
 		return err
 	}
 	_, err = o.WriterKeys(o.ArchiveFlags, nil)
@@ -93,6 +96,9 @@ func (o *manifestOptions) complete(args []string) (err error) {
 func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	cluster, k, err := agentsCluster(ctx, &o.Target)
 	if err != nil {
+		return err
+	}
+	if err := o.checkClusterUID(ctx, k); err != nil {
 		return err
 	}
 	if !portGiven {
@@ -141,10 +147,33 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if options.ClusterDNS = agent.InCluster(ctx, k.Client.CoreV1(), o.place, o.space, env); options.ClusterDNS {
 		o.Noticef("warning: %s", agent.InClusterWarning)
 	}
-	return o.printYAML([]runtime.Object{agent.DaemonSet(options)})
+	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
 }
 
-func (o *agentOptions) printYAML(objects []runtime.Object) error {
+// checkClusterUID refuses a cluster that is not known to be the one of --cluster-uid.
+func (o *agentOptions) checkClusterUID(ctx context.Context, k *connect.Kubernetes) error {
+	wanted := o.Line().Value("cluster-uid")
+	if wanted == "" {
+		return nil
+	}
+	uid, err := k.UID(ctx)
+	switch {
+	case err != nil:
+		return cli.WithHint(fmt.Errorf("--cluster-uid can't be checked: read the namespace kube-system: %w", err),
+			"use a kubeconfig that may get it; or, to do without the check: %s", rerun.Without("--cluster-uid"))
+	case uid != wanted:
+		return cli.WithHint(fmt.Errorf("this is another cluster: its namespace kube-system has the UID %s, and --cluster-uid is %s", uid, wanted),
+			"check the kubeconfig's context; to print the manifest for this cluster anyway: %s", rerun.Without("--cluster-uid"))
+	}
+	return nil
+}
+
+// printManifest prints objects as YAML, or as JSON with -o json. kubectl apply reads both.
+func (o *agentOptions) printManifest(objects []runtime.Object) error {
+	marshal, between := yaml.Marshal, "---\n"
+	if o.Output == "json" {
+		marshal, between = marshalJSON, ""
+	}
 	var out bytes.Buffer
 	for i, object := range objects {
 		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
@@ -152,15 +181,20 @@ func (o *agentOptions) printYAML(objects []runtime.Object) error {
 			return fmt.Errorf("print manifest: %w", err)
 		}
 		delete(fields, "status")
-		b, err := yaml.Marshal(fields)
+		b, err := marshal(fields)
 		if err != nil {
 			return fmt.Errorf("print manifest: %w", err)
 		}
 		if i > 0 {
-			out.WriteString("---\n")
+			out.WriteString(between)
 		}
 		out.Write(b)
 	}
 	_, err := render.Raw(o.Out).Write(out.Bytes())
 	return err
+}
+
+func marshalJSON(value any) ([]byte, error) {
+	text, err := json.MarshalIndent(value, "", "    ")
+	return append(text, '\n'), err
 }

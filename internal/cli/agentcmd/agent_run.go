@@ -59,11 +59,15 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringArrayVar(&o.filesFor, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, instead of --recipient")
 	c.Flags().StringVar(&o.filesRoot, "node-files-root", "/", "`FOLDER` below which the node's paths are mounted")
 	o.AddFlags(c.Flags())
+	declareRun(s, c)
 	return c
 }
 
 func (o *agentRunOptions) complete([]string) (err error) {
-	o.Follow, o.InPod, o.DryRun = true, true, false
+	o.Follow, o.InPod = true, true
+	if o.Location == "" && o.Getenv(cli.ArchiveEnv) == "" {
+		return cli.RunThis(cli.Usagef("--archive is missing: say where to store the backups"), rerun.Set("--archive", rerun.Location))
+	}
 	if len(o.Endpoints) == 0 {
 		return cli.RunThis(cli.Usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))
 	}

@@ -37,6 +37,15 @@ func (o *installOptions) settle(site *agentSite) error {
 	if err := o.checkDefrag(o.flags); err != nil {
 		return err
 	}
+	if !o.defrag {
+		o.Leave(withCronJob)
+	}
+	if o.place.Scheme() == "" {
+		o.Leave(withBucket)
+	}
+	if o.NoEncryption {
+		o.Leave(withEncryption)
+	}
 	return o.chooseKey()
 }
 

@@ -52,6 +52,7 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&o.prove, "prove", false, "read the newest backup back now, and compare it with etcd")
 	o.AddFlags(c.Flags())
+	declareInCluster(s, c, "helper-image program prove") // its hints for install get the first two
 	return c
 }
 

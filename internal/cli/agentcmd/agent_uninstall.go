@@ -43,6 +43,7 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent")
 	o.addAgentName(c.Flags())
 	o.AddFlags(c.Flags())
+	declareInCluster(s, c, "agent-name agent-namespace dry-run force helper-image", cli.Retire(c, "program"))
 	return c
 }
 

@@ -59,6 +59,7 @@ func NewRelayCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringSliceVar(&o.members, "member", nil, "address that streams may go to")
 	c.Flags().StringSliceVar(&o.peers, "peer", nil, "address that may be probed")
 	c.Flags().BoolVar(&o.anywhere, "anywhere", false, "allow all addresses and streams without TLS, and print the port; the certificate is then optional")
+	s.Declare(c, "anywhere cacert caller cert key lifetime listen member peer", cli.Mode{On: func(cli.Line) bool { return false }, Uses: "output"})
 	return c
 }
 

@@ -107,6 +107,7 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`, made by keygen --signing (or "+cli.SignKeyEnv+")")
 	cli.AddYesToAccess(c.Flags())
 	o.AddFlags(c.Flags())
+	declareBackup(s, c)
 	return c
 }
 

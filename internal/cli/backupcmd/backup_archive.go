@@ -53,19 +53,13 @@ func (o *Options) toArchive() bool { return o.file == "" && o.Location != "" }
 
 // completeArchive checks the flags for an archive.
 func (o *Options) completeArchive() (err error) {
-	given, signs := o.Location != "", o.SignKey != ""
+	given := o.Location != ""
 	if o.file == "" && (given || o.Getenv(cli.ArchiveEnv) != "") {
 		o.Take(o.Getenv)
 	}
 	switch {
 	case given && o.file != "":
 		return cli.AgainWithout(cli.Usagef("-f and --archive can't be combined: use -f for a single snapshot, --archive for an archive"), "--file", o.file)
-	case o.DryRun && o.Location == "":
-		return cli.AgainWithout(cli.Usagef("--dry-run works only with --archive: leave out --dry-run"), "--dry-run")
-	case o.Follow && o.Location == "":
-		return o.intoArchive(cli.Usagef("--follow works only with an archive: add --archive LOCATION"))
-	case signs && !o.toArchive():
-		return o.intoArchive(cli.Usagef("--sign-key works only with an archive: add --archive LOCATION"))
 	case o.Given("cluster-uid") && o.uid == "" && !o.InPod:
 		o.Noticef("warning: --cluster-uid is empty, so any cluster is accepted")
 	}
@@ -79,9 +73,6 @@ func (o *Options) completeArchive() (err error) {
 	}
 	if err := o.CompleteSchedule(); err != nil {
 		return err
-	}
-	if o.DryRun {
-		return nil
 	}
 	if o.Follow && o.Keep.Rules.IsZero() && !o.Keep.All {
 		return cli.Usagef("--follow adds a full backup every %s, so it needs a retention rule", o.Every).Hint(
@@ -111,14 +102,12 @@ func (o *Options) CompleteSchedule() (err error) {
 	return o.Keep.complete()
 }
 
-// intoArchive adds to err the command line that backs up into an archive.
-func (o *Options) intoArchive(m cli.Mistake) error {
-	return m.Hint("run this: %s", rerun.Set("--archive", rerun.Location).Without("--file", o.file))
-}
-
 // runArchive takes one full backup, or follows all changes.
 func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (err error) {
 	if o.DryRun {
+		if _, _, _, err := o.checkArchive(ctx, c.Name, c.Kubernetes); err != nil {
+			return err
+		}
 		return o.outlook(ctx, c, sources)
 	}
 	options, bucket, err := o.CreateArchive(ctx, c.Name, c.Kubernetes)
@@ -166,19 +155,9 @@ type savedBase struct {
 // CreateArchive opens the archive to write to, and returns the options for the backup, without the members. The caller
 // closes the bucket.
 func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect.Kubernetes) (backup.ArchiveOptions, *store.Bucket, error) {
-	id, uid, err := o.ArchiveIdentity(ctx, etcdName, k)
+	id, uid, dir, err := o.checkArchive(ctx, etcdName, k)
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
-	}
-	dir, err := source.ScratchDir(o.ScratchDir)
-	if err != nil {
-		return backup.ArchiveOptions{}, nil, err
-	}
-	folder, isFolder := o.localFolder(id, dir)
-	if isFolder {
-		if err := folder.Check(); err != nil {
-			return backup.ArchiveOptions{}, nil, cli.WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
-		}
 	}
 	bucket, err := source.CreateBucket(ctx, o.SourceSpec(o.ArchiveFlags, ""))
 	if err != nil {
@@ -188,7 +167,7 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, errors.Join(cli.BadArchiveName(err), bucket.Close())
 	}
-	if isFolder {
+	if folder, isFolder := o.localFolder(id, dir); isFolder {
 		_ = folder.Remember() // the backup reports a folder that it can't write to
 	}
 	return backup.ArchiveOptions{
@@ -197,6 +176,34 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 		Snapshot: backup.Options{AbortAtQuota: o.QuotaShare, Timeout: o.Timeout},
 		Now:      o.Now, Random: rand.Uint32,
 	}, bucket, nil
+}
+
+// checkArchive checks what can be checked without a write to the archive. It returns the results of ArchiveIdentity, and the
+// folder for temporary files.
+func (o *Options) checkArchive(ctx context.Context, etcdName string, k *connect.Kubernetes) (id store.ArchiveID, uid, scratch string, err error) {
+	id, uid, err = o.ArchiveIdentity(ctx, etcdName, k)
+	if err != nil {
+		return id, "", "", err
+	}
+	scratch, err = source.ScratchDir(o.ScratchDir)
+	if err != nil {
+		return id, "", "", err
+	}
+	if _, err := store.ParseLocation(o.Location); err != nil {
+		return id, "", "", err
+	}
+	if _, err := source.ReadCA(o.CAFile); err != nil {
+		return id, "", "", err
+	}
+	if err := id.Validate(); err != nil {
+		return id, "", "", cli.BadArchiveName(err)
+	}
+	if folder, isFolder := o.localFolder(id, scratch); isFolder {
+		if err := folder.Check(); err != nil {
+			return id, "", "", cli.WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
+		}
+	}
+	return id, uid, scratch, nil
 }
 
 // localFolder returns where the archive is on this machine, if it is in a folder.

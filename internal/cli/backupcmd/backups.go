@@ -61,6 +61,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "list the snapshots of k3s or RKE2 on this server; run it as root")
 	c.Flags().StringVar(&o.nodeRoot, "node-root", "/", "with --on-node: `DIR` where the node's disk is mounted")
+	declareBackups(s, c)
 	return c
 }
 

@@ -49,6 +49,7 @@ func NewIndexCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "also encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign the index with this private key `FILE` (or "+cli.SignKeyEnv+")")
 	c.Flags().BoolVar(&o.repair, "repair", false, "read all changes, and add a correct index wherever one is damaged or wrong")
+	declareIndex(s, c)
 	return c
 }
 

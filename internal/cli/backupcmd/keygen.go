@@ -56,6 +56,7 @@ func NewKeygenCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().StringVarP(&path, "file", "f", "", "`FILE` to write the private key to; it must not exist")
 	c.Flags().BoolVar(&signing, "signing", false, "create a key to sign backups with")
+	s.Declare(c, "file signing")
 	return c
 }
 

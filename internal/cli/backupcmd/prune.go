@@ -67,6 +67,7 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	cli.AddYes(c.Flags(), &o.yes)
+	s.Declare(c, "archive archive-name ca-file dry-run etcd trusted-writer "+RuleFlags)
 	return c
 }
 

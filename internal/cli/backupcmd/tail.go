@@ -98,6 +98,7 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.Lookup("follow").Hidden = true // for users of "tail -f" and "kubectl logs -f"
 	cli.AddYesToAccess(flags)
 	o.AddFlags(flags)
+	declareTail(s, c)
 	return c
 }
 
@@ -116,15 +117,8 @@ func (o *tailOptions) complete(args []string) (err error) {
 		o.spec = o.spec.For(o.first, o.last)
 	}
 	given := o.spec.NamesArchive()
-	switch {
-	case o.into != "" && given:
+	if o.into != "" && given {
 		return cli.AgainWithout(cli.Usagef("--archive and --into can't be combined: --archive reads old changes, --into stores new ones"), "--into")
-	case o.into != "" && (o.namespace != "" || o.object != "" || o.deletes || len(o.resources) > 0):
-		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out -n, --name, --resource and --deletes"), "--namespace", "--name", "--resource", "--deletes")
-	case o.into != "" && o.prefix != "":
-		return cli.AgainWithout(cli.Usagef("--into puts every change into the archive: leave out --etcd-prefix"), "--etcd-prefix")
-	case o.into != "" && (o.since != "" || o.until != ""):
-		return cli.AgainWithout(cli.Usagef("--into goes on where the archive ends: leave out --since and --until"), "--since", "--until")
 	}
 	if err := o.LinesOnly("tail"); err != nil {
 		return err

@@ -84,6 +84,7 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.deep, "deep", false, "restore in --scratch-dir, too, compare with the cluster's hashes, and check that a rebuild is possible")
 	c.Flags().StringVar(&o.nodeFiles, "node-files", "", "tar `FILE` with a control plane node's files, to check in place of the archive's; implies --deep")
 	c.Flags().StringVar(&o.scratch, "scratch-dir", ".", "with --deep: `DIR` for the temporary database")
+	declareVerify(s, c)
 	return c
 }
 
@@ -92,10 +93,10 @@ func (o *verifyOptions) complete(args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	switch kind := source.KindOf(args[0]); {
+	switch {
 	case o.Location != "":
 		return cli.AgainWithout(cli.Usagef("both %s and --archive are given: leave out one", args[0]), args[0])
-	case kind == source.KindArchive || kind == source.KindFolder:
+	case isArchive(args[0]):
 		o.Location = args[0]
 		o.HintFlags.Archive = append(o.HintFlags.Archive, "--archive", args[0])
 	default:

@@ -20,7 +20,7 @@ const helpWidth = 100
 func Install(s *cli.Session, root *cobra.Command) {
 	show := func(c *cobra.Command, all bool) error {
 		screen := Screen(s, c.OutOrStdout())
-		writeHelp(screen, c, all)
+		writeHelp(screen, c, s.Modes(c), all)
 		return screen.Flush()
 	}
 	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
@@ -51,7 +51,7 @@ var lessUsed = []string{
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.
-func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
+func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool) {
 	about, examples := c.Long, strings.Split(c.Example, "\n\n")
 	if about == "" {
 		about = c.Short + "."
@@ -72,7 +72,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, all bool) {
 	case !c.HasParent():
 		s.Line(render.Cell{Text: "When quorum is lost: " + cli.RecoverySteps.String()})
 	case all:
-		writeFlags(s, c)
+		writeFlags(s, c, modes)
 		WriteExitCodes(s)
 	default:
 		writeCommonFlags(s, c, strings.Fields(strings.Join(examples, " ")))
@@ -173,11 +173,12 @@ func writeCommands(s *render.Screen, c *cobra.Command) {
 	s.Line(render.Cell{Text: c.CommandPath() + " COMMAND --help shows how to use it."})
 }
 
-func writeFlags(s *render.Screen, c *cobra.Command) {
+func writeFlags(s *render.Screen, c *cobra.Command, modes []cli.Mode) {
 	own, target := FlagsOf(c)
 	WriteSection(s, "Flags", own)
 	WriteSection(s, ConnectTitle, target)
 	WriteSection(s, SharedTitle, c.InheritedFlags())
+	WriteModes(s, Modes(modes, own))
 }
 
 // The titles of the flags that commands share.
@@ -206,7 +207,7 @@ func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {
 	})
 	WriteSection(s, "Flags", common)
 	s.Line()
-	if target.HasFlags() {
+	if relay := target.Lookup("relay"); relay != nil && !relay.Hidden {
 		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+cli.CommandName+" options", render.Plain)
 	}
 	s.Line(render.Cell{Text: "All flags, details and exit codes: " + strings.Replace(c.CommandPath(), cli.CommandName, cli.CommandName+" help", 1)})

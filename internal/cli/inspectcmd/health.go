@@ -89,6 +89,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	o.AddPlace(flags)
 	flags.StringArrayVar(&o.Trusted, "trusted-writer", nil, "count only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
 	o.AddFlags(flags)
+	declareHealth(s, c)
 	return c
 }
 

@@ -98,6 +98,7 @@ func NewStatusCommand(s *cli.Session) *cobra.Command {
 	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
 	c.Flags().StringVar(&o.failOn, "fail-on", string(etcd.LevelCritical), "exit with code 3 from this `SEVERITY` on: warning, critical, never")
 	o.AddFlags(c.Flags())
+	declareStatus(s, c)
 	return c
 }
 
@@ -112,9 +113,6 @@ func (o *statusOptions) complete(args []string) error {
 	}
 	if o.interval <= 0 {
 		return cli.RunThis(cli.Usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
-	}
-	if o.Given("interval") && !o.watch {
-		return cli.RunThis(cli.Usagef("--interval works only with --watch: add --watch"), rerun.Add("--watch"))
 	}
 	return nil
 }

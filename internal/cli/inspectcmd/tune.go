@@ -82,6 +82,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 	o.addApplyFlags(flags)
 	cli.AddYes(flags, &o.yes)
 	o.AddFlags(flags)
+	declareTune(s, c)
 	return c
 }
 

@@ -68,8 +68,6 @@ const shortestWait = 30 * time.Second
 
 func (o *tuneOptions) completeApply() error {
 	switch {
-	case !o.apply && (len(o.set) > 0 || o.Given("unset") || o.dryRun || o.force || o.Given("give-up-after") || len(o.ssh) > 0):
-		return cli.RunThis(cli.Usagef("--set, --unset, --dry-run, --force, --give-up-after and --ssh work only with --apply"), rerun.Add("--apply").Without("--yes"))
 	case !o.apply:
 		return nil
 	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":

@@ -161,6 +161,7 @@ func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.plan.Corrupt, "disarm-corrupt", false, "disarm CORRUPT, too; only after you have rebuilt the damaged member")
 	o.AddConsent(c.Flags())
 	o.AddFlags(c.Flags())
+	s.Declare(c, "disarm-corrupt force "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }
 

@@ -76,6 +76,7 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.physical, "physical", false, "wait until the database has finished")
 	o.AddConsent(flags)
 	o.AddFlags(flags)
+	s.Declare(c, "keep physical until "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }
 

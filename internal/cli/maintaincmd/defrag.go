@@ -100,6 +100,8 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	o.AddConsent(flags)
 	o.AddPlace(flags)
 	o.AddFlags(flags)
+	s.Declare(c, "archive auto compact disk-speed force healthy-within max-pause min-fragmentation min-free min-quota-usage settle "+cli.ConsentFlags,
+		append(cli.Connecting("", nil), cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name ca-file"})...)
 	return c
 }
 

@@ -30,6 +30,7 @@ func (l listing[T]) command(s *cli.Session, c *cobra.Command) *cobra.Command {
 	c.Use, c.Args = "list [CLUSTER]", cobra.MaximumNArgs(1)
 	c.RunE = cli.Run(t.Complete, func(ctx context.Context) error { return l.run(ctx, &t) })
 	t.AddFlags(c.Flags())
+	s.Declare(c, "", cli.Connecting("", nil)...)
 	return c
 }
 

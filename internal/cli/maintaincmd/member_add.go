@@ -48,6 +48,7 @@ func newMemberAddCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringSliceVar(&o.peers, "peer-urls", nil, "`URL` at which the other members reach it, such as https://10.0.0.4:2380")
 	c.Flags().BoolVar(&o.new.Voter, "voter", false, "add it as a voter; it then counts for the quorum before it runs")
 	o.addFlags(c.Flags())
+	s.Declare(c, "peer-urls voter "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }
 

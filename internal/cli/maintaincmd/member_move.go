@@ -33,5 +33,6 @@ func newMemberMoveCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.addFlags(c.Flags())
+	s.Declare(c, cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

@@ -37,5 +37,6 @@ func newMemberPromoteCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the learner to start and catch up")
 	o.addFlags(c.Flags())
+	s.Declare(c, "wait "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

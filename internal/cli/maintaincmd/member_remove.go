@@ -30,5 +30,6 @@ func newMemberRemoveCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.addFlags(c.Flags())
+	s.Declare(c, cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

@@ -59,13 +59,12 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
 	flags.BoolVar(&o.how.Force, "force", false, "replace the member even if it still answers")
 	o.addFlags(flags)
+	s.Declare(c, "force kubeadm-join "+cli.ConsentFlags,
+		append(cli.Connecting("", nil), cli.Mode{Name: "without --kubeadm-join", On: cli.Without("kubeadm-join"), Owns: "name peer-urls"})...)
 	return c
 }
 
 func (o *memberReplaceOptions) complete() (err error) {
-	if o.join && (o.name != "" || len(o.peers) > 0) {
-		return cli.AgainWithout(cli.Usagef("--kubeadm-join lets kubeadm choose: leave out --name and --peer-urls"), "--name", "--peer-urls")
-	}
 	if o.name != "" {
 		if err := nameOfMember(o.name); err != nil {
 			return cli.RunThis(cli.Usage(err), rerun.Set("--name", rerun.Member))

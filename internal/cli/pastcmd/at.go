@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 const atExample = `  # List the pods of two minutes ago
@@ -50,6 +51,12 @@ type atOptions struct {
 	command []string // empty for a shell
 }
 
+// served is the result of --serve.
+type served struct {
+	Kubeconfig string `json:"kubeconfig"` // its path
+	Revision   int64  `json:"revision"`
+}
+
 // NewAtCommand builds "kubectl etcd at".
 func NewAtCommand(s *cli.Session) *cobra.Command {
 	o := &atOptions{objectOptions: newObjectOptions(s)}
@@ -66,6 +73,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
 	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
 	o.addSource(c.Flags(), "snapshot `FILE` to read; a time after it means its end")
+	declareAt(s, c)
 	return c
 }
 
@@ -143,7 +151,10 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, server.Close(), state.Close()) }()
 	if o.serve {
 		o.Endless = true
-		_, _ = fmt.Fprintln(o.Out, server.Kubeconfig())
+		result := render.Object{Kind: "ServedState", Name: server.Name, Value: served{server.Kubeconfig(), server.Revision}}
+		if err := o.Print(result, func(s *render.Screen) { s.Line(render.Cell{Text: server.Kubeconfig()}) }); err != nil {
+			return err
+		}
 		<-ctx.Done()
 		return ctx.Err()
 	}

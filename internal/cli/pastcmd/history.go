@@ -68,6 +68,7 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision (default the newest change)")
 	cli.AddSpelling(flags, "since", "from")
 	o.addObject(flags, "snapshot `FILE` to read the changes from; it contains the minutes before it")
+	declareObject(s, c, "namespace since status until")
 	return c
 }
 

@@ -52,6 +52,7 @@ func NewDiffCommand(s *cli.Session) *cobra.Command {
 		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.\n\nWithout an object, it lists all that was created, changed or deleted since, in all namespaces or in the one of -n.",
 	})
 	cli.AddSpelling(c.Flags(), "at", "since")
+	declareObject(s, c, "at namespace")
 	return c
 }
 
@@ -65,6 +66,7 @@ func NewRevertCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
 	c.Flags().BoolVar(&o.force, "force", false, "take the earlier state even from an etcd or a backup that is not of your kubeconfig's cluster")
 	cli.AddYes(c.Flags(), &o.yes)
+	declareObject(s, c, "at dry-run force namespace")
 	return c
 }
 

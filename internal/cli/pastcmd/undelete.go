@@ -105,14 +105,12 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
 	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to check that the objects stay; 0 to skip the check (default until they are safe)")
+	declareUndelete(s, c)
 	return c
 }
 
 // complete accepts one object, several names of one type, a type with --selector, or what completeSeveral accepts.
 func (o *undeleteOptions) complete(ctx context.Context, args []string) (err error) {
-	if o.recursive && len(o.manifests) == 0 {
-		return cli.AgainWithout(cli.Usagef("--recursive is for the folders of --manifest: leave it out"), "--recursive")
-	}
 	if o.labels != "" {
 		if o.selector.Labels, err = labels.Parse(o.labels); err != nil {
 			return cli.RunThis(cli.Usagef("--selector %q: %v", o.labels, err), rerun.Set("--selector", rerun.Selector))

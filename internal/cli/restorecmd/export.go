@@ -67,10 +67,10 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 			if o.bump < 0 {
 				return cli.AgainWithout(cli.Usagef("--bump-revision can't be negative: a revision never goes back"), "--bump-revision")
 			}
-			if o.fromFile != "" && o.tar+o.node != "" {
+			if o.fromFile != "" && o.tar != "" {
 				return cli.AgainWithout(cli.Usagef("only an archive has node files: leave out --from-file"), "--from-file")
 			}
-			if o.tar != "" || o.node != "" {
+			if o.tar != "" {
 				return o.exportFiles(c.Context())
 			}
 			if o.file == "" {
@@ -98,6 +98,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	c.Flags().Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise the revision by, above the highest in the archive")
 	c.Flags().StringVar(&o.tar, "node-files", "", "write a node's keys and manifests to this tar `FILE`, and no snapshot; it must not exist")
 	c.Flags().StringVar(&o.node, "node", "", "with --node-files: `NAME` of the node (default the one whose files are the newest)")
+	declareExport(s, c)
 	return c
 }
 

@@ -38,8 +38,6 @@ type exportedFiles struct {
 // filesMoment checks the flags of export --node-files, and returns the time of --at; zero for the newest.
 func (o *exportOptions) filesMoment() (time.Time, error) {
 	switch {
-	case o.tar == "":
-		return time.Time{}, cli.RunThis(cli.Usagef("--node works only with --node-files"), rerun.Set("--node-files", rerun.File).Without("--file"))
 	case o.tar == "-":
 		return time.Time{}, cli.RunThis(cli.Usagef("--node-files can't write to standard output: name a file"), rerun.Set("--node-files", rerun.File))
 	case o.file != "":

@@ -100,6 +100,7 @@ func NewRecoverCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.Survivor, "from-this-node", false, "with --on-node: restore what this node's etcd has stored, after quorum was lost")
 	o.rebuild.add(c.Flags())
 	o.addRunFlags(c)
+	declareRecover(s, c)
 	return c
 }
 
@@ -221,6 +222,16 @@ func (o *recoverOptions) printProof(proof *recover.Proof) error {
 	return err
 }
 
+// recoverOutcome is the result of a recover that has neither a plan nor a proof to show.
+type recoverOutcome struct {
+	Outcome string `json:"outcome"` // checked, underWay, nothingToUndo, givenUp, nodeDone or untested
+}
+
+// printOutcome gives a program what people have read in the notices.
+func (o *recoverOptions) printOutcome(outcome string) error {
+	return o.Print(render.Object{Kind: "RecoveryOutcome", Name: "main", Value: recoverOutcome{outcome}}, func(*render.Screen) {})
+}
+
 // questionText returns the text that the user must confirm.
 func (o *recoverOptions) questionText(question planning.Question) string {
 	switch question {
@@ -256,5 +267,6 @@ func newRecoverUndoCommand(s *cli.Session) *cobra.Command {
 	}
 	o.addFlags(c)
 	o.addRunFlags(c)
+	s.Declare(c, "context kubeconfig "+runFlags, runModes()...)
 	return c
 }

@@ -1,6 +1,7 @@
 package restorecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,7 +137,7 @@ func (o *recoverOptions) resume(ctx context.Context, earlier *planning.Earlier) 
 	}
 	o.Noticef("a recovery to revision %d is under way", earlier.Revision)
 	if o.dryRun {
-		return nil
+		return o.printOutcome("underWay")
 	}
 	if err := o.Agreed(ctx, o.questionText(earlier.Question), o.yes || earlier.Question == planning.NoQuestion); err != nil {
 		return err
@@ -149,11 +150,11 @@ func (o *recoverOptions) finishEarlier(ctx context.Context, earlier *planning.Ea
 	proof, err := earlier.Finish(ctx, o.progress())
 	if o.allLost = earlier.Rebuild; err == nil && proof == nil && earlier.Abandoned && earlier.Rebuild {
 		o.Noticef("the rebuild was given up, and the control plane stays stopped; recover with --rebuild starts it over")
-		return nil
+		return o.printOutcome("givenUp")
 	}
 	if err == nil && proof == nil && earlier.Abandoned {
 		o.Noticef("%s", command.Textf("the recovery was given up, and the old data is in place; see whether it works: %s", cli.SeeStatus).With(o.HintFlags))
-		return nil
+		return o.printOutcome("givenUp")
 	}
 	return o.finish(proof, err)
 }
@@ -322,7 +323,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 		return err
 	case proof == nil: // the node that was to test it is gone
 		o.Noticef("%s", command.Textf("warning: the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus).With(o.HintFlags))
-		return cli.ExitWith(cli.ExitFindings)
+		return cmp.Or[error](o.printOutcome("untested"), cli.ExitWith(cli.ExitFindings))
 	case !o.allLost:
 		o.Noticef("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))
 	}

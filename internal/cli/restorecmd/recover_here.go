@@ -37,7 +37,7 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 	}
 	if o.Back && journal == nil {
 		o.Noticef("there is nothing to undo: this node has taken part in no recovery")
-		return nil
+		return o.printOutcome("nothingToUndo")
 	}
 	if !journal.UnderWay() { // otherwise the other nodes wait for this one
 		if err := planning.ExamineNode(ctx, here, o.request(), o.overruled); err != nil {
@@ -56,7 +56,7 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 		}
 		screen := o.PlanScreen()
 		cli.NothingChanged(screen)
-		return screen.Flush()
+		return errors.Join(screen.Flush(), o.printOutcome("checked"))
 	case o.Snapshot != "" || !o.source.hasSource():
 	case journal.UnderWay():
 		o.Noticef("%s", command.Textf("this node goes on with its recovery to revision %d; to choose another state, give up first: %s",
@@ -76,8 +76,11 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 	}
 	o.Notice = func(text command.Text) { o.Noticef("%s", text) }
 	proof, err := o.work(ctx, o.Options)
-	if err != nil || proof == nil {
+	if err != nil {
 		return ownersWay(err, cli.OverrideHint)
+	}
+	if proof == nil { // another node tests the control plane
+		return o.printOutcome("nodeDone")
 	}
 	return o.printProof(proof)
 }

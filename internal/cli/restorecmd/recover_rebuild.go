@@ -43,8 +43,6 @@ func (f *rebuildFlags) add(flags *pflag.FlagSet) {
 func (o *recoverOptions) completeRebuild() error {
 	_, badAddress := netip.ParseAddr(o.rebuild.address)
 	switch f := o.rebuild; {
-	case !f.wanted && f != rebuildFlags{}:
-		return cli.RunThis(cli.Usagef("--node-files, --node-name, --node-address and --cri-socket work only with --rebuild"), rerun.Add("--rebuild"))
 	case !f.wanted:
 		return nil
 	case o.Survivor:

@@ -34,6 +34,7 @@ func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.addFlags(c)
+	s.Declare(c, "on-node timeout", append(nodeModes(), cli.Mode{On: cli.Without("on-node"), Uses: "context kubeconfig"})...)
 	return c
 }
 

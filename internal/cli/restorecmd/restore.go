@@ -27,6 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 const restoreExample = `  # List the snapshots in this folder
@@ -139,6 +140,7 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.live, "live", false, "read the members and the highest revision from the running cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "verify the backup and show the plan, but write nothing")
 	o.AddFlags(flags)
+	declareRestore(s, c)
 	return c
 }
 
@@ -244,6 +246,9 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		}
 	}
 	if from.File == nil { // an archive's plan
+		if err := o.checkTargets(found); err != nil {
+			return err
+		}
 		o.quota = found.quota
 		return o.printArchivePlan(from)
 	}
@@ -289,6 +294,26 @@ func (o *restoreOptions) plan(from *source.Restorable, found running, stored []r
 		return planForStored(*from.File, stored, options)
 	}
 	return restore.NewPlan(from.File, options)
+}
+
+// checkTargets refuses the directories and members that the plan would refuse, as far as they are known before an archive is read.
+func (o *restoreOptions) checkTargets(found running) error {
+	options := o.planOptions()
+	options.TargetVersion = "" // the backup's version is not known
+	switch {
+	case len(options.Members) > 0:
+	case len(found.members) > 0:
+		options.Members = found.members
+	case o.member != "":
+		options.Members = []restore.Target{{Name: o.member, PeerURLs: []string{"https://localhost:2380"}}} // only its directory counts
+	default:
+		if entries, _ := os.ReadDir(o.outDir); len(entries) > 0 { // it need not exist
+			o.NoticeWrapped("warning: %s is not empty, and the restore is refused if it has data under a member's name", o.outDir)
+		}
+		return nil
+	}
+	_, err := restore.NewPlan(&snapshot.File{}, options)
+	return err
 }
 
 func (o *restoreOptions) planOptions() restore.Options {

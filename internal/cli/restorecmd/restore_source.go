@@ -48,8 +48,8 @@ func missingArchive(err error) error {
 	return err
 }
 
-// completeSource checks the flags and the argument that choose the source.
-func (o *restoreOptions) completeSource(args []string) (err error) {
+// takePlace moves the argument into the option for a file or an archive.
+func (o *restoreOptions) takePlace(args []string) error {
 	switch {
 	case len(args) == 0:
 	case source.KindOf(args[0]) == source.KindArchive && o.Location == "":
@@ -60,7 +60,13 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	if len(args) > 0 && !cli.IsLocation(args[0]) && !cli.IsFile(args[0]) {
 		args[0] = "./" + args[0] // the argument can only be a file
 	}
-	if _, err := cli.TakePlace(args, &o.fromFile, &o.Location); err != nil {
+	_, err := cli.TakePlace(args, &o.fromFile, &o.Location)
+	return err
+}
+
+// completeSource checks the flags and the argument that choose the source.
+func (o *restoreOptions) completeSource(args []string) (err error) {
+	if err := o.takePlace(args); err != nil {
 		return err
 	}
 	switch {

@@ -77,6 +77,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
+	declareTop(s, c)
 	return c
 }
 

@@ -1,0 +1,61 @@
+package help
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// ModesTitle is the title of [Modes].
+const ModesTitle = "Flags that work only in some modes"
+
+// Modes returns a line for each mode, with those of flags that the command doesn't always use.
+func Modes(modes []cli.Mode, flags *pflag.FlagSet) (lines []string) {
+	var always []string
+	for _, m := range modes {
+		if m.On == nil {
+			always = append(always, m.Flags()...)
+		}
+	}
+	var last string // the flags of the last line
+	for _, m := range modes {
+		var names []string
+		flags.VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden && slices.Contains(m.Flags(), f.Name) && !slices.Contains(always, f.Name) {
+				names = append(names, "--"+f.Name)
+			}
+		})
+		if slices.Contains(m.Flags(), "cert") && flags.Lookup("cert") == nil {
+			names = append(names, "the flags to connect to etcd")
+		}
+		switch list := ": " + strings.Join(names, ", "); {
+		case m.Name == "" || names == nil:
+		case list == last:
+			lines[len(lines)-1] = strings.TrimSuffix(lines[len(lines)-1], list) + ", or " + m.Name + list
+		default:
+			lines, last = append(lines, m.Name+list), list
+		}
+	}
+	return lines
+}
+
+// WriteModes adds the lines of [Modes] to the help.
+func WriteModes(s *render.Screen, lines []string) {
+	if len(lines) > 0 {
+		title(s, ModesTitle)
+	}
+	for _, line := range lines {
+		s.Text(2, line, render.Plain)
+	}
+}
+
+// ConnectModes returns the lines of [Modes] for the flags that connect to etcd.
+func ConnectModes(target *pflag.FlagSet) []string {
+	lines := Modes(cli.Connecting("", nil), target)
+	lines[0] += ", and kubectl's own flags"
+	return lines
+}

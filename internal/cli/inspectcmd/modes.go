@@ -1,0 +1,35 @@
+package inspectcmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+)
+
+func declareStatus(s *cli.Session, c *cobra.Command) {
+	s.Declare(c, "watch", append(cli.Connecting("", nil),
+		cli.Mode{Name: "with --watch", On: cli.With("watch"), Owns: "interval", Enter: func(cli.Line) rerun.Line { return rerun.Add("--watch") }},
+		cli.Mode{Name: "without --watch", On: cli.Without("watch"), Uses: "fail-on"},
+	)...)
+}
+
+func declareHealth(s *cli.Session, c *cobra.Command) {
+	s.Declare(c, "archive check deep fail-on sample set skip", append(cli.Connecting("", nil),
+		cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name ca-file trusted-writer"},
+	)...)
+}
+
+func declareTune(s *cli.Session, c *cobra.Command) {
+	s.Declare(c, "apply simulate", append(cli.Connecting("without --simulate", cli.Without("simulate")),
+		cli.Mode{On: cli.With("simulate"), Refuses: "endpoints etcd on-node for-version"},
+		cli.Mode{Name: "without --simulate, --set and --unset", On: cli.Without("simulate set unset"), Uses: "sample"},
+		cli.Mode{Name: "without --set and --unset", On: cli.Without("set unset"), Uses: "suggest"},
+		cli.Mode{Name: "without -o patch", On: func(l cli.Line) bool { return l.Value("output") != "patch" }, Uses: "for-version"},
+		cli.Mode{
+			Name: "with --apply", On: cli.With("apply"), Uses: "program", Owns: "dry-run force give-up-after set ssh unset",
+			Enter: func(cli.Line) rerun.Line { return rerun.Add("--apply").Without("--yes") },
+		},
+		cli.Mode{Name: "with {node} in --ssh", On: cli.NamesNodes, Uses: cli.KubectlFlags},
+	)...)
+}
