@@ -74,9 +74,9 @@ accidents: ## undelete random accidents on real API servers (SEEDS=20 FROM=1, or
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...
 
-lint: ## run test/newcode on the code after 0caee533, and golangci-lint, pinned in test/lint (with NEW_SINCE=COMMIT, only on newer code)
+lint: ## run test/newcode on the code after 0caee533, and golangci-lint; needs micromamba (with NEW_SINCE=COMMIT, only on newer code)
 	go run ./test/newcode 0caee533
-	go tool -modfile=test/lint/go.mod golangci-lint run --build-tags $(TAGS) $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
+	linter=$$(go run ./test/lint) && "$$linter" run --build-tags $(TAGS) $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
 
 bench: build test-cluster-tool ## measure the binary's size and speed, and compare it with kubectl port-forward and etcdctl
 	go run ./test/bench

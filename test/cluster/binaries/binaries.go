@@ -66,6 +66,8 @@ const (
 	QEMU Set = "qemu-user"
 	// Helm has bin/helm. It needs micromamba.
 	Helm Set = "kubernetes-helm-4.2.0"
+	// Linter has bin/golangci-lint. It needs micromamba.
+	Linter Set = "golangci-lint-2.12.2"
 	// Prometheus has usr/bin/prometheus and usr/bin/promtool, unpacked like Debian.
 	Prometheus Set = "prometheus"
 	// Pause has the program that keeps a pod's namespaces open.

@@ -38,7 +38,7 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return buildServer(FakeGCS, "fake-gcs-server", "github.com/fsouza/fake-gcs-server"), nil
 	case Azurite:
 		return installAzurite, nil
-	case MinIO, SeaweedFS, Helm:
+	case MinIO, SeaweedFS, Helm, Linter:
 		return installConda(set), nil
 	case QEMU:
 		return unpackQEMU, nil
