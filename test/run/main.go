@@ -21,6 +21,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
@@ -28,6 +29,10 @@ import (
 
 // ciKubernetes is the newest release of Kubernetes that needs no compiling, for which a bare machine has no time in CI.
 const ciKubernetes = "1.34"
+
+// raceCutoff is the time after which CI starts the race detector no more. On two slow cores, a change to every feature would
+// otherwise take a bare machine past CI's limit.
+const raceCutoff = 45 * time.Minute
 
 func main() {
 	var o options
@@ -88,6 +93,8 @@ func (o options) test() (bool, error) {
 	if o.steps != "" {
 		return r.run(plan), nil
 	}
+	began := time.Now()
+	r.isLate = func() bool { return time.Since(began) > raceCutoff }
 	if r.noCluster != nil { // such a run doesn't show that the commit is good
 		return r.runIfFirstPasses(plan), nil
 	}

@@ -14,6 +14,9 @@ import (
 // which otherwise takes over a minute each time. The gzip.Writer around them is still watched.
 const plainFlate = "-gcflags=github.com/klauspost/compress/flate=-race=false"
 
+// raceBatch is the number of packages in one call of CI, which looks at the clock only between calls.
+const raceBatch = 6
+
 // raceCall tests packages with the race detector. They then mostly compute, and more at a time would only make them miss
 // the product's time limits.
 func raceCall(packages ...string) call {
@@ -49,8 +52,8 @@ func racesOf(source fs.FS, c change) ([]call, error) {
 	if i := slices.Index(packages, "./"+crowded); i >= 0 {
 		calls, packages = []call{raceCall(packages[i])}, slices.Delete(packages, i, i+1)
 	}
-	if len(packages) > 0 {
-		calls = append(calls, raceCall(packages...))
+	for batch := range slices.Chunk(packages, raceBatch) {
+		calls = append(calls, raceCall(batch...))
 	}
 	return calls, nil
 }

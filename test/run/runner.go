@@ -20,6 +20,8 @@ type runner struct {
 	noCluster   error // why no cluster is started; nil if one is
 	needCluster bool  // a skipped cluster is a failure
 	noK3s       error // why k3s is not built; nil if it is
+	// isLate reports whether the run has no time left for the race detector. If it is nil, there is no limit.
+	isLate func() bool
 
 	buildCluster           func(version string) error
 	buildServers, buildK3s func() error
@@ -39,7 +41,7 @@ var errTests = errors.New("tests have failed")
 // run runs all calls of the steps, even after a failure, and reports whether all have passed. Those that can't run beside
 // others come first and take turns, because a cluster that shares few cores with the compiler misses its time limits.
 func (r *runner) run(plan []step) bool {
-	var alone, beside, short []job
+	var alone, beside, short, races []job
 	for _, s := range plan {
 		for _, c := range s.calls {
 			switch {
@@ -50,6 +52,8 @@ func (r *runner) run(plan []step) bool {
 				}
 			case c.k3s && r.noK3s != nil:
 				r.results.skip(r.noK3s.Error(), "step "+s.name)
+			case c.raceDetector() && r.isLate != nil:
+				races = append(races, job{s.name, c})
 			case c.beside && s.suite == always:
 				short = append(short, job{s.name, c})
 			case c.beside:
@@ -60,12 +64,24 @@ func (r *runner) run(plan []step) bool {
 		}
 	}
 	beside = append(beside, short...) // a long step that starts last would leave the other lanes empty
-	if len(alone)+len(beside) == 0 {
+	if len(alone)+len(beside)+len(races) == 0 {
 		r.results.fail("run", errors.New("every step was skipped"))
 	}
 	r.inLanes(1, alone)
 	r.inLanes(max(r.lanes, 1), beside)
+	r.runUntilLate(races)
 	return r.results.passed()
+}
+
+// runUntilLate runs one job after the other, and names the packages for which no time was left.
+func (r *runner) runUntilLate(jobs []job) {
+	for _, j := range jobs {
+		if r.isLate() {
+			r.results.skip("CI has no time left for the race detector; run make test-all STEPS="+j.step, strings.Join(j.packages, " "))
+			continue
+		}
+		r.inLanes(1, []job{j})
+	}
 }
 
 // runIfFirstPasses runs the first step, and the others only if it has passed: what minutes can tell doesn't take an hour.

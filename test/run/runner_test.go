@@ -128,6 +128,24 @@ func TestWithoutACluster(t *testing.T) {
 	}
 }
 
+func TestRacesComeLastAndAreNamedIfLate(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.isLate = func() bool { return l.ran("TestJourney") }
+	l.expect(t, true, "run make test-all STEPS=race\n\t./a ./b\n",
+		step{name: "race", calls: []call{raceCall("./a", "./b")}}, step{calls: []call{l.tests("Journey", true)}})
+}
+
+func TestJobsRunUntilLate(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.isLate = func() bool { return l.ran("TestUnsteady") }
+	l.runUntilLate([]job{{call: l.tests("Unsteady", false)}, {call: l.tests("Sound", false)}})
+	if l.results.passed() || l.ran("TestSound") {
+		t.Errorf("want the first job to fail the run, and the second not to start:\n%s", &l.out)
+	}
+}
+
 func TestSkippingEverythingFails(t *testing.T) {
 	l := newLab(t)
 	l.noCluster = errors.New("this is user 1000")
