@@ -31,6 +31,7 @@ const ExitCodesHelp = `  0 ok   1 error   2 usage   3 findings at or above --fai
 
 // Execute runs a command line, reports its error, and returns the exit code.
 func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []string) int {
+	defer s.logins.Close()
 	root.SetArgs(timeAfterAt(args))
 	root.SetIn(s.In)
 	root.SetOut(s.Out)

@@ -28,6 +28,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -66,6 +67,8 @@ type Session struct {
 
 	system *atomic.Pointer[distro.System] // of the cluster that was last opened
 
+	logins *node.Logins // to the hosts of --ssh
+
 	podsAllowed bool // the user has allowed the relays for an etcd without pods, or the pod that fetches a snapshot
 
 	Format render.Format
@@ -75,7 +78,7 @@ type Session struct {
 
 // NewSession returns a session whose flags are not parsed yet.
 func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) *Session {
-	return &Session{
+	s := &Session{
 		IOStreams: streams,
 		Getenv:    getenv,
 		Kube:      genericclioptions.NewConfigFlags(true),
@@ -84,6 +87,8 @@ func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) 
 		saidOfBuilds: new(sync.Map),
 		system:       new(atomic.Pointer[distro.System]),
 	}
+	s.logins = &node.Logins{Password: s.askSudoPassword}
+	return s
 }
 
 // AddFlags adds the flags that every command has.

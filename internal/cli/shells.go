@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,24 +30,27 @@ func (h *SSHHosts) AddFlag(flags *pflag.FlagSet) {
 }
 
 // Targets returns a shell for each host. A host with {node} stands for the nodes of all pods.
-func (h SSHHosts) Targets(pods []discover.Pod) (targets []node.Target) {
+func (h SSHHosts) Targets(s *Session, pods []discover.Pod) (targets []node.Target) {
 	for _, host := range h {
 		if !strings.Contains(host, "{node}") {
-			targets = append(targets, node.Target{Name: host, Shell: node.SSH(host)})
+			targets = append(targets, node.Target{Name: host, Shell: s.logins.Shell(host)})
 			continue
 		}
 		for _, pod := range pods {
 			if name := strings.ReplaceAll(host, "{node}", pod.Node); len(validation.IsDNS1123Subdomain(pod.Node)) == 0 { // ssh may pass it to a shell
-				targets = append(targets, node.Target{Name: name, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), Shell: node.SSH(name)})
+				targets = append(targets, node.Target{Name: name, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), Shell: s.logins.Shell(name)})
 			}
 		}
 	}
 	return targets
 }
 
-// LoginHint adds to an error how to test the login to a host of --ssh.
+// LoginHint adds to an error how to test the login to a host of --ssh, or how to get past its sudo.
 func LoginHint(err error, host node.Target) error {
-	return WithHint(err, "check that you can log in and become root: ssh %s sudo -n true", command.Quote(host.Name))
+	if refusal, ok := errors.AsType[*node.SudoError](err); ok {
+		return WithHints(err, sudoHints(refusal)...)
+	}
+	return WithHint(err, "check that you can log in and become root: ssh -t %s sudo true", command.Quote(host.Name))
 }
 
 // PodShells are root shells on the nodes of etcd's pods, through temporary privileged pods. It is safe for concurrent use.

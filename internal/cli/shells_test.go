@@ -9,8 +9,9 @@ import (
 
 func TestSSHTargets(t *testing.T) {
 	pods := []discover.Pod{{Node: "a", PeerURLs: []string{"https://10.0.0.1:2380"}}, {Node: "not a name"}, {Node: "b"}}
+	s, _, _ := testSession(nil)
 	var got []string
-	for _, target := range (SSHHosts{"root@{node}.lan", "admin@c"}).Targets(pods) {
+	for _, target := range (SSHHosts{"root@{node}.lan", "admin@c"}).Targets(s, pods) {
 		got = append(got, target.Name+" "+target.Host)
 		if target.Parallel {
 			t.Errorf("%s may ask about a host key while another one does", target.Name)

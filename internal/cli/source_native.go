@@ -112,13 +112,16 @@ func (f *fetcher) bySSH(ctx context.Context, k *connect.Kubernetes, name string,
 	if k != nil {
 		pods = k.Clusters[0].Pods
 	}
-	for _, host := range SSHHosts(hosts).Targets(pods) {
+	for _, host := range SSHHosts(hosts).Targets(f.Session, pods) {
 		out := &startedWriter{Writer: w, start: func() { f.Noticef("fetching %s from %s", name, host.Name) }}
 		failed := host.Shell.UnlessSilent(fetchSilence)(ctx, native.DefaultScript(name), nil, out)
 		if failed == nil || out.started || ctx.Err() != nil {
 			return failed
 		}
 		err = errors.Join(err, fmt.Errorf("%s: %w", host.Name, failed))
+	}
+	if refusal, ok := errors.AsType[*node.SudoError](err); ok {
+		return WithHints(err, sudoHints(refusal)...)
 	}
 	return WithHints(errors.Join(errors.New("no host of --ssh has it in the default folder"), err), copySnapshot)
 }

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -17,7 +16,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // Shell runs a script as root on one node. stdin may be nil.
@@ -32,17 +30,6 @@ type Target struct {
 	Parallel bool
 }
 
-// asRoot runs the script $0, with sudo if the user is not root.
-const asRoot = `if [ "$(id -u)" = 0 ]; then exec sh -c "$0"; else exec sudo -n sh -c "$0"; fi`
-
-// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
-func SSH(destination string) Shell {
-	return func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
-		return run(ctx, stdin, stdout, "ssh", "-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=5",
-			"--", destination, command.Join([]string{"sh", "-c", asRoot, script}))
-	}
-}
-
 // Local is the Shell of the machine that this program runs on, as its user.
 func Local(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
 	return run(ctx, stdin, stdout, "sh", "-c", script)
@@ -55,16 +42,23 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer, program string,
 	c.Stdin, c.Stdout, c.Stderr = stdin, stdout, &stderr
 	c.WaitDelay = 5 * time.Second // ssh's ProxyCommand or a shared connection may keep the pipes open
 	err := c.Run()
-	switch said := bytes.TrimSpace(stderr.text); {
+	switch {
 	case c.ProcessState != nil && c.ProcessState.Success():
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case len(said) > 0:
-		return errors.New(strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: "))
 	}
-	return err
+	return &programError{cmp.Or(stderr.lastWords(), err.Error()), err}
 }
+
+// programError is what a program has said before it failed.
+type programError struct {
+	said string
+	exit error
+}
+
+func (e *programError) Error() string { return e.said }
+func (e *programError) Unwrap() error { return e.exit }
 
 // Ask runs a script, and returns the last line of its output, also if it fails. A login script may have printed others.
 func (s Shell) Ask(ctx context.Context, script string, stdin io.Reader) (answer []byte, err error) {
@@ -88,6 +82,11 @@ func (b *bounded) Write(p []byte) (int, error) {
 	b.text = append(b.text, p...)
 	b.text = b.text[max(0, len(b.text)-1<<20):]
 	return len(p), nil
+}
+
+func (b *bounded) lastWords() string {
+	said := bytes.TrimSpace(b.text)
+	return strings.TrimPrefix(string(said[max(0, len(said)-2000):]), "error: ")
 }
 
 // Each calls do for all nodes at once, and returns the errors of those that have failed, in the order of the nodes.

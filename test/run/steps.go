@@ -41,7 +41,7 @@ func recoverApart(c call) []call {
 // toolPackages are the packages that have tests with the tag tools.
 func toolPackages() []string {
 	return []string{
-		"./pkg/maintain", "./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
+		"./internal/node", "./pkg/maintain", "./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
 		"./test/archive", "./test/chart", "./test/docs", "./test/newcode", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
 	}
 }

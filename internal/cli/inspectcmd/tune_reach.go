@@ -146,7 +146,7 @@ func (o *tuneOptions) findMain(ctx context.Context, s *site) (main discover.Clus
 // targets returns the hosts of --ssh, this node, or else a pod for each node of a cluster.
 func (o *tuneOptions) targets(ctx context.Context, s *site, c discover.Cluster) ([]node.Target, error) {
 	if len(o.ssh) > 0 {
-		return o.ssh.Targets(c.Pods), nil
+		return o.ssh.Targets(o.Session, c.Pods), nil
 	}
 	clusters, err := o.Connect(ctx)
 	if err != nil {

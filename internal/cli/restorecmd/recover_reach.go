@@ -87,7 +87,8 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 		return err
 	case len(nodes) == 0 && errors.As(err, new(*discover.NotFoundError)):
 		return o.explainBare(errors.New(err.Error()))
-	case len(nodes) == 0 && len(o.ssh) > 0:
+	case len(nodes) == 0 && len(o.ssh) > 0,
+		errors.As(err, new(*node.SudoError)) && len(o.Lost) == 0 && !o.onlyLooks && remote.UnderWay(nodes) == nil: // that node is not lost
 		return cli.LoginHint(err, found[0])
 	case len(nodes) == 0:
 		return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), err), bySSH,
@@ -123,7 +124,7 @@ func (o *recoverOptions) open(ctx context.Context, found []node.Target, program 
 // moreTargets returns the hosts that {node} stands for according to the nodes, and that were not tried. A backup may be
 // older than a member, or lack its name.
 func (o *recoverOptions) moreTargets(tried []node.Target, nodes []*remote.Node) []node.Target {
-	return slices.DeleteFunc(o.ssh.Targets(withMembers(nil, planning.Unreached(nodes))), func(t node.Target) bool {
+	return slices.DeleteFunc(o.ssh.Targets(o.Session, withMembers(nil, planning.Unreached(nodes))), func(t node.Target) bool {
 		return slices.ContainsFunc(tried, func(before node.Target) bool { return before.Name == t.Name })
 	})
 }
@@ -176,7 +177,7 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 // file. It calls load with the pods that are known, before it asks anything.
 func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, load func([]discover.Pod) error) ([]node.Target, error) {
 	if len(o.ssh) > 0 && !strings.Contains(strings.Join(o.ssh, ","), "{node}") {
-		return o.ssh.Targets(nil), load(nil)
+		return o.ssh.Targets(o.Session, nil), load(nil)
 	}
 	k, main, err := o.findMain(ctx)
 	if err := o.admit(&main); err != nil {
@@ -196,8 +197,8 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, loa
 			main.Pods = withMembers(main.Pods, all)
 		}
 	}
-	targets := o.ssh.Targets(main.Pods)
-	if len(targets) == len(o.ssh.Targets(nil)) {
+	targets := o.ssh.Targets(o.Session, main.Pods)
+	if len(targets) == len(o.ssh.Targets(o.Session, nil)) {
 		return nil, cli.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
 	}
 	return targets, load(main.Pods)

@@ -133,7 +133,7 @@ func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, err
 	}
 	target := node.Target{Name: "this machine", Shell: node.Local}
 	if !o.onNode {
-		target = o.ssh.Targets(nil)[0]
+		target = o.ssh.Targets(o.Session, nil)[0]
 	}
 	machine, err := rebuild.Open(ctx, target, program, o.progress())
 	if err != nil && !o.onNode && ctx.Err() == nil && !nodeprogram.CannotRun(err) {

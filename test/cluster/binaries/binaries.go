@@ -62,6 +62,8 @@ const (
 	Debian Set = "debian"
 	// SSHD has OpenSSH's server, unpacked like Debian.
 	SSHD Set = "sshd"
+	// Sudo has sudo, unpacked like Debian.
+	Sudo Set = "sudo"
 	// QEMU has usr/bin/qemu-ARCH-static, which run a program for another processor. It is unpacked like Debian.
 	QEMU Set = "qemu-user"
 	// Helm has bin/helm. It needs micromamba.

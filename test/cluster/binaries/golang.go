@@ -48,6 +48,8 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return func(ctx context.Context, log io.Writer, dir string) error {
 			return unpack(ctx, log, dir, "openssh-server", "libwrap0", "libnsl2", "libtirpc3")
 		}, nil
+	case Sudo:
+		return func(ctx context.Context, log io.Writer, dir string) error { return unpack(ctx, log, dir, "sudo") }, nil
 	case Prometheus:
 		return unpackPrometheus, nil
 	case Pause:
