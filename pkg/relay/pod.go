@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
 // Place says where a relay runs, which files it uses, and which addresses it may connect to.
@@ -134,6 +136,9 @@ func filesPod(name, kind string, place Place, deadline time.Duration) *corev1.Po
 		pod.Spec.Containers[0].VolumeMounts = append(pod.Spec.Containers[0].VolumeMounts, corev1.VolumeMount{
 			Name: file.name, MountPath: path.Join(mountDir, file.name), ReadOnly: true,
 		})
+	}
+	if place.Key != "" {
+		nodeprogram.AllowNodeFiles(&pod.Spec)
 	}
 	return pod
 }

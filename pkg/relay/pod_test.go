@@ -106,3 +106,15 @@ func TestPodInTheNodesNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPodsWithNodeFilesHaveTheirSELinuxType(t *testing.T) {
+	for _, pod := range []*corev1.Pod{
+		newPod("relay", kubeadmPlace, "image", Pin{}, time.Hour),
+		newPod("without files", Place{HostNetwork: true}, "image", Pin{}, time.Hour),
+		idlePod("helper", helperName, kubeadmPlace, "image", false, time.Hour),
+	} {
+		if got := pod.Spec.SecurityContext.SELinuxOptions; (got != nil && got.Type == "spc_t") != (len(pod.Spec.Volumes) > 0) {
+			t.Errorf("%s has %v", pod.Name, got)
+		}
+	}
+}

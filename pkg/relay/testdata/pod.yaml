@@ -51,6 +51,8 @@ spec:
   nodeName: node0
   restartPolicy: Never
   securityContext:
+    seLinuxOptions:
+      type: spc_t
     seccompProfile:
       type: RuntimeDefault
   terminationGracePeriodSeconds: 1
