@@ -33,6 +33,7 @@ type System struct {
 	File    string // the file from which the service takes etcd's settings
 	DataDir string // etcd's own data directory
 	YAML    bool   // File is etcd's --config-file, whatever its name
+	Manager Owner  `json:",omitzero"` // what makes the servers of k3s or RKE2: see ManagerOf
 }
 
 // Of returns the system for the ID of a discovered cluster.
@@ -74,10 +75,15 @@ type Owner struct {
 	Advice  string
 	Upkeep  string
 	Restore string
+	Cluster string
 }
 
 // Owner returns who manages the members.
-func (s System) Owner() Owner { return rows[s.ID].owner }
+func (s System) Owner() Owner {
+	owner := cmp.Or(s.Manager, rows[s.ID].owner)
+	owner.Upkeep = rows[s.ID].owner.Upkeep
+	return owner
+}
 
 // AllowsUpkeep reports whether we may defragment, compact and disarm alarms, even if the owner manages the members.
 func (s System) AllowsUpkeep() bool { return s.Known() && s.ID != K0s }

@@ -29,6 +29,9 @@ func (c Change) inPlace() bool { return c.Old != nil && c.New != nil && c.Old.UR
 func (s System) MemberSteps(c Change) (steps []runbook.Step) {
 	switch s.ID {
 	case K3s, RKE2:
+		if s.Manager.Managed {
+			return []runbook.Step{s.managersChange(c)}
+		}
 		return s.serverSteps(c)
 	case Kubespray:
 		steps = playbookSteps(c)

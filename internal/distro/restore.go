@@ -34,7 +34,7 @@ func (s System) RestoreSteps(r Restore) (steps []runbook.Step) {
 	}
 	switch s.ID {
 	case K3s, RKE2:
-		return append(steps, s.resetSteps(r)...)
+		return s.whilePaused(s.managersRestore(), append(steps, s.resetSteps(r)...))
 	case Talos:
 		return append(steps, s.bootstrapSteps(r)...)
 	case K0s:

@@ -134,7 +134,7 @@ func (s System) TuneSteps(restarts []Restart, status string) (steps []runbook.St
 		}
 		steps = append(steps, step)
 	}
-	return steps
+	return s.whilePaused("Better set etcd's arguments in the cluster's configuration there, or new servers will lack them. ", steps)
 }
 
 // Playbook returns the command that makes the changes of the inventory on all hosts, or "". It restarts a minority at a time.

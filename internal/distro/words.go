@@ -174,6 +174,9 @@ func (s System) Regain() string {
 	if s.ID != RKE2 {
 		return ""
 	}
+	if s.Manager.Managed {
+		return s.Manager.Restore + "; then " + System{ID: s.ID, File: s.File, DataDir: s.DataDir}.Regain() + "; then resume it"
+	}
 	return "stop all servers: " + s.Halt() + "; run on one that has its data: " + s.reset() + "; then start it; on the others, move " + s.db() +
 		" away, and set \"server\" in " + s.Config() + " to that one, before you start them"
 }

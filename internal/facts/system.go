@@ -28,6 +28,9 @@ func SystemOf(c discover.Cluster) distro.System {
 			s.DataDir = path.Join(pod.NodeFiles.CA, "../../../db/etcd")
 		}
 	}
+	if c.Owner.Cluster != "" && s.Rancher() {
+		s.Manager = distro.Owner(c.Owner)
+	}
 	if c.Name == "events" {
 		return s.ForEvents()
 	}

@@ -223,3 +223,15 @@ func TestK3sNeedsTheListOfNodes(t *testing.T) {
 		t.Errorf("error: %v", err)
 	}
 }
+
+func TestRancherOwnsItsServers(t *testing.T) {
+	for _, dir := range []string{"k3s", "rke2"} {
+		objects := readFixture(t, dir+"/cluster.yaml")
+		node := nodeIn(objects, mustFind(t, Options{}, objects...).Clusters[0].Pods[0].Node)
+		node.Labels["rke.cattle.io/machine"] = "1"
+		node.Annotations = map[string]string{"cluster.x-k8s.io/cluster-name": "shop", "cluster.x-k8s.io/cluster-namespace": "fleet"}
+		if c := mustFind(t, Options{}, objects...).Clusters[0]; c.Distro != dir || c.Owner.Kind != "Rancher" || c.Owner.Cluster != "fleet/shop" {
+			t.Errorf("%s: %s of %+v", dir, c.Distro, c.Owner)
+		}
+	}
+}

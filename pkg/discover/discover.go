@@ -65,6 +65,8 @@ type Owner struct {
 	// Restore says how to go back to an earlier state with the owner. It is empty if the owner has no way of its
 	// own.
 	Restore string
+	// Cluster is NAMESPACE/NAME of the Cluster object, if the owner is in a management cluster of Cluster API or Rancher.
+	Cluster string `json:",omitempty"`
 }
 
 // Pod is a pod that runs etcd. A member that no pod runs has no Name, and no Node unless its host is a control plane

@@ -38,6 +38,7 @@ func findRancher(ctx context.Context, client Client, labelled []corev1.Node) Fou
 	homes, notes := rancherHomes(ctx, client, id, labelled)
 	registry := rancherRegistry(ctx, client, labelled)
 	c := clusterOutsidePods(mainStore, id)
+	c.Owner = rancherOwner(id, labelled)
 	for i := range labelled {
 		node, home := &labelled[i], homes[labelled[i].Name]
 		pod := clientNode(node)
@@ -57,6 +58,15 @@ func findRancher(ctx context.Context, client Client, labelled []corev1.Node) Fou
 		}
 	}
 	return found
+}
+
+// rancherOwner returns what has made the servers, or else the distribution itself.
+func rancherOwner(id systems.ID, servers []corev1.Node) Owner {
+	system := systems.System{ID: id}
+	for _, node := range servers {
+		system.Manager = cmp.Or(system.Manager, systems.ManagerOf(node.Labels, node.Annotations))
+	}
+	return Owner(system.Owner())
 }
 
 // rancherMember returns the member on a client node.

@@ -6,17 +6,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 )
 
 const systemNamespace = "kube-system"
-
-// Annotations that Cluster API adds to its nodes (api/core/v1beta2/common_types.go).
-const (
-	capiClusterAnnotation   = "cluster.x-k8s.io/cluster-name"
-	capiOwnerKindAnnotation = "cluster.x-k8s.io/owner-kind"
-	capiOwnerNameAnnotation = "cluster.x-k8s.io/owner-name"
-)
 
 // kubeadm is the static pod that kubeadm writes on each node (cmd/kubeadm/app/phases/etcd/local.go,
 // v1.37). kind, minikube and Cluster API's kubeadm provider also use it. Users who add a second etcd for
@@ -113,18 +106,6 @@ func nodeOwner(node *corev1.Node) (Owner, bool) {
 // ClusterAPIOwner returns the control plane object of Cluster API that created a node, according to the node's
 // annotations. It returns false if there is none.
 func ClusterAPIOwner(annotations map[string]string) (Owner, bool) {
-	cluster := annotations[capiClusterAnnotation]
-	if cluster == "" {
-		return Owner{}, false
-	}
-	owner := Owner{Kind: "KubeadmControlPlane", Name: cluster, Managed: true}
-	// Other control plane providers use other kinds.
-	if kind := annotations[capiOwnerKindAnnotation]; kind != "" {
-		owner.Kind, owner.Name = kind, annotations[capiOwnerNameAnnotation]
-	}
-	owner.Advice = "change spec.replicas of the " + owner.Kind +
-		" or delete the Machine in the management cluster: Cluster API adds and removes members"
-	owner.Restore = "Cluster API can't restore etcd, and may replace a Machine meanwhile; pause it first, in the management cluster: " +
-		"kubectl patch cluster " + command.Quote(cluster) + ` --type merge -p '{"spec":{"paused":true}}'`
-	return owner, true
+	owner := systems.ManagerOf(nil, annotations)
+	return Owner(owner), owner.Managed
 }

@@ -41,7 +41,15 @@ func rke2() distro {
 		return []clientFiles{{ca, path.Join(dir, "client.crt"), path.Join(dir, "client.key")}}
 	}
 	row.nodeFiles = rke2NodeFiles
-	row.owner = func([]*corev1.Pod, nodeSet) Owner { return Owner(systems.System{ID: systems.RKE2}.Owner()) }
+	row.owner = func(pods []*corev1.Pod, nodes nodeSet) Owner {
+		var servers []corev1.Node
+		for _, pod := range pods {
+			if node := nodes[pod.Spec.NodeName].node; node != nil {
+				servers = append(servers, *node)
+			}
+		}
+		return rancherOwner(systems.RKE2, servers)
+	}
 	return row
 }
 

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
@@ -152,7 +153,7 @@ func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, er
 	if err != nil {
 		return nil, nil // it is encrypted
 	}
-	if owner, managed := discover.ClusterAPIOwner(object.Annotations); managed {
+	if owner := discover.Owner(distro.ManagerOf(object.Labels, object.Annotations)); owner.Managed {
 		return &owner, nil
 	}
 	return nil, nil

@@ -69,6 +69,9 @@ func (o *recoverOptions) explainByHand(err error) error {
 	if err := screen.Flush(); err != nil {
 		return err
 	}
+	if system.Rancher() && len(o.machines) == 0 && !system.Manager.Managed { // only Kubernetes would have shown it
+		return cli.WithHint(err, "follow the steps above; if Rancher or Cluster API has made these servers, pause the cluster there first")
+	}
 	return cli.WithHint(err, "follow the steps above")
 }
 

@@ -35,6 +35,7 @@ func OriginOf(ctx context.Context, file io.ReaderAt, size int64) (origin Origin)
 	}
 	const mostPods = 128
 	keys, pods := map[string]bool{}, map[string][]byte{}
+	var manager distro.Owner
 	err = db.Records(ctx, 0, db.Revision, func(r snapshot.Record, _ []byte) error {
 		_, pod, _ := bytes.Cut(r.Key, []byte("/pods/kube-system/"))
 		switch isEtcd := bytes.HasPrefix(pod, []byte("etcd-")); {
@@ -49,6 +50,10 @@ func OriginOf(ctx context.Context, file io.ReaderAt, size int64) (origin Origin)
 			keys[string(r.Key)] = true
 		case bytes.Contains(r.Key, []byte("/etcd.k0sproject.io/etcdmembers/")):
 			origin.ID = distro.K0s
+		case !manager.Managed && bytes.Contains(r.Key, []byte("/minions/")) && bytes.Contains(r.Value, []byte("cluster.x-k8s.io/")):
+			if node, err := registry.Metadata(r.Value); err == nil && node.Labels["node-role.kubernetes.io/etcd"] != "" {
+				manager = distro.ManagerOf(node.Labels, node.Annotations)
+			}
 		}
 		return nil
 	})
@@ -56,6 +61,9 @@ func OriginOf(ctx context.Context, file io.ReaderAt, size int64) (origin Origin)
 		return Origin{}
 	}
 	if s := distro.ByKey(func(key string) bool { return keys[key] }); s.Known() || origin.Known() {
+		if s.Rancher() {
+			s.Manager = manager
+		}
 		return Origin{System: cmp.Or(s, origin.System)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pods)) {
