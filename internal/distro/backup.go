@@ -22,7 +22,7 @@ func (s System) Keep() string {
 	case s.ID == Kubespray:
 		return "keep your inventory, /etc/kubernetes and /etc/ssl/etcd yourself: the backup has only etcd, and can't rebuild lost machines"
 	case s.ID == K0s:
-		return "keep the whole file of k0s backup: k0s restores only from that, because it also needs the keys in it"
+		return "run k0s backup once, and keep its file yourself: a restore also needs the keys in it"
 	case s.ID == Talos:
 		return "keep the machine configs or secrets.yaml yourself: they have the cluster's keys, and the backup has only etcd"
 	case s.ID == External:
@@ -37,7 +37,7 @@ func (s System) InsteadOfAgent() command.Text {
 	case Talos:
 		return command.Textf("use talos-backup, which stores encrypted snapshots on a schedule: https://github.com/siderolabs/talos-backup")
 	case K0s:
-		return command.Textf("run this as a service on a controller, as root: %s",
+		return command.Textf("keep one file of k0s backup, whose keys a restore needs, and run this as a service on a controller, as root: %s",
 			command.New(command.Nothing, "backup", "--follow", "--on-node", "--archive", "LOCATION", "--recipient", "KEY", "--keep-within", "48h"))
 	}
 	return command.Text{}

@@ -34,6 +34,8 @@ type System struct {
 	DataDir string // etcd's own data directory
 	YAML    bool   // File is etcd's --config-file, whatever its name
 	Manager Owner  `json:",omitzero"` // what makes the servers of k3s or RKE2: see ManagerOf
+
+	Supervisor Supervisor `json:",omitempty"`
 }
 
 // Of returns the system for the ID of a discovered cluster.
@@ -120,7 +122,7 @@ func (s System) Start() string { return s.control("start") }
 
 // Launch is Start for a member that may have to wait for others, as systemctl then would.
 func (s System) Launch() string {
-	if !s.Known() || s.ID == Talos {
+	if !s.Known() || s.ID == Talos || s.Supervisor != Systemd {
 		return s.Start()
 	}
 	return s.Start() + " --no-block"
@@ -135,6 +137,8 @@ func (s System) control(verb string) string {
 		return ""
 	case s.ID == Talos: // its API neither stops nor starts etcd
 		return "talosctl -n NODE reboot"
+	case s.Supervisor != Systemd:
+		return s.withoutSystemd(verb)
 	}
 	return s.systemctl(verb)
 }

@@ -179,3 +179,32 @@ func TestRKE2IsKilledInItsOwnFolder(t *testing.T) {
 		t.Errorf("it is stopped with %s", got)
 	}
 }
+
+func TestK0sGetsTheSnapshotInItsBackup(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"old/etcd-snapshot.db": "old", "old/pki/ca.key": "key", "my.db": "new"} {
+		create(t, dir+"/"+name, text)
+	}
+	steps := System{ID: K0s}.RestoreSteps(Restore{File: "x/my.db"})
+	lines := strings.ReplaceAll(strings.Join(append(steps[1].Commands, steps[2].Commands...), "; "), "/root/", dir+"/")
+	out, err := script(t, `set -e; k0s() { tar -tzf "$2"; tar -xzOf "$2"; }; cd `+dir+"; tar -czf BACKUP -C old pki etcd-snapshot.db; "+lines)
+	if err != nil || string(out) != "etcd-snapshot.db\npki/\npki/ca.key\nnewkey" {
+		t.Errorf("k0s gets %q, %v", out, err)
+	}
+}
+
+func TestStepsFitNewerReleases(t *testing.T) {
+	kubespray, talos := System{ID: Kubespray}, System{ID: Talos}
+	for _, test := range []struct{ text, want string }{
+		{kubespray.Encrypt(), "upgrade-cluster.yml"}, // cluster.yml leaves a running API server alone
+		{kubespray.APIPlace(), "upgrade-cluster.yml"},
+		{kubespray.Playbook(), `-e '{"etcd_secret_changed":false}'`},
+		{fmt.Sprint(talos.RestoreSteps(Restore{})), "ETCD"},
+		{fmt.Sprint(talos.MemberSteps(Change{Old: &machines[0], New: &machines[0]})), "ETCD"},
+		{talos.Owner().Restore, "ETCD"},
+	} {
+		if !strings.Contains(test.text, test.want) {
+			t.Errorf("no %s in %s", test.want, test.text)
+		}
+	}
+}

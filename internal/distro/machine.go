@@ -62,6 +62,9 @@ func talosctl(m Machine, args ...string) string {
 	return command.Join(append([]string{"talosctl", "-n", m.reach()}, args...))
 }
 
+// ownPartition belongs to each step with wipe. The command can't always name ETCD, which older releases don't have.
+const ownPartition = "If the machine config gives the volume ETCD a partition of its own, as Talos 1.14 can, write ETCD in place of EPHEMERAL. "
+
 func wipe(m Machine) string {
 	return talosctl(m, "reset", "--graceful=false", "--reboot", "--system-labels-to-wipe=EPHEMERAL")
 }

@@ -115,7 +115,7 @@ func talosSteps(c Change) (steps []runbook.Step) {
 	case c.inPlace():
 		steps = append(steps, here(runbook.Step{
 			ID: "join", Title: "Wipe its data; it then joins by itself", Commands: []string{wipe(*c.New)},
-			Why: "This deletes all of the partition EPHEMERAL. A new machine gets the control plane's machine config instead.",
+			Why: ownPartition + "Otherwise this deletes all of the partition EPHEMERAL. A new machine gets the control plane's machine config instead.",
 		}))
 	default:
 		steps = append(steps, here(runbook.Step{

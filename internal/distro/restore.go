@@ -19,7 +19,7 @@ type Restore struct {
 }
 
 // RestoresFile reports whether the distribution's own way to restore takes a snapshot.
-func (s System) RestoresFile() bool { return s.Rancher() || s.ID == Talos }
+func (s System) RestoresFile() bool { return s.Known() && !s.Plain() }
 
 // RestoreSteps returns the distribution's own way to restore. There is none for a plain etcd, which gets data directories.
 func (s System) RestoreSteps(r Restore) (steps []runbook.Step) {
@@ -38,10 +38,7 @@ func (s System) RestoreSteps(r Restore) (steps []runbook.Step) {
 	case Talos:
 		return append(steps, s.bootstrapSteps(r)...)
 	case K0s:
-		return []runbook.Step{on(runbook.Step{
-			ID: "restore", Title: "Restore a backup of k0s on an empty controller", Commands: []string{"k0s restore BACKUP"},
-			Why: "BACKUP is a file that k0s backup wrote: k0s takes no plain snapshot. Stop and reset all controllers first, and join the others again afterwards.",
-		}, r.Machines[0])}
+		return append(steps, s.repackSteps(r)...)
 	}
 	return nil
 }
@@ -58,23 +55,48 @@ func (s System) reset(flags ...string) string {
 	return command.Join(append(argv, "--server="))
 }
 
-func (s System) resetSteps(r Restore) []runbook.Step {
-	first, others := r.Machines[0], r.Machines[1:]
+// copyStep returns the step that copies the snapshot to the first machine, and its path there.
+func (r Restore) copyStep() (_ runbook.Step, there string) {
+	first := r.Machines[0]
 	host, there := first.reach(), "/root/"+path.Base(r.File)
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
+	return here(runbook.Step{
+		ID: "copy", Title: "Copy the snapshot to " + first.Name(),
+		Commands: []string{command.Join([]string{"scp", "-p", "--", r.File, "root@" + host + ":" + there})},
+		Why:      "It contains every Secret: delete both copies afterwards.",
+	}), there
+}
+
+// repackSteps replace the snapshot in a backup of k0s (its pkg/backup/etcd_unix.go). k0s refuses a tar with the entry "./".
+func (s System) repackSteps(r Restore) []runbook.Step {
+	copying, there := r.copyStep()
+	dir := "/root/k0s-restore-" + strconv.FormatInt(r.At.Unix(), 10)
+	return []runbook.Step{copying, on(runbook.Step{
+		ID: "pack", Title: "Put the snapshot into a backup of k0s",
+		Why: "BACKUP is a file that k0s backup wrote for this cluster. It may be older: only its keys and settings are used.",
+		Commands: []string{
+			"mkdir -p -m 700 " + dir + " " + dir + "/files",
+			"(tar -xzpf BACKUP -C " + dir + "/files && cd " + dir + "/files && cp " + command.Quote(there) + " etcd-snapshot.db && tar -czf ../backup.tar.gz *)",
+		},
+		Check: "Both commands succeed.",
+	}, r.Machines[0]), on(runbook.Step{
+		ID: "restore", Title: "Restore it on an empty controller", Commands: []string{"k0s restore " + dir + "/backup.tar.gz"},
+		Why: "Stop and reset all controllers first. Afterwards start this one, join the others again, and delete " + dir + ", which has the cluster's keys.",
+	}, r.Machines[0])}
+}
+
+func (s System) resetSteps(r Restore) []runbook.Step {
+	first, others := r.Machines[0], r.Machines[1:]
+	copying, there := r.copyStep()
 	steps := []runbook.Step{
-		here(runbook.Step{
-			ID: "copy", Title: "Copy the snapshot to " + first.Name(),
-			Commands: []string{command.Join([]string{"scp", "-p", "--", r.File, "root@" + host + ":" + there})},
-			Why:      "It contains every Secret: delete both copies afterwards.",
-		}),
+		copying,
 		s.haltStep("Stop every server", "Do this on all servers before you continue, also on those without etcd: one that keeps running is a second cluster.", r.Machines...),
 		on(runbook.Step{
 			ID: "restore", Title: "Restore the snapshot on one server",
 			Commands: []string{s.at(first).reset("--cluster-reset-restore-path="+there, "--etcd-s3=false")},
-			Why: "Add the flags that the service has on its command line, such as --node-ip: " + s.systemctl("cat") + " shows them. The token in " + s.at(first).Home() +
+			Why: "Add the flags that the service has on its command line, such as --node-ip" + s.whereFlagsAre() + ". The token in " + s.at(first).Home() +
 				"/server/token must be the one from the time of the snapshot, because it decrypts the cluster's keys. On a new machine, add it with --token.",
 			Check: "It ends by itself, and its log says that the membership has been reset.",
 		}, first),
@@ -89,7 +111,8 @@ func (s System) resetSteps(r Restore) []runbook.Step {
 func (s System) bootstrapSteps(r Restore) []runbook.Step {
 	reset := runbook.Step{
 		ID: "wipe", Title: "Wipe etcd's data on every control plane node",
-		Why: "This deletes all of the partition EPHEMERAL, with any local volumes, and can't be undone. The machine config must have the cluster's old secrets. " +
+		Why: ownPartition + "Otherwise this deletes all of the partition EPHEMERAL, with any local volumes. It can't be undone. " +
+			"The machine config must have the cluster's old secrets. " +
 			"To keep the present state, first run: " + talosctl(r.Machines[0], "cp", s.Data()+"/member/snap/db", "."),
 		Check: "On each node, talosctl service etcd shows the state Preparing.",
 	}

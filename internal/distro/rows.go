@@ -31,9 +31,10 @@ var rows = map[ID]row{
 	External: {unit: "etcd", data: "/var/lib/etcd", owner: Owner{Kind: "external"}},
 	Talos: {unit: "etcd", data: "/var/lib/etcd", owner: Owner{
 		Kind: "Talos", Managed: true,
-		Advice:  "add or reset control plane nodes: Talos adds and removes members with them",
-		Upkeep:  "use talosctl -n NODE etcd defrag on one node after the other, and talosctl -n NODE etcd alarm disarm",
-		Restore: "use talosctl -n NODE bootstrap --recover-from=etcd.db, after a reset of each control plane node's EPHEMERAL partition",
+		Advice: "add or reset control plane nodes: Talos adds and removes members with them",
+		Upkeep: "use talosctl -n NODE etcd defrag on one node after the other, and talosctl -n NODE etcd alarm disarm",
+		Restore: "use talosctl -n NODE bootstrap --recover-from=etcd.db, after a reset of each control plane node's EPHEMERAL partition, " +
+			"or of ETCD if it has that one",
 	}},
 	K0s: {unit: "k0scontroller", data: "/var/lib/k0s/etcd", file: "/etc/k0s/k0s.yaml", owner: Owner{
 		Kind: "k0s", Managed: true,

@@ -142,7 +142,8 @@ func (s System) Playbook() string {
 	if s.ID != Kubespray {
 		return ""
 	}
-	return playbook("cluster.yml", "--tags=etcd", "--limit=etcd", "--skip-tags=etcd-secrets")
+	// After 2.31, roles/etcd/tasks/main.yml needs a variable that only the skipped tasks set.
+	return playbook("cluster.yml", "--tags=etcd", "--limit=etcd", "--skip-tags=etcd-secrets", "-e", `{"etcd_secret_changed":false}`)
 }
 
 // editStep returns what changes the settings on one machine, without the restart.

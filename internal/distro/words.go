@@ -88,7 +88,7 @@ func (s System) APIPlace() string {
 	case s.Rancher():
 		return "kube-apiserver-arg in " + s.Config()
 	case s.ID == Kubespray:
-		return "the API servers' settings in kubespray's inventory (cluster.yml applies them)"
+		return "the API servers' settings in kubespray's inventory (upgrade-cluster.yml applies them)"
 	case s.ID == Talos:
 		return "cluster.apiServer.extraArgs of the machine config"
 	case s.ID == K0s:
@@ -154,7 +154,7 @@ func (s System) Encrypt() string {
 	case K3s, RKE2:
 		return fmt.Sprintf("set secrets-encryption: true in %s on each server, by the steps in %s's manual; this shows the state: %s secrets-encrypt status", s.Config(), s.Name(), s.ID)
 	case Kubespray:
-		return "set kube_encrypt_secret_data: true in kubespray's inventory, and run cluster.yml"
+		return "set kube_encrypt_secret_data: true in kubespray's inventory, and run upgrade-cluster.yml"
 	case Talos:
 		return "set cluster.secretboxEncryptionSecret in the machine config"
 	}

@@ -42,6 +42,18 @@ func (s Service) unit(kubernetes string) unit {
 // Check returns why systemd can't stop and start the member. kubernetes is as for [Kind.Host].
 func (s Service) Check(kubernetes string) error { return s.unit(kubernetes).check() }
 
+// Supervisor returns what runs the service on this node.
+func (s Service) Supervisor(kubernetes string) distro.Supervisor {
+	u := s.unit(kubernetes)
+	switch _, err := u.state(); {
+	case err == nil || exists(filepath.Join(u.root(), "run/systemd/system")):
+		return distro.Systemd
+	case exists(filepath.Join(u.root(), "etc/init.d", s.System().Service())):
+		return distro.OpenRC
+	}
+	return distro.NoSupervisor
+}
+
 // etcdService is the [Host] of kubespray and of other clusters where systemd runs etcd, beside kubeadm's static pods.
 type etcdService struct {
 	pods    StaticPods

@@ -22,6 +22,9 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	system := distro.Of(c.Distro)
 	system.Unit, system.File, system.DataDir = c.Unit, c.SettingsFile, c.DataDir
 	byHand := func(why error) error {
+		if system.ID == distro.K3s {
+			system.Supervisor = node.Service{Distro: system.ID, Unit: system.Service() + ".service"}.Supervisor(kubernetes)
+		}
 		return &node.ByHandError{System: system, Err: fmt.Errorf("%w: %w", ErrRefused, why)}
 	}
 	switch {

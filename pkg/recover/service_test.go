@@ -2,6 +2,7 @@ package recover
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -175,5 +176,19 @@ func TestK3sWithoutItsData(t *testing.T) {
 	systemd.Set("load", "not-found")
 	if _, err := find(); !errors.Is(err, ErrRefused) || !errors.As(err, new(*node.ByHandError)) {
 		t.Errorf("without the unit: %v", err)
+	}
+	if err := os.Remove(root + "/usr/bin/systemctl"); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"Now stop k3s", "rc-service k3s stop"} {
+		_, err := find()
+		byHand, ok := errors.AsType[*node.ByHandError](err)
+		if !ok {
+			t.Fatal(err)
+		}
+		if steps := fmt.Sprint(byHand.System.RestoreSteps(distro.Restore{})); !strings.Contains(steps, want) || strings.Contains(steps, "systemctl") {
+			t.Errorf("want %q: %s", want, steps)
+		}
+		put(t, root, map[string]string{"etc/init.d/k3s": "#!/sbin/openrc-run"})
 	}
 }

@@ -58,7 +58,10 @@ func (o *recoverOptions) explainByHand(err error) error {
 	switch {
 	case o.onlyLooks || o.Back:
 		return cli.WithHint(err, "no recovery can have run there; to see what works: %s", cli.SeeStatus)
-	case backup == nil && system.ID != distro.K0s:
+	case backup == nil && (system.ID == distro.K0s || system.Manager.Managed):
+		return cli.WithHints(err, command.Textf("%s", system.Owner().Restore),
+			command.Textf("for the steps with a snapshot of etcd, name it: %s", rerun.Set("--from-file", rerun.File)))
+	case backup == nil:
 		return cli.WithHint(err, "for the exact steps, name a snapshot: %s", rerun.Set("--from-file", rerun.File))
 	case !system.Known() || system.Plain():
 		makeDirs := slices.Concat([]string{"restore"}, backup, []string{"--out-dir", "restored"}, o.KubeFlags())
