@@ -81,11 +81,15 @@ type candidate struct {
 	entry    entry
 }
 
-func collect(t tree) *collector {
+// collect also takes those of the extra files that exist.
+func collect(t tree, extra ...string) *collector {
 	c := &collector{tree: t, taken: map[string]File{}, read: map[string]bool{}, leftOut: map[string]Omission{}}
 	c.walk()
 	c.looks = 0
 	c.add(wish{path: KubeletFlags, rank: named})
+	for _, name := range extra {
+		c.add(wish{path: name, rank: named, guess: true})
+	}
 	searched := map[string]bool{}
 	for len(c.queue) > 0 {
 		next := c.next()

@@ -108,7 +108,7 @@ func (t *members) insert(name string, m *member) error {
 
 // set returns what Collect would take from a node with these files.
 func (t *members) set(about label) (*Set, error) {
-	c := collect(t)
+	c := collect(t, KubeletExtras()...)
 	leftOut, err := t.unneeded(c)
 	if err != nil {
 		return nil, err

@@ -32,6 +32,10 @@ const (
 	maxOmissions = 100
 )
 
+// KubeletExtras returns the files from which kubeadm's packages take KUBELET_EXTRA_ARGS. Only a tar that was made by hand
+// has them: earlier releases would refuse an archive's files with one, and the agent would have to mount their folders.
+func KubeletExtras() []string { return []string{"/etc/default/kubelet", "/etc/sysconfig/kubelet"} }
+
 // Set is the files of one node.
 type Set struct {
 	Node    string    // empty for a tar that was made by hand

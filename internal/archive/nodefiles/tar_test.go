@@ -159,3 +159,13 @@ func FuzzReadTar(f *testing.F) {
 		}
 	})
 }
+
+func TestATarMayHaveTheKubeletsExtraArguments(t *testing.T) {
+	for _, name := range nodefiles.KubeletExtras() {
+		set, err := nodefiles.ReadTar(bytes.NewReader(tarOf(t, tar.Header{Name: name[1:], Typeflag: tar.TypeReg, Size: 1})))
+		must(t, err)
+		if _, found := set.File(name); !found {
+			t.Errorf("%s is left out", name)
+		}
+	}
+}

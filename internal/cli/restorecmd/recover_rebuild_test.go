@@ -50,6 +50,8 @@ func TestRebuildViews(t *testing.T) {
 		StaticPods: []string{"kube-vip.yaml"}, EncryptsByHand: true, KubeletFlags: []string{"--node-ip=10.0.0.4"},
 	}
 	single := rebuild.Plan{Node: "new", Address: "10.0.0.4", Interface: "eth0", Endpoint: rebuild.Endpoint{Address: "10.0.0.1:6443", OldAddress: "10.0.0.1"}}
+	virtual := plan
+	virtual.Endpoint = rebuild.Endpoint{Address: "10.0.0.9:8443", Configured: true, Virtual: "10.0.0.9", HeldBy: "kube-vip.yaml"}
 	gap := agents.Gap{Problem: "the agents' program is missing", Fix: "install them again", Install: []string{"s3://bucket"}}
 	clitest.Golden(t, "rebuild.txt", drawRestore(t, func(s *render.Screen) {
 		viewRebuildPlan(s, &plan, func() {})
@@ -61,5 +63,7 @@ func TestRebuildViews(t *testing.T) {
 			s.Line()
 			viewRebuilt(s, result, nil)
 		}
+		viewRebuildPlan(s, &virtual, func() {})
+		viewRebuilt(s, &rebuild.Result{Plan: virtual, Proof: &recover.Proof{}}, nil)
 	}))
 }

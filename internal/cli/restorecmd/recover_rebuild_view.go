@@ -3,10 +3,12 @@ package restorecmd
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild"
@@ -62,6 +64,9 @@ func viewRebuildPlan(s *render.Screen, p *rebuild.Plan, viewBackup func()) {
 	if len(p.KubeletFlags) > 0 {
 		views.Fact(s, "kubelet", "%s", strings.Join(p.KubeletFlags, " "))
 	}
+	if !p.KnowsExtraArgs() {
+		views.Fact(s, "unknown", "KUBELET_EXTRA_ARGS; if the old node had any, set them first in %s", strings.Join(nodefiles.KubeletExtras(), " or "))
+	}
 	if s.Wide {
 		views.Fact(s, "images", "%s", strings.Join(p.Images, ", "))
 	}
@@ -72,6 +77,10 @@ func viewRebuildPlan(s *render.Screen, p *rebuild.Plan, viewBackup func()) {
 	switch {
 	case p.Endpoint.Address == p.APIServer:
 		views.Fact(s, "endpoint", "%s, the machine itself", p.Endpoint.Address)
+	case p.Endpoint.Virtual != "":
+		views.Fact(s, "endpoint", "%s, which %s held; give its address to this machine%s, best before you go on:",
+			p.Endpoint.Address, p.Endpoint.HeldBy, andItsPort(p))
+		s.Line(render.Cell{Text: "    " + ipAddress("add", p.Endpoint.Virtual, p.Interface)})
 	case p.Endpoint.OldAddress != "":
 		views.Fact(s, "endpoint", "%s, an old node's address; give it to this machine too, best before you go on", p.Endpoint.Address)
 	default:
@@ -80,6 +89,20 @@ func viewRebuildPlan(s *render.Screen, p *rebuild.Plan, viewBackup func()) {
 	for _, warning := range p.Warnings {
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
 	}
+}
+
+// ipAddress returns the command that adds or deletes a further address of an interface.
+func ipAddress(verb, address, device string) string {
+	ip, _ := netip.ParseAddr(address) // the plan has checked it
+	return command.Join([]string{"ip", "address", verb, netip.PrefixFrom(ip, ip.BitLen()).String(), "dev", device})
+}
+
+// andItsPort continues a sentence if the endpoint's address is not enough, because a proxy has listened there.
+func andItsPort(p *rebuild.Plan) string {
+	if _, port, _ := net.SplitHostPort(p.Endpoint.Address); !strings.HasSuffix(p.APIServer, ":"+port) {
+		return fmt.Sprintf(", and make its port %s lead to %s", port, p.APIServer)
+	}
+	return ""
 }
 
 // viewRebuilt shows what works after a rebuild, and what remains to do. way are the flags that choose the cluster.
@@ -113,6 +136,10 @@ func viewRebuilt(s *render.Screen, r *rebuild.Result, way []string) {
 		steps.add("Check the addresses and interfaces in %s, in %s on %s. Then move each to %s/manifests, and the files that it needs to their places.",
 			strings.Join(r.StaticPods, ", "), rebuild.ReviewDir, r.Node, recover.Kubernetes)
 	}
+	if slices.Contains(r.StaticPods, r.Endpoint.HeldBy) {
+		s.Text(5, "Just before you move "+r.Endpoint.HeldBy+", remove the address if you have added it, or two nodes may have it later:", render.Plain)
+		steps.run(ipAddress("del", r.Endpoint.Virtual, r.Interface))
+	}
 	if len(r.OldNodes) > 0 {
 		steps.add("Delete the old Nodes, so that their pods start elsewhere:")
 		steps.run(command.Join(slices.Concat([]string{"kubectl", "delete", "node"}, r.OldNodes, way)))
@@ -138,13 +165,19 @@ func (s *remains) endpoint(r *rebuild.Result) {
 	const hurry = "Do it now: Kubernetes may evict the pods of workers that can't reach it for 5 minutes."
 	switch old, err := netip.ParseAddr(r.Endpoint.OldAddress); {
 	case r.Reached:
+	case r.Endpoint.Virtual != "":
+		s.add("Give %s the endpoint's address %s%s. %s On %[1]s:", r.Node, r.Endpoint.Virtual, andItsPort(&r.Plan), hurry)
+		s.run(ipAddress("add", r.Endpoint.Virtual, r.Interface))
 	case err == nil:
 		s.add("Give %s the old address %s too, which workers and kubeconfigs use. %s Until its next reboot, on %[1]s:", r.Node, old, hurry)
-		s.run(command.Join([]string{"ip", "address", "add", netip.PrefixFrom(old, old.BitLen()).String(), "dev", r.Interface}))
+		s.run(ipAddress("add", r.Endpoint.OldAddress, r.Interface))
 		s.Text(5, fmt.Sprintf("If it can't have that address, write %s into each kubeconfig, each worker's kubelet.conf, and the ConfigMaps kube-proxy and cluster-info.", r.APIServer), render.Plain)
 	default:
 		s.add("Make the endpoint %s lead to %s: change its load balancer or DNS record, or start what holds that address, such as kube-vip. %s Meanwhile, %s on %s works.",
 			r.Endpoint.Address, r.APIServer, hurry, rebuild.AdminFile, r.Node)
+	}
+	if host, _, _ := net.SplitHostPort(r.Endpoint.Address); !r.Reached && net.ParseIP(host) == nil {
+		s.Text(5, fmt.Sprintf("If the nodes have %s in /etc/hosts, check it on each of them, and add it on %s.", host, r.Node), render.Plain)
 	}
 }
 

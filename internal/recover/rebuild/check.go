@@ -1,6 +1,7 @@
 package rebuild
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -38,7 +39,8 @@ const (
 type findings struct {
 	Obstacles []recover.Obstacle
 	// Kept are files that the control plane doesn't need, and that are not written because the machine has others.
-	Kept []string
+	Kept     []string
+	Warnings []string
 
 	member string
 }
@@ -67,7 +69,20 @@ func (s site) check(ctx context.Context, o order) (findings, error) {
 		}
 	}
 	f.Obstacles = append(f.Obstacles, survivors(ctx, o)...)
+	f.Warnings = warningsOfName(ctx, o.Record.Plan, net.DefaultResolver.LookupHost)
 	return f, nil
+}
+
+// warningsOfName warns if the machine can't resolve the endpoint. The old nodes may have had it in /etc/hosts.
+func warningsOfName(ctx context.Context, p Plan, lookUp func(context.Context, string) ([]string, error)) []string {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, handshakeLimit))
+	defer cancel()
+	host, _, _ := net.SplitHostPort(p.Endpoint.Address) // chooseIdentity has joined it
+	if _, err := lookUp(ctx, host); err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the machine could not resolve %s, which its kube-proxy needs; unless DNS is to have that name, "+
+		"write \"%s %[1]s\" into /etc/hosts there and on every other node", host, cmp.Or(p.Endpoint.Virtual, p.Address))}
 }
 
 func (s site) checkDisk(o order, st state) findings {
@@ -100,6 +115,11 @@ func (s site) checkDisk(o order, st state) findings {
 	for _, path := range o.Required {
 		if !s.has(path) {
 			f.add(fileKind, "the control plane needs "+path+", which a rebuild doesn't write", "put that file in place")
+		}
+	}
+	for _, needed := range o.ForKubelet {
+		if !s.has(needed.Value) {
+			f.add(fileKind, fmt.Sprintf("the kubelet would refuse to work without %s, which its %s names", needed.Value, needed.Name), fixForKubelet(needed))
 		}
 	}
 	if err := restore.CheckFree("the new data", 2*o.Size, restore.WorkDir(s.at(o.DataDir))); err != nil {

@@ -62,6 +62,7 @@ func (p *Plan) configure(m Survey, o *old) error {
 			p.order.Config += "---\n" + string(text)
 		}
 	}
+	p.requireKubeletFiles(kubelet)
 	return nil
 }
 
@@ -139,6 +140,7 @@ func (p *Plan) kubeletFlags(o *old) (flags []argument) {
 	if line := flagsLine.FindSubmatch(o.files[flagsFile].Data); line != nil {
 		words = strings.Fields(string(line[1]))
 	}
+	words = append(words, p.extraArgs(o)...)
 	for i := 0; i < len(words); i++ {
 		word := words[i]
 		if !strings.Contains(word, "=") && i+1 < len(words) && !strings.HasPrefix(words[i+1], "-") {
@@ -164,5 +166,5 @@ func (p *Plan) kubeletFlags(o *old) (flags []argument) {
 			flags = append(flags, argument{name, value})
 		}
 	}
-	return flags
+	return mergeFlags(flags)
 }

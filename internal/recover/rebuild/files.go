@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -95,6 +96,7 @@ func (p *Plan) chooseFiles(o *old) error {
 		}
 		switch f.Needed = slices.Contains(needed, name); {
 		case slices.Contains(made, name), ownFolders.MatchString(name), inside("/var/lib/kubelet", name) && !f.Needed:
+		case slices.Contains(nodefiles.KubeletExtras(), name): // its flags are passed on
 		case own && !f.Needed && isControlPlane(f): // it has the old address, and might be moved into place
 		case chosen[name].Path != "": // an earlier rebuild has left it for review, and the node has used another since
 		case own:

@@ -26,7 +26,8 @@ func (p *Plan) chooseIdentity(m Survey, o *old, r Request) error {
 	if err != nil { // it has no port
 		host, endpointPort = strings.Trim(o.Endpoint, "[]"), port
 	}
-	address, err := chooseAddress(m, o, r.Address, host)
+	virtual, holder := o.virtualAddress(host)
+	address, err := chooseAddress(m, o, r.Address, cmp.Or(virtual, host))
 	if err != nil {
 		return err
 	}
@@ -38,6 +39,9 @@ func (p *Plan) chooseIdentity(m Survey, o *old, r Request) error {
 	p.Endpoint = Endpoint{Address: net.JoinHostPort(host, endpointPort), Configured: o.Endpoint != ""}
 	if net.ParseIP(host) != nil && (o.hadHost(host) || !p.Endpoint.Configured) && !slices.ContainsFunc(m.Addresses, func(a Address) bool { return a.Prefix.Addr().String() == host }) {
 		p.Endpoint.OldAddress = host
+	}
+	if host != p.Address && virtual != p.Address {
+		p.Endpoint.Virtual, p.Endpoint.HeldBy = virtual, holder
 	}
 	if err := p.chooseName(m, o, r.Name); err != nil {
 		return err

@@ -57,12 +57,16 @@ type Plan struct {
 	KubeletFlags []string `json:"kubeletFlags,omitempty"`
 	Warnings     []string `json:"warnings,omitempty"`
 
-	order         *order
-	encryptedPods bool
+	order          *order
+	encryptedPods  bool
+	knowsExtraArgs bool
 }
 
 // EncryptedPods is as in a recovery's review.
 func (p *Plan) EncryptedPods() bool { return p.encryptedPods }
+
+// KnowsExtraArgs reports whether the node files show the old node's KUBELET_EXTRA_ARGS.
+func (p *Plan) KnowsExtraArgs() bool { return p.knowsExtraArgs }
 
 // Endpoint is where workers and kubeconfigs look for the API server.
 type Endpoint struct {
@@ -71,16 +75,20 @@ type Endpoint struct {
 	Configured bool `json:"configured"`
 	// OldAddress is set if it is the address of an old node, and not the machine's own.
 	OldAddress string `json:"oldAddress,omitempty"`
+	// Virtual is its IP address if the static pod HeldBy has held that, such as kube-vip.
+	Virtual string `json:"virtualAddress,omitempty"`
+	HeldBy  string `json:"heldBy,omitempty"`
 }
 
 // order is a plan as the machine gets it.
 type order struct {
-	Record    record
-	Files     []file
-	Manifests map[node.Part]string
-	Config    string   // kubeadm's
-	Folders   []string // that the pods mount, and that the kubelet doesn't create
-	Required  []string // files that the machine must have by itself
+	Record     record
+	Files      []file
+	Manifests  map[node.Part]string
+	Config     string     // kubeadm's
+	Folders    []string   // that the pods mount, and that the kubelet doesn't create
+	Required   []string   // files that the machine must have by itself
+	ForKubelet []argument // the same for the kubelet, with the settings that name them
 
 	DataDir, LogDir string
 	Size            int64 // of the snapshot

@@ -1,6 +1,7 @@
 package rebuild
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -350,6 +351,50 @@ func TestContinues(t *testing.T) {
 	} {
 		if p.Continues(test.request) != test.want {
 			t.Errorf("%+v: want %v", test.request, test.want)
+		}
+	}
+}
+
+func TestVirtualEndpoint(t *testing.T) {
+	kubeVIP := func(mode, variable string) string {
+		return pod("vip", "    env: [{name: "+mode+", value: 'true'}, {name: "+variable+", value: 10.0.0.100}]\n")
+	}
+	for manifest, holds := range map[string]bool{
+		kubeVIP("vip_arp", "address"): true, kubeVIP("vip_arp", "vip_address"): true, pod("vip", "", "--use-file=/etc/keepalived/k.conf"): true,
+		kubeVIP("bgp_enable", "address"): false, pod("client", "", "--server=10.0.0.100"): false,
+	} {
+		for endpoint, same := range map[string]bool{"10.0.0.100:6443": true, "api.test": true, "10.0.0.101:6443": false} {
+			w := newWorld()
+			w.cluster.Endpoint, w.files[manifestsDir+"/vip.yaml"] = endpoint, manifest
+			w.files["/etc/keepalived/k.conf"] = "virtual_ipaddress {\n  # 10.0.0.101\n  10.0.0.100/24 dev eth0\n}\n"
+			if got := w.mustPlan(t).Endpoint; (got.Virtual == "10.0.0.100" && got.HeldBy == "vip.yaml") != (holds && same) {
+				t.Errorf("%+v with %s", got, manifest)
+			}
+		}
+	}
+}
+
+func TestAnEndpointThatDoesNotResolve(t *testing.T) {
+	p := Plan{Address: "10.0.0.2", Endpoint: Endpoint{Address: "api:6443"}}
+	for _, err := range []error{nil, errors.New("no such host")} {
+		got := warningsOfName(t.Context(), p, func(context.Context, string) ([]string, error) { return nil, err })
+		if strings.Contains(strings.Join(got, ""), `"10.0.0.2 api" into /etc/hosts`) != (err != nil) {
+			t.Errorf("%v: %q", err, got)
+		}
+	}
+}
+
+func TestKubeletsExtraArguments(t *testing.T) {
+	for _, file := range nodefiles.KubeletExtras() {
+		for _, quote := range []string{"", `"`, "'"} {
+			w := newWorld()
+			w.replace(flagsFile, "--max-pods", "--node-labels=a=1 --max-pods")
+			w.files[file] = "KUBELET_EXTRA_ARGS=" + quote + "--cloud-provider=external \\\n --node-ip=10.0.0.1 --max-pods=9 --node-labels=b=2" + quote +
+				"\n#KUBELET_EXTRA_ARGS=--v=9\n"
+			const want = "--node-ip=10.0.0.2 --node-labels=a=1,b=2 --max-pods=9 --cloud-provider=external"
+			if p := w.mustPlan(t); strings.Join(p.KubeletFlags, " ") != want || !p.KnowsExtraArgs() || strings.Contains(all(p), file) {
+				t.Errorf("%s: %s", w.files[file], all(p))
+			}
 		}
 	}
 }

@@ -80,6 +80,7 @@ func (m *Machine) Check(ctx context.Context, p *Plan, r Request) error {
 		return err
 	}
 	p.keep(a.Kept)
+	p.Warnings = append(p.Warnings, a.Warnings...)
 	return planning.Refuse(a.Obstacles, r.Overruled)
 }
 

@@ -328,3 +328,18 @@ func TestOlderKubeadmFindsItsSocket(t *testing.T) {
 		t.Error("only the older version's Node must get the socket")
 	}
 }
+
+func TestTheKubeletsFilesAreRequired(t *testing.T) {
+	w, s := newWorld(), newSite(t)
+	w.files["/etc/kubernetes/kubelet.d/a.conf"] = "is written"
+	w.cluster.Kubelet += "tlsCertFile: /srv/tls.crt\n"
+	w.replace(flagsFile, "--max-pods 50", "--root-dir=/data --config-dir=/etc/kubernetes/kubelet.d/ --image-credential-provider-bin-dir=/opt/login")
+	o := *w.mustPlan(t).order
+	for _, path := range []string{"/srv/tls.crt", "/opt/login"} {
+		if found := s.checkDisk(o, state{stage: Bare}).Obstacles; len(found) == 0 || !strings.Contains(found[0].Problem, path) {
+			t.Errorf("without %s: %v", path, found)
+		}
+		s.put(path, "")
+	}
+	s.mustFurnish(o)
+}
