@@ -127,7 +127,7 @@ func (o *opener) planHelper(ctx context.Context, client Client, cluster discover
 			return helperPlan{places[i], image, false}, nil
 		}
 	}
-	return helperPlan{places[first], cmp.Or(o.HelperImage, shellImage), true}, nil
+	return helperPlan{places[first], cmp.Or(o.HelperImage, usualShell(cluster.Pods[first], nil)), true}, nil
 }
 
 // withCat lists repositories of images that contain cat: Linux distributions, and images built on one

@@ -222,9 +222,11 @@ func TestUsualShell(t *testing.T) {
 	const older = "mine.example/rancher/mirrored-library-busybox:1.36.1"
 	images := []corev1.ContainerImage{{Names: []string{older}}}
 	for image, want := range map[string]string{
-		"registry.k8s.io/etcd:3.7.3-0":            shellImage,
-		"docker.io/rancher/mirrored-pause:3.6":    "docker.io/rancher/mirrored-library-busybox:1.37.0",
-		"mine.example/rancher/mirrored-pause:3.6": older,
+		"registry.k8s.io/etcd:3.7.3-0":             shellImage,
+		"docker.io/rancher/mirrored-pause:3.6":     "docker.io/rancher/mirrored-library-busybox:1.37.0",
+		"mine.example/rancher/mirrored-pause:3.6":  older,
+		"mine.example/rancher/hardened-etcd:v3":    older,
+		"b.example/rancher/hardened-etcd@sha256:0": "b.example/rancher/mirrored-library-busybox:1.36.1",
 	} {
 		if got := usualShell(discover.Pod{Image: image}, images); got != want {
 			t.Errorf("%s: %s", image, got)
@@ -319,5 +321,15 @@ func TestFullEtcdIsReachedThroughAgents(t *testing.T) {
 			t.Errorf("mirror %t: ran %q\n%s", mirror, d.argv, diff)
 		}
 		d.mu.Unlock()
+	}
+}
+
+func TestTheRelayNeedsNoSecondImage(t *testing.T) {
+	const pause = "docker.io/rancher/mirrored-pause:3.10"
+	for discovered, want := range map[string]string{pause: pause, "docker.io/rancher/mirrored-library-busybox:1.37.0": "mine"} {
+		pod := discover.Pod{Image: discovered, NodeFiles: &discover.NodeFiles{}}
+		if got := new(Kubernetes).imageForProgram(t.Context(), pod, "mine"); got != want {
+			t.Errorf("%s: %s", discovered, got)
+		}
 	}
 }

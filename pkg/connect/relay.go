@@ -170,7 +170,7 @@ func (o *opener) startOne(ctx context.Context, k *Kubernetes, c *Cluster, pod di
 		r.err = errors.Join(r.err, err)
 		return
 	}
-	options.Image, options.Program = pod.Image, program.Path()
+	options.Image, options.Program = k.imageForProgram(ctx, pod, o.HelperImage), program.Path()
 	r.relay, r.err = o.startBeside(ctx, options, func(copying func()) (err error) {
 		r.shell, err = k.copyProgram(ctx, pod, o.HelperImage, program, copying)
 		return err

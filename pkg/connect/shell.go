@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -46,15 +46,25 @@ func (k *Kubernetes) Shell(ctx context.Context, pod discover.Pod, image string) 
 	return s, nil
 }
 
-// usualShell returns the image for a node that shows none with a shell. On k3s, that is the busybox of its bundle for
-// air-gapped nodes, from the registry of its pause image. A node may have it all the same: it lists only its 50 largest.
+// usualShell returns the image for a node that shows none with a shell. On k3s and RKE2, that is the busybox of their bundles
+// for air-gapped nodes, from their own registry. A node may have it all the same: it lists only its 50 largest.
 func usualShell(pod discover.Pod, images []corev1.ContainerImage) string {
-	registry, _, k3s := strings.Cut(pod.Image, "/rancher/mirrored-pause:")
-	if !k3s {
+	system, registry := distro.ByImage(pod.Image)
+	if !system.Known() {
 		return shellImage
 	}
-	repository := registry + "/rancher/mirrored-library-busybox"
-	return cmp.Or(imageOf(repository, images), repository+":1.37.0")
+	return cmp.Or(imageOf(registry+distro.Busybox, images), system.BusyboxIn(registry))
+}
+
+// imageForProgram returns the image in which a copy of the program runs on a pod's node. If discovery has seen none, that
+// is the one which copies the program, so the node needs no second one.
+func (k *Kubernetes) imageForProgram(ctx context.Context, pod discover.Pod, helperImage string) string {
+	if distro.IsGuessed(pod.Image) {
+		if shell, err := k.Shell(ctx, pod, helperImage); err == nil { // the copy reports an error
+			return shell.Image
+		}
+	}
+	return pod.Image
 }
 
 // copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The caller goes on while the

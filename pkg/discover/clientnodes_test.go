@@ -132,7 +132,7 @@ func TestNodesChooseNoImage(t *testing.T) {
 		want string
 	}{
 		"k3s uses the registry": {coreDNS(false), "mine.example/rancher/mirrored-pause:3.10"},
-		"a kubelet says so":     {coreDNS(true), "docker.io/rancher/mirrored-pause:3.6"},
+		"a kubelet says so":     {coreDNS(true), "docker.io/rancher/mirrored-library-busybox:1.37.0"},
 	} {
 		objects := readFixture(t, "k3s/cluster.yaml")
 		node := withArgs(nodeIn(objects, "node0"), "--system-default-registry", "mine.example", "--pause-image", "mine.example/pause:1")

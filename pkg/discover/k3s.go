@@ -111,7 +111,7 @@ func rancherAPIServer(node *corev1.Node, members []Pod) APIServer {
 var pauseTag = regexp.MustCompile(`^[0-9]+(\.[0-9]+)*$`)
 
 // pauseImage returns the one image that a server of k3s is sure to have. The node's status chooses only its version. It
-// lists the 50 largest images, so the default is that of k3s since 1.23.
+// lists only the 50 largest images. Without that one, the result is the image that copies our program there.
 func pauseImage(node *corev1.Node, registry string) string {
 	repository := registry + "/rancher/mirrored-pause:"
 	for _, image := range node.Status.Images {
@@ -121,7 +121,7 @@ func pauseImage(node *corev1.Node, registry string) string {
 			}
 		}
 	}
-	return repository + "3.6"
+	return systems.System{ID: systems.K3s}.BusyboxIn(registry)
 }
 
 // rancherRegistry returns the registry of k3s's own images. One from --system-default-registry counts only if k3s has

@@ -180,7 +180,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		options.StoreCA = site.installed.Options().StoreCA
 	}
 	r = agent.Request{
-		Options: options, Load: o.programFor(site.cluster, options.Node), EtcdImage: imageOn(site.cluster), LastNode: site.lastNode,
+		Options: options, Load: o.programFor(site.cluster, options.Node), EtcdImage: imageOn(site.cluster, o.HelperImage), LastNode: site.lastNode,
 		CopyIfNotPulled: o.mayCopy(site), HasKey: o.NoEncryption || len(o.key.identities) > 0,
 	}
 	if o.Program != "" && !o.flags.Changed("image") {

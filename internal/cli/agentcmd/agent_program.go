@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
@@ -28,8 +29,12 @@ func podsOn(c discover.Cluster, only string) []discover.Pod {
 }
 
 // imageOn returns an image that the nodes have, in which a copy of the program can run.
-func imageOn(c discover.Cluster) (image string) {
+func imageOn(c discover.Cluster, helperImage string) string {
+	image := helperImage
 	for _, host := range placement.Hosts(c) {
+		if host.Image != "" && !distro.IsGuessed(host.Image) {
+			return host.Image
+		}
 		image = cmp.Or(image, host.Image)
 	}
 	return image
