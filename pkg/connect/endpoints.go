@@ -20,6 +20,9 @@ func memberAt(u *url.URL, options etcd.Options) *Member {
 	m := &Member{Source: etcd.Source{Name: endpoint.Name, Clients: []string{u.String()}, Given: true}}
 	m.open(endpoint, options)
 	m.guessPages(u.String())
+	if m.MetricsPage != nil && u.Scheme == "https" {
+		m.alsoGuess(net.JoinHostPort(u.Hostname(), talosPagesPort), endpoint, options)
+	}
 	return m
 }
 

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"strings"
@@ -41,11 +42,46 @@ func (m *Member) guessPages(clientURL string) {
 	}
 }
 
-// pagesAt reads pages at an address, if the metrics there are this member's. Behind a tunnel, they may be another etcd's.
-func (m *Member) pagesAt(address string) func(context.Context, string) (etcd.Page, error) {
-	open := func(ctx context.Context) (net.Conn, error) {
+// talosPagesPort has the pages since Talos 1.14, with the TLS of the port for clients.
+const talosPagesPort = "2383"
+
+// pageReader is [Member.MetricsPage].
+type pageReader = func(ctx context.Context, path string) (etcd.Page, error)
+
+// alsoGuess lets a member try an address with the TLS of its endpoint, if that of guessPages has no pages.
+func (m *Member) alsoGuess(address string, endpoint etcd.Endpoint, options etcd.Options) {
+	endpoint.DialPages = probeDialer(address)
+	first, second := m.MetricsPage, m.onlyOwn(func(ctx context.Context, path string) (etcd.Page, error) {
+		client, err := etcd.Open(endpoint, etcd.Options{TLS: options.TLS})
+		if err != nil {
+			return etcd.Page{}, err
+		}
+		defer client.Close() //nolint:errcheck // only read
+		return client.Page(ctx, path)
+	})
+	m.MetricsPage = func(ctx context.Context, path string) (etcd.Page, error) {
+		if page, err := first(ctx, path); !errors.Is(err, dial.ErrPagesElsewhere) || ctx.Err() != nil {
+			return page, err
+		}
+		return second(ctx, path)
+	}
+}
+
+func probeDialer(address string) func(context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{Timeout: deadline.Scale(ctx, probeLimit)}).DialContext(ctx, "tcp", address)
 	}
+}
+
+// pagesAt reads this member's pages at an address without TLS.
+func (m *Member) pagesAt(address string) pageReader {
+	return m.onlyOwn(func(ctx context.Context, path string) (etcd.Page, error) {
+		return etcd.PageAt(ctx, probeDialer(address), path)
+	})
+}
+
+// onlyOwn reads pages, if the metrics among them are this member's. Behind a tunnel, they may be another etcd's.
+func (m *Member) onlyOwn(read pageReader) pageReader {
 	return func(ctx context.Context, path string) (etcd.Page, error) {
 		if m.Client == nil {
 			return etcd.Page{}, m.Err
@@ -54,14 +90,14 @@ func (m *Member) pagesAt(address string) func(context.Context, string) (etcd.Pag
 		if err != nil {
 			return etcd.Page{}, err
 		}
-		page, _ := etcd.PageAt(ctx, open, "/metrics") // Metrics refuses what is no answer
-		metrics, _ := page.Metrics()                  // nil has no values
+		page, _ := read(ctx, "/metrics") // Metrics refuses what is no answer
+		metrics, _ := page.Metrics()     // nil has no values
 		switch _, own := metrics.Value("etcd_server_id", "server_id", status.MemberID.String()); {
 		case !own:
 			return etcd.Page{}, dial.ErrPagesElsewhere
 		case path == "/metrics":
 			return page, nil
 		}
-		return etcd.PageAt(ctx, open, path)
+		return read(ctx, path)
 	}
 }

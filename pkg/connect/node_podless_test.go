@@ -91,6 +91,14 @@ spec: {containers: [{name: a, command: [kube-apiserver, "--etcd-servers=%s", --e
 	if _, err := m.pagesAt(servers.Members[1].Addr())(t.Context(), "/metrics"); !errors.Is(err, dial.ErrPagesElsewhere) {
 		t.Errorf("another port: %v", err)
 	}
+	pages := servers.Members[0].Server.Config().ListenClientHttpUrls[0].Host
+	for address, want := range map[string]error{pages: nil, metrics: dial.ErrPagesElsewhere} {
+		m.MetricsPage = m.pagesAt(servers.Members[1].Addr())
+		m.alsoGuess(address, servers.Members[0].Endpoint(), servers.ClientOptions())
+		if _, err := m.MetricsPage(t.Context(), "/metrics"); !errors.Is(err, want) {
+			t.Errorf("with TLS at %s: %v", address, err)
+		}
+	}
 }
 
 // Each member of k0s advertises the same loopback address.
