@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubeflags"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -98,9 +99,11 @@ func reaching(flags *pflag.FlagSet) (argv []string) {
 	kubectls := map[string]bool{"kubeconfig": true, "context": true, "namespace": true, "cluster": true, "server": true}
 	return given(flags, func(f *pflag.Flag) bool {
 		_, about := f.Annotations[TargetGroup]
-		return about || f.Name == "on-node" || f.Hidden && kubectls[f.Name]
+		return about || f.Name == "on-node" || f.Hidden && kubectls[f.Name] || isLogin(f)
 	})
 }
+
+func isLogin(f *pflag.Flag) bool { return slices.Contains(kubeflags.Login(), "--"+f.Name) }
 
 // archived returns the given flags that say where the archive is. The --etcd of commands that only read archives
 // chooses one of them.

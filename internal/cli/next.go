@@ -47,6 +47,9 @@ func (s *Session) KubeFlags() (argv []string) {
 	if name := *s.Kube.Context; name != "" {
 		argv = append(argv, "--context", name)
 	}
+	if s.flags != nil {
+		argv = append(argv, given(s.flags, isLogin)...)
+	}
 	return argv
 }
 

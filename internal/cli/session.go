@@ -25,6 +25,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubelogin"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -81,7 +82,7 @@ func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) 
 	s := &Session{
 		IOStreams: streams,
 		Getenv:    getenv,
-		Kube:      genericclioptions.NewConfigFlags(true),
+		Kube:      genericclioptions.NewConfigFlags(true).WithWrapConfigFn(kubelogin.Renewing),
 		Log:       slog.New(slog.DiscardHandler),
 
 		saidOfBuilds: new(sync.Map),

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubeflags"
 )
 
 // A Command is a command line of this program.
@@ -92,10 +94,10 @@ func throughKubernetes(flags []string) []string {
 	return only(flags, "--kubeconfig", "--context", "--cluster", "--server", "--namespace", "--etcd", "--program", "--helper-image")
 }
 
-// only returns the flags with some names, and their values.
+// only returns the flags with some names and those of the login, and their values.
 func only(flags []string, names ...string) (kept []string) {
 	for i := 0; i+1 < len(flags); i++ {
-		if slices.Contains(names, flags[i]) {
+		if slices.Contains(names, flags[i]) || slices.Contains(kubeflags.Login(), flags[i]) {
 			kept = append(kept, flags[i], flags[i+1])
 			i++
 		}

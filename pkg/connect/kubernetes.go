@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubelogin"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -120,8 +121,8 @@ func (k *Kubernetes) DialPod(ctx context.Context, namespace, pod string, port in
 // ServerConfig returns config for one API server, which it reaches through a port-forward to its pod. The
 // address in a kubeconfig may lead to any of them.
 func (k *Kubernetes) ServerConfig(config *rest.Config, server discover.APIServer) *rest.Config {
-	c := rest.CopyConfig(config)
-	c.Host, c.ServerName, c.Proxy = server.URL, tunnel.APIServerName, http.ProxyURL(nil)
+	c := kubelogin.At(config, server.URL)
+	c.ServerName, c.Proxy = tunnel.APIServerName, http.ProxyURL(nil)
 	c.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 		_, port, err := net.SplitHostPort(address)
 		if err != nil {
@@ -142,6 +143,9 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 	client, err := newClient(config)
 	if err != nil {
 		return nil, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	if err := kubelogin.Await(ctx, config); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSearch, err)
 	}
 	timeout := APITimeout
 	if config.Timeout > 0 {

@@ -79,6 +79,7 @@ type apiServer struct {
 	network *network
 	// target returns the address for a pod's port, for net.Dial.
 	target func(port string) string
+	token  func() string // returns the only valid one
 	// refuse may return a status to refuse a request with.
 	refuse func(*http.Request) *metav1.Status
 	// noWebSocket makes the server refuse WebSocket, like an old API server or proxy.
@@ -96,6 +97,7 @@ func startAPIServer(t *testing.T, address string, change func(*apiServer)) *apiS
 	t.Helper()
 	a := &apiServer{
 		target: func(string) string { return address },
+		token:  func() string { return "secret" },
 		refuse: func(*http.Request) *metav1.Status { return nil },
 	}
 	if change != nil {
@@ -171,7 +173,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *apiServer) authorize(r *http.Request) *metav1.Status {
-	if r.Header.Get("Authorization") != "Bearer secret" {
+	if r.Header.Get("Authorization") != "Bearer "+a.token() {
 		return newStatus(http.StatusUnauthorized, "Unauthorized")
 	}
 	return a.refuse(r)
