@@ -49,7 +49,7 @@ type Ignored struct {
 // A base that counts causes older objects to be deleted, so one that anyone could have added must
 // not count. If only trusted writers' objects are read, it needs their signature. Otherwise it
 // needs the cluster's identity, which someone who can write to the bucket but not read it doesn't
-// know. docs/archive-security.md says what this doesn't prevent.
+// know. docs/security.md says what this doesn't prevent.
 //
 // It never compares the times of bases with each other, because a wrong clock must not cause a base
 // to be deleted.

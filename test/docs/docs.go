@@ -15,7 +15,7 @@ import (
 
 // Line is a command line in a document.
 type Line struct {
-	Page   string // "docs/rbac.md"
+	Page   string // "docs/access.md"
 	Number int    // line number, from 1
 	// Text starts with "kubectl etcd", "kubectl-etcd", "make", "go test" or "go run", and has no
 	// prompt and no comment.

@@ -190,7 +190,7 @@ func TestChecksums(t *testing.T) {
 		base := filepath.Base(archiveOf(platform))
 		names = append(names, base, strings.TrimSuffix(strings.TrimSuffix(base, ".zip"), ".tar.gz")+".cdx.json")
 	}
-	if len(want) != len(names) { // docs/install.md lists them
+	if len(want) != len(names) { // README.md lists them
 		t.Errorf("checksums.txt has %d files, want %d: %v", len(want), len(names), want)
 	}
 	for _, name := range names {
