@@ -1,9 +1,3 @@
-// Package recover restores a running control plane in place: on all its nodes, at the same time.
-//
-// [Run] is started on every control plane node, in any order. One node has the snapshot. The nodes find each other,
-// agree on a [Plan], and each follows the same table of steps, which depends only on what all nodes have recorded in
-// their journals. No node gives orders to another. So any process may be killed, and any machine restarted: when run
-// again, it resumes where it left off.
 package recover
 
 import (

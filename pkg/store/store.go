@@ -1,13 +1,3 @@
-// Package store keeps the archive of an etcd cluster in a folder or an object store. It defines the
-// objects, their names, encryption and signatures, and retention. docs/archive-format.md describes
-// the layout.
-//
-// An archive has timelines, each an unbroken history of the cluster. A timeline has bases
-// (snapshots) and segments (the changes between them). Contents lists a timeline, and
-// Contents.Chain finds what a restore to a revision has to read.
-//
-// Each object is written once, appears only when it is complete, and never changes. Its name
-// contains what a plan needs: revisions, time and writer. Only Prune deletes.
 package store
 
 import (

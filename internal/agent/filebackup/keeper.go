@@ -1,5 +1,3 @@
-// Package filebackup is the agents' side of the node files: what their pods mount, when they store the files, and what
-// they report of them. Package nodefiles knows which files those are, and how they are stored.
 package filebackup
 
 import (

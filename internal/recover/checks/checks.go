@@ -1,5 +1,3 @@
-// Package checks finds what would keep a node's control plane from working with new data: its addresses, its volume, its
-// certificates, its quota, and another CA or version than the data's. It changes nothing.
 package checks
 
 import (
