@@ -3,6 +3,11 @@ package docs
 
 import _ "embed"
 
+// Emergency leads from the error text that an operator sees to the next command.
+//
+//go:embed emergency.md
+var Emergency string
+
 // Recovery has one command for each situation in which a control plane must be restored.
 //
 //go:embed recovery.md

@@ -1,5 +1,5 @@
 # What "kubectl etcd backup -f", and any look at etcd, takes for who has a client certificate of
-# etcd: a tunnel to its pods. See docs/rbac.md.
+# etcd: a tunnel to its pods. See docs/access.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,5 +1,5 @@
 # Back up, maintain and recover etcd, also without a certificate (--relay, --helper). These rights
-# amount to root on the control plane nodes. docs/rbac.md lists the commands that need more.
+# amount to root on the control plane nodes. docs/access.md lists the commands that need more.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

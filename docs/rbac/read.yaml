@@ -1,5 +1,5 @@
-# What "kubectl etcd status" takes for who has no certificate: etcdctl in the etcd pods is asked.
-# See docs/rbac.md for what it gives away, and for how to bind a person instead.
+# Exec into the etcd pods, which "kubectl etcd status" needs without a certificate. It also allows WRITING to etcd.
+# See docs/access.md for what it gives away, and for how to bind a person instead.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -3,7 +3,6 @@ package cmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/kubectl-etcd/kubectl-etcd/docs"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/agentcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
@@ -26,9 +25,10 @@ func newRootCommand(s *cli.Session) *cobra.Command {
 		restorecmd.NewRestoreCommand(s), restorecmd.NewRecoverCommand(s), restorecmd.NewExportCommand(s),
 		maintaincmd.NewDefragCommand(s), maintaincmd.NewCompactCommand(s), maintaincmd.NewAlarmCommand(s), maintaincmd.NewMemberCommand(s),
 		newCompletionCommand(s), newOptionsCommand(s), newVersionCommand(s), newSnapshotCommand(s),
-		newTopic("recovery", "Recover the control plane with one command", docs.Recovery),
-		newTopic("recovery-by-hand", "Recover from a lost quorum, step by step", docs.RecoveryByHand),
-		newTopic("events-etcd", "Move Events to a second etcd, with kubeadm", docs.EventsEtcd),
+		newTopic(s, "emergency", "Find the command for the error that you see"),
+		newTopic(s, "recovery", "Recover the control plane with one command"),
+		newTopic(s, "recovery-by-hand", "Recover from a lost quorum, step by step"),
+		newTopic(s, "events-etcd", "Move Events to a second etcd, with kubeadm"),
 	)
 	help.Install(s, root)
 	addCompletions(s, root)

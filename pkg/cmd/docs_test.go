@@ -64,6 +64,29 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
+// TestExampleRunsAreDocumented finds without a cluster what e2e TestExamples would refuse: an entry for a command that is gone.
+func TestExampleRunsAreDocumented(t *testing.T) {
+	t.Parallel()
+	lines, err := docs.Lines(repository)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := map[string]bool{}
+	for _, line := range lines {
+		shown[line.Text] = shown[line.Text] || line.Typed
+	}
+	for _, c := range allCommands() {
+		for line := range strings.Lines(strings.ReplaceAll(c.Example, "\\\n    ", "")) {
+			shown[strings.TrimSpace(line)] = true
+		}
+	}
+	for _, line := range e2eRuns(t) {
+		if !shown[line] {
+			t.Errorf("exampleRuns of test/e2e/examples_test.go has %s, which is in no help and on no page", line)
+		}
+	}
+}
+
 // speaksOfFlag: "`tail --archive`" names a flag, and leaves out its value.
 func speaksOfFlag(err error) bool { return strings.Contains(err.Error(), "flag needs an argument") }
 

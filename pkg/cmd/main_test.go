@@ -29,7 +29,7 @@ func TestHelp(t *testing.T) {
 		}
 		path := strings.Fields(c.CommandPath())[2:]
 		if c.Name() == "recovery" {
-			if help := show("help", "recovery"); !strings.HasPrefix(help, "# Recover the control plane") {
+			if help := show("help", "recovery"); !strings.HasPrefix(help, "Recover the control plane") {
 				t.Errorf("%v: %s", path, help)
 			}
 			return

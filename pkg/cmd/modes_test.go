@@ -19,7 +19,9 @@ import (
 )
 
 // undeclared are the commands that only show a help text, or that this program runs on a node without flags.
-var undeclared = []string{"", "agent", "alarm", "completion", "events-etcd", "member", "recover serve", "recovery", "recovery-by-hand", "snapshot", "rollout"}
+var undeclared = []string{
+	"", "agent", "alarm", "completion", "emergency", "events-etcd", "member", "recover serve", "recovery", "recovery-by-hand", "snapshot", "rollout",
+}
 
 func pathOf(c *cobra.Command) string {
 	return strings.TrimSpace(strings.TrimPrefix(c.CommandPath(), cli.CommandName))

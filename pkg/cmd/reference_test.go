@@ -39,7 +39,7 @@ func reference(s *cli.Session, root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})
 	_, target := help.FlagsOf(status)
-	b.WriteString("# Commands\n\nGenerated from `kubectl etcd help COMMAND`. When quorum is lost: [recovery.md](recovery.md).\n")
+	b.WriteString("# Commands\n\nGenerated from `kubectl etcd help COMMAND`. When something is wrong, see [Emergencies](emergency.md).\n")
 	fence(&b, "Exit codes", cli.ExitCodesHelp)
 	fence(&b, help.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
 	fence(&b, help.ConnectTitle, target.FlagUsagesWrapped(100))

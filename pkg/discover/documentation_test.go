@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// documented is a line of the first table in docs/distributions.md.
+// documented is a line of the table in testdata/README.md.
 type documented struct {
 	row           string
 	fixtures      []string
@@ -28,7 +28,7 @@ func names(cell string) []string {
 
 func readDocumentation(t *testing.T) (lines []documented, text string) {
 	t.Helper()
-	data, err := os.ReadFile("../../docs/distributions.md")
+	data, err := os.ReadFile("testdata/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,12 +64,12 @@ func TestDocumentation(t *testing.T) {
 	}
 	for _, row := range rows {
 		if !slices.Contains(documentedRows, row.id) {
-			t.Errorf("row %s is in no line of docs/distributions.md", row.id)
+			t.Errorf("row %s is in no line of testdata/README.md", row.id)
 		}
 	}
 	for _, dir := range fixtureDirs(t) {
 		if dir != "onnode" && !slices.Contains(documentedFixtures, dir) || !strings.Contains(text, "`"+dir+"`") {
-			t.Errorf("fixture %s is in no line of docs/distributions.md", dir)
+			t.Errorf("fixture %s is in no line of testdata/README.md", dir)
 		}
 	}
 }

@@ -59,16 +59,23 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	links := 0
-	for _, page := range append(pages, "../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md") {
+	for _, dir := range []string{".", "charts/kubectl-etcd-agent", "internal", "pkg", "test/promises", "test/release"} {
+		pages = append(pages, filepath.Join("../..", dir, "README.md"))
+	}
+	for _, page := range append(pages, "../../CONTRIBUTING.md", "../../CHANGELOG.md") {
 		for _, match := range link.FindAllStringSubmatch(block.ReplaceAllString(read(t, page), ""), -1) {
 			path, name, _ := strings.Cut(match[1], "#")
+			dir := filepath.Dir(page)
+			if ours, ok := strings.CutPrefix(path, "https://github.com/kubectl-etcd/kubectl-etcd/blob/main/"); ok {
+				dir, path = "../..", ours
+			}
 			if strings.Contains(path, "://") {
 				continue
 			}
 			links++
 			target := page
 			if path != "" {
-				target = filepath.Join(filepath.Dir(page), path)
+				target = filepath.Join(dir, path)
 			}
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %s: %v", page, match[1], err)

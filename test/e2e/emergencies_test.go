@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/walk"
 )
 
-// emergency is a row of the README's table "Something is wrong right now".
+// emergency is a case for the row of the README's table "Something is wrong right now" that contains problem.
 type emergency struct {
 	name, problem string
 	solve         func(t *testing.T)
@@ -25,20 +26,20 @@ type emergency struct {
 func TestEmergencies(t *testing.T) {
 	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
 	rows := []emergency{
-		{"check", "You don't know whether etcd is healthy", checkHealth},
-		{"top", "What fills etcd?", func(t *testing.T) { mustRun(t, "top", patient).wantStdout(t, "live data", "clusterroles") }},
-		{"changed", "Something changed, and you want to see how it was", seeHowItWas},
-		{"unknown", "Something was deleted, and you don't know what", findTheDeleted},
-		{"deleted", "An object or a namespace was deleted", bringBackTheDeleted},
-		{"full", "The database is full, etcd is read-only", makeRoom},
-		{"member", "A member is lost", replaceTheLost},
-		{"rollback", "The whole cluster must go back to an earlier state or a snapshot", func(t *testing.T) { rollBack(t, snapshot) }},
-		{"quorum", "Quorum is lost, nothing can be changed", regainQuorum},
-		{"data", "All of etcd's data is lost", func(t *testing.T) { startAgain(t, snapshot) }},
+		{"check", "request timed out", checkHealth},
+		{"top", "database space exceeded", func(t *testing.T) { mustRun(t, "top", patient).wantStdout(t, "live data", "clusterroles") }},
+		{"changed", "changed by mistake", seeHowItWas},
+		{"unknown", "NotFound", findTheDeleted},
+		{"deleted", "NotFound", bringBackTheDeleted},
+		{"full", "database space exceeded", makeRoom},
+		{"member", "has already been bootstrapped", replaceTheLost},
+		{"rollback", "the cluster must go back", func(t *testing.T) { rollBack(t, snapshot) }},
+		{"quorum", "no leader", regainQuorum},
+		{"data", "All data is lost", func(t *testing.T) { startAgain(t, snapshot) }},
 	}
 	wantEveryRow(t, append([]emergency{
-		{problem: "The control plane's machines are gone"}, // TestRebuild has the cluster for it
-		{problem: "An upgrade has failed"},                 // and test/upgrade for this
+		{problem: "certificate has expired"}, // the drills have this
+		{problem: "corrupt cluster"},         // and fix_test.go this
 	}, rows...))
 	if shared == nil {
 		useOwnCluster(t, sharedOptions())
@@ -65,10 +66,10 @@ func wantEveryRow(t *testing.T, rows []emergency) {
 		}
 	}
 	for _, row := range rows {
-		if !open[row.problem] {
+		if !strings.Contains(table, row.problem) {
 			t.Errorf("the README has no row %q", row.problem)
 		}
-		delete(open, row.problem)
+		maps.DeleteFunc(open, func(seen string, _ bool) bool { return strings.Contains(seen, row.problem) })
 	}
 	if len(open) > 0 || t.Failed() {
 		t.Fatalf("rows of the README without a case: %v", open)

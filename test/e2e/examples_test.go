@@ -186,6 +186,10 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
 	"kubectl etcd top --archive archive --identity archive-key.txt --since 12h": {says: "GROWTH"},
 	// Commands from the documentation.
+	"kubectl etcd restore snapshot.db --out-dir restored": {
+		then: "test -f restored/node0/member/snap/db"},
+	"kubectl etcd tail --into archive --recipient age1…": {
+		env: certificatesInEnv, goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd version": {says: "etcd server"},
 	"kubectl etcd health":  {},
 	"kubectl etcd defrag":  {env: certificatesInEnv, exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at

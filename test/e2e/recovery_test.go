@@ -59,9 +59,11 @@ func TestRecovery(t *testing.T) {
 func documentOf(t *testing.T, help string) []walk.Step {
 	t.Helper()
 	text := docs.RecoveryByHand
-	for line := range strings.Lines(help) {
-		if !strings.Contains(text, line) {
-			t.Errorf("docs/recovery-by-hand.md lacks a line of the help: %s", line)
+	for _, step := range walk.Document(text) {
+		for _, line := range step.Commands {
+			if !strings.Contains(help, line+"\n") {
+				t.Errorf("the help lacks a command of docs/recovery-by-hand.md: %s", line)
+			}
 		}
 	}
 	for i, n := range shared.Nodes() {

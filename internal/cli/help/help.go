@@ -70,7 +70,7 @@ func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool) {
 	writeCommands(s, c)
 	switch {
 	case !c.HasParent():
-		s.Line(render.Cell{Text: "When quorum is lost: " + cli.RecoverySteps.String()})
+		s.Line(render.Cell{Text: "When something is wrong: " + cli.CommandName + " help emergency"})
 	case all:
 		writeFlags(s, c, modes)
 		WriteExitCodes(s)

@@ -1,14 +1,17 @@
-# Practise a restore
-
-[`verify --deep`](archive.md#check-the-archive) checks the data and the keys. This script goes one step further: a real API server starts on the restored data, and lists every object. Run it in your CI.
-
-It needs Linux with `unshare` and `ip`, `openssl`, `kubectl`, and the programs `etcd` and `kube-apiserver` in your cluster's versions. It needs no container runtime, and nothing from the cluster.
-
-**The backup names your webhooks and aggregated APIs, and an API server calls them.** So the servers run in a network namespace that has only loopback. If your CI allows no user namespaces, run the script as root. The job sees every Secret: give it a runner that you trust as much as the control plane.
-
-```sh
 #!/bin/bash
+# Starts a real API server on the newest state of an archive, and lists every object.
+#
 # Usage: practice.sh KEY-FILE [ENCRYPTION-CONFIG]
+#
+# It needs Linux with unshare, ip, openssl and kubectl, and etcd and kube-apiserver in the versions of your cluster.
+# The backup names your webhooks and aggregated APIs, and an API server calls them. So the servers run in a network
+# namespace that has only loopback. If user namespaces are not allowed, run the script as root.
+#
+# - Put the keys of the store into the environment. If the key file does not name the archive, set KUBECTL_ETCD_ARCHIVE.
+# - With encryption at rest, pass the file of --encryption-provider-config, or the API server never becomes ready.
+#   "export --node-files" gets it from the archive. A KMS plugin cannot reach its key from the namespace.
+# - Use the --service-cluster-ip-range of your cluster, and add its --etcd-prefix if it has one.
+# - A custom resource that needs a conversion webhook cannot be listed. Remove it from "types".
 set -euo pipefail
 DIR=$(mktemp -d); export DIR CONFIG=${2:-}
 trap 'rm -rf "$DIR"' EXIT
@@ -41,9 +44,3 @@ types=$(k api-resources --verbs list -o name | paste -sd,) || true
 count=$(k get "$types" --all-namespaces -o name | wc -l)
 echo "the API server has read $count objects"
 END
-```
-
-- **The archive.** The script needs the store's keys in its environment. If [the key file](agent.md#the-key-file) doesn't name the archive, set `KUBECTL_ETCD_ARCHIVE`.
-- **Encryption at rest.** Pass the file of your API server's `--encryption-provider-config`. It is among the node files, which `export` gets from the archive. Without it, the API server doesn't become ready, and the script fails. A KMS plugin can't reach its key from the namespace.
-- **Other settings.** Use your cluster's `--service-cluster-ip-range`, and add its `--etcd-prefix` if it has one.
-- **Conversion webhooks.** A custom resource that needs one can't be listed. Remove it from `types`.
