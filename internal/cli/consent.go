@@ -20,7 +20,7 @@ var ErrCancelled = errors.New("cancelled; nothing was changed")
 
 // AddYes adds --yes and -y to a command that asks before it acts.
 func AddYes(flags *pflag.FlagSet, yes *bool) {
-	flags.BoolVarP(yes, "yes", "y", false, "don't ask for confirmation")
+	flags.BoolVarP(yes, "yes", "y", false, "agree to every question, also on pods and a node's key")
 }
 
 // AddYesToAccess adds --yes and -y to a command whose only question is how it may reach etcd.

@@ -35,7 +35,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		Use:               BinaryName,
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: CommandName},
 		Short:             "Check, back up, restore and maintain etcd",
-		Long:              "Check, back up, restore and maintain the etcd behind Kubernetes. All you need is a kubeconfig.",
+		Long:              "Check, back up, restore and maintain the etcd behind Kubernetes. Most tasks need only a kubeconfig.",
 		Example:           rootExamples,
 		Version:           s.Version,
 		SilenceErrors:     true,
@@ -173,6 +173,14 @@ func (s *Session) refuseLogin() error {
 	return RunThis(Usagef("--user names a user of the kubeconfig, which has no such user; etcd's login is --etcd-user"), rerun.Without("--user").Set("--etcd-user", rerun.User))
 }
 
+// otherWords are what people type for our commands. The command that changes least comes first.
+var otherWords = map[string][]string{
+	"defragment": {"defrag"},
+	"rollback":   {"revert", "recover"},
+	"snapshots":  {"backups"},
+	"undo":       {"undelete", "revert", "recover undo"},
+}
+
 // OnlyCommands refuses arguments where a command is expected.
 func OnlyCommands(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -180,7 +188,11 @@ func OnlyCommands(c *cobra.Command, args []string) error {
 	}
 	c.SuggestionsMinimumDistance = 2
 	text := fmt.Sprintf("unknown command %q", args[0])
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
+	near := c.SuggestionsFor(args[0])
+	if meant, ok := otherWords[args[0]]; ok && !c.HasParent() {
+		near = meant
+	}
+	if len(near) > 0 {
 		text += fmt.Sprintf("; did you mean %s?", strings.Join(near, " or "))
 	}
 	return fmt.Errorf("%s", text)

@@ -37,7 +37,7 @@ func (f *UpkeepFlags) AddConsent(flags *pflag.FlagSet) {
 
 // AddOverrideOwner adds --override-owner.
 func AddOverrideOwner(flags *pflag.FlagSet, override *bool) {
-	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, RKE2, …)")
+	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, …)")
 }
 
 // openToChange prefers the etcdctl in the pods to a node's certificate: that needs a new pod, which a full etcd can't

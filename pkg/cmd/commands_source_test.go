@@ -152,6 +152,8 @@ func TestPrintedCommandsRun(t *testing.T) {
 		"NAMESPACE": {"tenant"}, "TYPE/NAME": {"namespace/tenant"}, "URL": {"https://10.0.0.9:2380"}, "ids": {"H01,H30"}, "id": {"H30"}, "URL,URL": {member.ClientURL}, "https://HOST:2379": {member.ClientURL}, "LOCATION": {dir + "/archive"},
 		"archive-key.txt": {dir + "/new-key"}, "second-key.txt": {dir + "/second-key"}, "snapshot.db": {dir + "/new.db"}, "restored": {dir + "/restored"},
 		// Values that the program fills in.
+		"args[0]": {"namespace/tenant"},
+
 		"view.Argument()": {member.Name}, "m.View.Argument()": {member.Name}, "p.member.View.Argument()": {member.Name}, "down[0]": {member.Name}, "odd": {member.Name}, `limits.seconds("db-growth-sample").String()`: {"1m0s"}, "m.ID().String()": {member.ID().String()}, "m.View.Member.ID.String()": {member.ID().String()}, "p.member.View.Member.ID.String()": {member.ID().String()},
 		"added.ID.String()": {member.ID().String()}, "add.Member": {"node9"}, "name": {"node9"}, "peerURLs": {"https://10.0.0.9:2380"}, "path": {dir + "/snapshot.db"}, "use": {dir + "/snapshot.db"},
 		`strings.Join(add.PeerURLs, ",")`: {"https://10.0.0.9:2380"}, `strings.Join(view.Member.PeerURLs, ",")`: {"https://10.0.0.9:2380"},

@@ -11,8 +11,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 )
 
-// Every command's --help fits on a screen, and "help COMMAND" has everything: details, flags and exit
-// codes.
+// Every command's --help fits on a screen, and "help COMMAND" on two, with its details and its own flags.
+// "options" has the exit codes, and the flags that connect to etcd.
 func TestHelp(t *testing.T) {
 	t.Parallel()
 	show := func(args ...string) string {
@@ -21,6 +21,10 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%v: exit code %d", args, code)
 		}
 		return out.String()
+	}
+	options := show("options")
+	if !strings.Contains(options, cli.ExitCodesHelp) {
+		t.Errorf("options lacks the exit codes: %s", options)
 	}
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
@@ -42,11 +46,18 @@ func TestHelp(t *testing.T) {
 		if lines := strings.Count(short, "\n"); lines > limit || !strings.Contains(short, "\nExamples:\n") || strings.Contains(short, "--as-group") {
 			t.Errorf("%v: %d lines: %s", path, lines, short)
 		}
-		if c.HasParent() && !strings.Contains(all, cli.ExitCodesHelp) || strings.Contains(all, "--as-group") {
+		if c.HasParent() && !strings.HasSuffix(all, ": kubectl etcd options\n") || strings.Contains(all, "--as-group") {
 			t.Errorf("help %v: %s", path, all)
 		}
+		if lines := strings.Count(all, "\n"); lines > 100 {
+			t.Errorf("help %v has %d lines", path, lines)
+		}
 		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden && !strings.Contains(all, "--"+f.Name) {
+			page := all
+			if f.Annotations[cli.TargetGroup] != nil {
+				page = options
+			}
+			if !f.Hidden && !strings.Contains(page, "--"+f.Name) {
 				t.Errorf("help %v: --%s is missing", path, f.Name)
 			}
 			examples, flags, _ := strings.Cut(short, "\nFlags:\n")

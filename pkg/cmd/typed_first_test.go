@@ -50,3 +50,28 @@ func TestTypedFirst(t *testing.T) {
 		}
 	}
 }
+
+// A wrong guess gets the right command.
+func TestWrongGuess(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("backups", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for line, want := range map[string]string{
+		"restore namespace/shop":             "kubectl etcd undelete namespace/shop",
+		"recover ns/shop --context prod":     "kubectl etcd undelete ns/shop --context prod",
+		"restore crd/widgets.example.com":    "kubectl etcd undelete crd/widgets.example.com",
+		"restore deployment.apps/web -n app": "kubectl etcd undelete deployment.apps/web --namespace app",
+		"restore backups/monday":             "no such file",
+		"restore missing/monday.db":          "no such file",
+		"undo":                               "did you mean undelete or revert or recover undo?",
+		"rollback":                           "did you mean revert or recover?",
+		"snapshots":                          "did you mean backups?",
+		"defragment":                         "did you mean defrag?",
+	} {
+		code, _, errOut := upkeep(t.Context(), line, nil)
+		if code == cli.ExitOK || !strings.Contains(errOut, want) || strings.Contains(errOut, "undelete") != strings.Contains(want, "undelete") {
+			t.Errorf("%s: code %d, %s; want %q", line, code, errOut, want)
+		}
+	}
+}

@@ -93,9 +93,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd backup --archive archive --recipient age1…":                             {env: certificatesInEnv, then: "test $(ls archive/*/main/*/*.info | wc -l) = 2"},
 	"kubectl etcd backup --follow --archive archive --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
-	"kubectl etcd tail --cacert ca.crt --cert client.crt --key client.key": {goesOn: true, says: "leases kube-system/kube-scheduler"},
-	"kubectl etcd tail --into archive --recipient age1… --cacert ca.crt --cert client.crt --key client.key": {
-		goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
+	"kubectl etcd tail": {
+		env: certificatesInEnv, goesOn: true, says: "leases kube-system/kube-scheduler"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --at 15m -f snapshot.db": {
@@ -104,19 +103,21 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":                                        {says: "is complete"},
-	"kubectl etcd index --archive archive --identity archive-key.txt":                                                {says: "is indexed"},
-	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":                                   {says: "nothing to prune"},
-	"kubectl etcd defrag --dry-run":                                                                                  {says: "3 members"},
-	"kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key":                                         {exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
-	"kubectl etcd defrag --auto --yes --archive archive":                                                             {env: certificatesInEnv, says: "nothing needs to be defragmented"},
-	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json":                                  {says: `"kind": "Defragmentation"`},
-	"kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key":                    {says: "compact", age: 7 * time.Minute},
-	"kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key":                        {says: "compact", age: 7 * time.Minute},
-	"kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key": {says: "plan: compact"},
-	"kubectl etcd defrag --compact --dry-run":                                                                        {says: "delete the history"},
-	"kubectl etcd alarm list":             {says: "no alarm is active"},
-	"kubectl etcd alarm disarm --dry-run": {says: "there is no alarm to disarm"},
+	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":       {says: "is complete"},
+	"kubectl etcd index --archive archive --identity archive-key.txt":               {says: "is indexed"},
+	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":  {says: "nothing to prune"},
+	"kubectl etcd defrag --dry-run":                                                 {says: "3 members"},
+	"kubectl etcd defrag --auto --yes --archive archive":                            {env: certificatesInEnv, says: "nothing needs to be defragmented"},
+	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json": {says: `"kind": "Defragmentation"`},
+	"kubectl etcd compact --keep 5m --dry-run": {
+		env: certificatesInEnv, says: "compact", age: 7 * time.Minute},
+	"kubectl etcd compact --keep 5m --yes": {
+		env: certificatesInEnv, says: "compact", age: 7 * time.Minute},
+	"kubectl etcd compact --until 123456789 --physical --dry-run": {
+		env: certificatesInEnv, says: "plan: compact"},
+	"kubectl etcd defrag --compact --dry-run": {says: "delete the history"},
+	"kubectl etcd alarm list":                 {says: "no alarm is active"},
+	"kubectl etcd alarm disarm --dry-run":     {says: "there is no alarm to disarm"},
 	"kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key": {says: "there is no alarm to disarm"},
 	"kubectl etcd completion install": {says: "kubectl_complete-etcd", then: "kubectl_complete-etcd member remo | grep -q ^remove"},
 	// Three members are healthy, none is called node3 or node9, and there is no
@@ -125,14 +126,16 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --dry-run":                                          {says: "add node3 as a learner"},
 	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --cacert ca.crt --cert client.crt --key client.key": {exit: 2, says: "add node3 as a learner"},
 	"kubectl etcd member promote node3 --dry-run":                                                                        {exit: 1},
-	"kubectl etcd member promote node3 --wait 30m --cacert ca.crt --cert client.crt --key client.key":                    {exit: 1},
-	"kubectl etcd member remove node1 --dry-run":                                                                         {says: "2 voters, quorum 2, 2 healthy: can lose 0"},
-	"kubectl etcd member remove node9 --yes --cacert ca.crt --cert client.crt --key client.key":                          {exit: 1},
-	"kubectl etcd member move-leader --dry-run":                                                                          {says: "move the leadership from"},
-	"kubectl etcd member move-leader node1 --yes --cacert ca.crt --cert client.crt --key client.key":                     {says: "ok: "},
-	"kubectl etcd member replace node2 --dry-run":                                                                        {exit: 1, says: "node2 answers"},
-	"kubectl etcd member replace node2 --cacert ca.crt --cert client.crt --key client.key":                               {exit: 1, says: "node2 answers"},
-	"kubectl etcd member replace node2 --kubeadm-join --cacert ca.crt --cert client.crt --key client.key":                {exit: 1, says: "node2 answers"},
+	"kubectl etcd member promote node3 --wait 30m": {
+		env: certificatesInEnv, exit: 1},
+	"kubectl etcd member remove node1 --dry-run":                                                {says: "2 voters, quorum 2, 2 healthy: can lose 0"},
+	"kubectl etcd member remove node9 --yes --cacert ca.crt --cert client.crt --key client.key": {exit: 1},
+	"kubectl etcd member move-leader --dry-run":                                                 {says: "move the leadership from"},
+	"kubectl etcd member move-leader node1 --yes": {
+		env: certificatesInEnv, says: "ok: "},
+	"kubectl etcd member replace node2 --dry-run":                                                         {exit: 1, says: "node2 answers"},
+	"kubectl etcd member replace node2 --cacert ca.crt --cert client.crt --key client.key":                {exit: 1, says: "node2 answers"},
+	"kubectl etcd member replace node2 --kubeadm-join --cacert ca.crt --cert client.crt --key client.key": {exit: 1, says: "node2 answers"},
 	"kubectl etcd agent manifest --defrag --schedule \"17 3 * * 0\" --image IMAGE > defrag.yaml": {
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f defrag.yaml"},
 	"kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {

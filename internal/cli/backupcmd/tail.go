@@ -24,19 +24,19 @@ import (
 )
 
 const tailExample = `  # Show changes as they happen
-  kubectl etcd tail --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd tail
 
   # Begin with the deletions of the last two minutes, which etcd still remembers
   kubectl etcd tail --since 2m --deletes
+
+  # Add only the changes to an archive that already has a full backup
+  kubectl etcd tail --into archive --recipient age1…
 
   # Which Deployments were deleted in the last two hours?
   kubectl etcd tail --archive archive --identity archive-key.txt --since 2h --deletes --resource deployments -n shop
 
   # Yesterday's Events, which Kubernetes no longer has
-  kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events
-
-  # Add only the changes to an archive that already has a full backup
-  kubectl etcd tail --into archive --recipient age1… --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events`
 
 const tailLong = `Shows changes in etcd, live or from an archive: revision, time, operation, object, and the revision just
 before. Values are not shown. If etcd has forgotten the time of --since, the agent's archive is read.

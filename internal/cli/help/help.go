@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-// helpWidth is the maximum width of help texts.
-const helpWidth = 100
+// helpWidth is the maximum width of help texts. Most flags fit on one such line.
+const helpWidth = 120
 
 // Install gives root and all its commands this help, in place of cobra's.
 func Install(s *cli.Session, root *cobra.Command) {
@@ -28,7 +28,7 @@ func Install(s *cli.Session, root *cobra.Command) {
 	root.SetUsageFunc(func(c *cobra.Command) error { return show(c, false) })
 }
 
-// Screen returns the screen for help texts. On a pipe they look as in docs/commands.md.
+// Screen returns the screen for help texts.
 func Screen(s *cli.Session, w io.Writer) *render.Screen {
 	s.Colors, _ = render.ParseColor(s.Color) // --help runs before the flags are parsed
 	screen := s.ScreenOn(w)
@@ -73,7 +73,6 @@ func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool) {
 		s.Line(render.Cell{Text: "When something is wrong: " + cli.CommandName + " help emergency"})
 	case all:
 		writeFlags(s, c, modes)
-		WriteExitCodes(s)
 	default:
 		writeCommonFlags(s, c, strings.Fields(strings.Join(examples, " ")))
 	}
@@ -101,7 +100,7 @@ func writeLines(s *render.Screen, text string) {
 	}
 }
 
-// writeParagraphs wraps the text, which has line breaks for helpWidth, to fit the terminal.
+// writeParagraphs wraps the text, which has its own line breaks, to fit the terminal.
 func writeParagraphs(s *render.Screen, text string) {
 	if !s.TTY {
 		writeLines(s, text)
@@ -176,9 +175,13 @@ func writeCommands(s *render.Screen, c *cobra.Command) {
 func writeFlags(s *render.Screen, c *cobra.Command, modes []cli.Mode) {
 	own, target := FlagsOf(c)
 	WriteSection(s, "Flags", own)
-	WriteSection(s, ConnectTitle, target)
-	WriteSection(s, SharedTitle, c.InheritedFlags())
 	WriteModes(s, Modes(modes, own))
+	s.Line()
+	shared := "Exit codes, and the flags of every command"
+	if target.HasAvailableFlags() {
+		shared = "Exit codes, the flags of every command, and those to connect to etcd"
+	}
+	s.Line(render.Cell{Text: shared + ": " + cli.CommandName + " options"})
 }
 
 // The titles of the flags that commands share.
@@ -210,7 +213,7 @@ func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {
 	if relay := target.Lookup("relay"); relay != nil && !relay.Hidden {
 		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+cli.CommandName+" options", render.Plain)
 	}
-	s.Line(render.Cell{Text: "All flags, details and exit codes: " + strings.Replace(c.CommandPath(), cli.CommandName, cli.CommandName+" help", 1)})
+	s.Line(render.Cell{Text: "All flags and details: " + strings.Replace(c.CommandPath(), cli.CommandName, cli.CommandName+" help", 1)})
 }
 
 // FlagsOf returns a command's own flags, and the flags that choose the target.

@@ -13,6 +13,9 @@ import (
 // manualURL is where the pages are that the program doesn't contain.
 const manualURL = "https://github.com/kubectl-etcd/kubectl-etcd/blob/main/docs/"
 
+// pageWidth is the maximum width of a page.
+const pageWidth = 80
+
 var (
 	heading = regexp.MustCompile(`^(#+) (.*)$`)
 	// lineStart matches a line's indentation, and its bullet or number.
@@ -25,7 +28,7 @@ var (
 // text and links, and each paragraph is one line. A link becomes a numbered note, which for one of topics is its command.
 // Code is never wrapped, so that it can be copied.
 func WritePage(s *render.Screen, markdown string, topics []string) {
-	s.TTY = true // a pager needs wrapped lines too
+	s.TTY, s.Width = true, min(s.Width, pageWidth) // a pager needs wrapped lines too
 	p := page{screen: s, topics: topics}
 	fenced := false
 	for line := range strings.Lines(comment.ReplaceAllString(markdown, "")) {

@@ -21,11 +21,11 @@ import (
 )
 
 const compactExample = `  # Delete all history older than five minutes; show the plan first
-  kubectl etcd compact --keep 5m --dry-run --cacert ca.crt --cert client.crt --key client.key
-  kubectl etcd compact --keep 5m --yes --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd compact --keep 5m --dry-run
+  kubectl etcd compact --keep 5m --yes
 
   # Delete the history before a revision, and wait until the database has finished
-  kubectl etcd compact --until 123456789 --physical --dry-run --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd compact --until 123456789 --physical --dry-run`
 
 const compactLong = `Deletes etcd's history before a revision or a time. Current objects stay.
 

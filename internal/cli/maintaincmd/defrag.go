@@ -25,7 +25,7 @@ const defragExample = `  # Show the order of the members, how much space is free
   kubectl etcd defrag --dry-run
 
   # Defragment all members, one at a time, the leader last; asks first
-  kubectl etcd defrag --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd defrag
 
   # etcd is full: show how its history would be deleted first, and the alarm disarmed
   kubectl etcd defrag --compact --dry-run

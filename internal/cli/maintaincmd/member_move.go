@@ -12,7 +12,7 @@ const memberMoveExample = `  # Show which member would become the leader
   kubectl etcd member move-leader --dry-run
 
   # Make node1 the leader
-  kubectl etcd member move-leader node1 --yes --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd member move-leader node1 --yes`
 
 // newMemberMoveCommand builds "kubectl etcd member move-leader".
 func newMemberMoveCommand(s *cli.Session) *cobra.Command {

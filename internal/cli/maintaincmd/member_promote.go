@@ -14,7 +14,7 @@ const memberPromoteExample = `  # Show the quorum afterwards
   kubectl etcd member promote node3 --dry-run
 
   # Wait until the learner has caught up, then give it a vote
-  kubectl etcd member promote node3 --wait 30m --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd member promote node3 --wait 30m`
 
 const memberPromoteLong = `Gives a learner a vote, once it has caught up with the leader.
 

@@ -37,7 +37,7 @@ const recoverExample = `  # Go back to a snapshot, or to an earlier moment of th
   kubectl etcd recover --on-node snapshot.db`
 
 const recoverLong = `Restores a control plane on all its nodes, with one command: that of kubeadm or kubespray, or the servers of k3s.
-To make data directories that you put in place yourself, use kubectl etcd restore instead.
+All later writes are lost, in every namespace. To only make data directories, use kubectl etcd restore.
 
 With a moment and no backup, it reads the agent's archive, or the one that the file of --identity names.
 
@@ -87,6 +87,9 @@ func NewRecoverCommand(s *cli.Session) *cobra.Command {
 		Long: recoverLong, Example: recoverExample,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := refuseObject(args); err != nil {
+				return err
+			}
 			if err := o.complete(args); err != nil {
 				return err
 			}

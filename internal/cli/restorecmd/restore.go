@@ -116,6 +116,9 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 		Example: restoreExample,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := refuseObject(args); err != nil {
+				return err
+			}
 			if err := o.RefuseNamespace("restore", o.ReadAgain()); err != nil {
 				return err
 			}
