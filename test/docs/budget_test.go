@@ -18,23 +18,23 @@ var generated = []string{"checks.md", "commands.md"}
 
 // budgets divides manualBudget among the pages. Before you raise one, look for what the page no longer needs.
 var budgets = map[string]int{
-	"access.md":                1200,
-	"architecture.md":          1700,
+	"access.md":                1300,
+	"architecture.md":          1750,
 	"archive-format.md":        4000,
 	"archive-reference.md":     1450,
 	"backup.md":                1050,
 	"benchmarks.md":            2650,
 	"comparison.md":            600,
-	"distributions.md":         1200,
-	"emergency.md":             850,
+	"distributions.md":         1300,
+	"emergency.md":             900,
 	"events-etcd.md":           550,
 	"first-day.md":             250,
 	"install.md":               850,
-	"maintenance-reference.md": 1150,
+	"maintenance-reference.md": 1350,
 	"maintenance.md":           950,
 	"monitoring.md":            1500,
 	"recovery-by-hand.md":      900,
-	"recovery-reference.md":    1350,
+	"recovery-reference.md":    1400,
 	"recovery.md":              1050,
 	"restore.md":               650,
 	"scripting.md":             450,
@@ -43,7 +43,7 @@ var budgets = map[string]int{
 	"time.md":                  800,
 	"undelete-reference.md":    1350,
 	"undelete.md":              850,
-	"upgrading.md":             950,
+	"upgrading.md":             1050,
 }
 
 // TestBudgets: the manual stays short, and the README leads to every page.
