@@ -38,7 +38,7 @@ const (
 var (
 	needsPassword = regexp.MustCompile(`a password is required|interactive authentication is required`)
 	wrongPassword = regexp.MustCompile(`Sorry, try again|Authentication failed, try again|incorrect (password|authentication) attempt`)
-	notAllowed    = regexp.MustCompile(`sudo|is not allowed to execute`)
+	notAllowed    = regexp.MustCompile(`sudoers|may not run sudo|sudo: (command )?not found|is not allowed to (execute|run)|I can't do that`)
 )
 
 // sudoError returns the refusal in the error of a script that can't fail by itself, or nil.
