@@ -147,11 +147,15 @@ func noAPIServer(f Failure) []command.Text {
 	switch {
 	case !f.is(tunnel.ErrUnreachable):
 		return nil
+	case apierrors.IsUnauthorized(f.Err):
+		return []command.Text{logInHint, OnNodeHint, endpointsHint}
 	case slices.Contains([]string{"status", "health", "recover"}, strings.TrimPrefix(f.path, CommandName+" ")):
 		return []command.Text{OnNodeHint, endpointsHint, diagnosis.IfGone}
 	}
 	return []command.Text{OnNodeHint, endpointsHint}
 }
+
+var logInHint = command.Textf("log in to the cluster again; to check that it worked: kubectl auth whoami")
 
 // damagedHint is for an archive that can't be read beyond some point.
 var damagedHint = command.Textf("nothing was restored; restore an earlier time from this list: %s", SeeBackups)
@@ -171,7 +175,7 @@ var dataRules = rules{
 	is(recover.ErrRefused, "remove the cause, then run this again: %s", SameAgain),
 	is(recover.ErrReturned, "Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node")),
 	forbiddenByKubernetes,
-	when(func(f Failure) bool { return apierrors.IsUnauthorized(f.Err) }, "log in to the cluster again; to check that it worked: kubectl auth whoami"),
+	when(func(f Failure) bool { return apierrors.IsUnauthorized(f.Err) }, "%s", logInHint),
 	when(func(f Failure) bool { return f.is(backup.ErrWrite) && f.is(fs.ErrExist) }, // restore has no --overwrite
 		"choose another file, or replace this one: %s", rerun.Add("--overwrite")),
 	noMemberAnswers,

@@ -28,7 +28,7 @@ func TestPrintedCommandsKeepTheLogin(t *testing.T) {
 	}
 }
 
-func TestAFailedLoginIsNoOutage(t *testing.T) {
+func TestAFailedLoginIsNamed(t *testing.T) {
 	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
  clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}], users: [{name: u, user: {%s}}], kind: Config, apiVersion: v1}`
 	for user, cause := range map[string]string{
@@ -46,7 +46,8 @@ func TestAFailedLoginIsNoOutage(t *testing.T) {
 		}
 		_, err = connect.Find(t.Context(), connect.Options{Kubernetes: config})
 		f := s.Explain(err, "kubectl etcd status")
-		if f.Code != ExitError || !strings.Contains(f.Message, cause) || !strings.Contains(fmt.Sprint(f.Hints), "log in to the cluster again") {
+		hints := strings.Join(f.Hints, "\n")
+		if f.Code != exitUnreachable || !strings.Contains(f.Message, cause) || !strings.HasPrefix(hints, "log in") || !strings.Contains(hints, "--on-node") {
 			t.Errorf("%s: %+v", user, f)
 		}
 	}

@@ -144,8 +144,11 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make Kubernetes client: %w", err)
 	}
-	if err := kubelogin.Await(ctx, config); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSearch, err)
+	switch err := kubelogin.Await(ctx, config); {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case err != nil: // the login's server may run in this cluster, and be down with it
+		return nil, dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), err.Error())
 	}
 	timeout := APITimeout
 	if config.Timeout > 0 {
