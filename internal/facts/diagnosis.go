@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
@@ -233,10 +234,8 @@ func usesOthers(pod corev1.Pod, n diagnosis.ControlNode) bool {
 		return net.ParseIP(host).IsLoopback() || slices.Contains([]string{"localhost", n.Name, n.Address, pod.Status.HostIP}, host) || strings.HasPrefix(host, n.Name+".")
 	}
 	for _, container := range pod.Spec.Containers {
-		for _, arg := range slices.Concat(container.Command, container.Args) {
-			if servers, ok := strings.CutPrefix(arg, "--etcd-servers="); ok {
-				return !slices.ContainsFunc(strings.Split(servers, ","), own)
-			}
+		if servers := argv.Parse(slices.Concat(container.Command, container.Args)).List("etcd-servers"); servers != nil {
+			return !slices.ContainsFunc(servers, own)
 		}
 	}
 	return false

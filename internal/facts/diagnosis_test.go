@@ -28,9 +28,12 @@ func TestUsesOthers(t *testing.T) {
 		"https://10.0.0.1:2379,https://10.0.0.2:2379": true,
 		"https://etcd.example:2379":                   true,
 	} {
-		pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Command: []string{"kube-apiserver", "--etcd-servers=" + servers}}}}}
-		if got := usesOthers(pod, diagnosis.ControlNode{Name: "node3", Address: "10.0.0.4"}); got != want {
-			t.Errorf("%s: got %t, want %t", servers, got, want)
+		repeated := strings.ReplaceAll(servers, ",", " --etcd-servers=")
+		for _, line := range []string{"--etcd-servers=" + servers, "--etcd-servers " + servers, "--etcd-servers=" + repeated} {
+			pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Command: strings.Fields("kube-apiserver " + line)}}}}
+			if got := usesOthers(pod, diagnosis.ControlNode{Name: "node3", Address: "10.0.0.4"}); got != want {
+				t.Errorf("%s: got %t, want %t", line, got, want)
+			}
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -166,10 +167,10 @@ func (s StaticPods) processes(held []Part) (pids []int, err error) {
 
 // sameMember reports whether a process is a container's etcd, whatever its other flags. It may still have those of an
 // earlier manifest.
-func sameMember(c *corev1.Container, argv []string) bool {
-	return filepath.Base(argv[0]) == string(Etcd) && slices.ContainsFunc(slices.Concat(c.Command, c.Args), func(arg string) bool {
-		return strings.HasPrefix(arg, "--initial-advertise-peer-urls=") && slices.Contains(argv, arg)
-	})
+func sameMember(c *corev1.Container, running []string) bool {
+	const flag = "initial-advertise-peer-urls"
+	peers := argv.Parse(slices.Concat(c.Command, c.Args)).Value(flag)
+	return filepath.Base(running[0]) == string(Etcd) && peers != "" && peers == argv.Parse(running).Value(flag)
 }
 
 // EtcdProcess compares each argument, because two manifests may differ in only one.

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 )
 
 // invocation is how a container starts a program.
@@ -32,7 +34,6 @@ var keywords = []string{"if", "then", "else", "elif", "while", "until", "do", "{
 var (
 	assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 	number     = regexp.MustCompile(`^[0-9][0-9,.:-]*[smh]?$`)
-	flagName   = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)
 )
 
 // EtcdFlags returns the flags in the command line of an etcd server, by name without dashes. It returns nil
@@ -126,26 +127,10 @@ func recordAssignments(words []string, env map[string]string) {
 	}
 }
 
-// parseFlags parses flags like Go's package flag: with one or two dashes, as "--k=v", "--k v" or just
-// "--k". It ignores other arguments, and everything after "--".
-func parseFlags(words []string) []option {
-	var flags []option
-	for i := 0; i < len(words); i++ {
-		if words[i] == "--" {
-			return flags
-		}
-		name, value, hasValue := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(words[i], "-"), "-"), "=")
-		if !strings.HasPrefix(words[i], "-") || !flagName.MatchString(name) {
-			continue
-		}
-		if !hasValue {
-			value = "true"
-			if i+1 < len(words) && !strings.HasPrefix(words[i+1], "-") {
-				i++
-				value = words[i]
-			}
-		}
-		flags = append(flags, option{name, value})
+// parseFlags returns the flags among words.
+func parseFlags(words []string) (flags []option) {
+	for _, f := range argv.Parse(words) {
+		flags = append(flags, option{f.Name, f.Value})
 	}
 	return flags
 }

@@ -81,7 +81,7 @@ func FuzzParseFlags(f *testing.F) {
 		}
 		var again []string
 		for _, o := range flags {
-			if !flagName.MatchString(o.name) {
+			if o.name == "" || o.name[0] == '-' || strings.ContainsAny(o.name, "= ") {
 				t.Fatalf("flag name %q", o.name)
 			}
 			again = append(again, "--"+o.name+"="+o.value)

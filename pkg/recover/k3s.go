@@ -16,6 +16,7 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -27,14 +28,7 @@ type k3sFlags map[string][]string
 func (f k3sFlags) last(name string) string { return cmp.Or(f[name][max(0, len(f[name])-1):]...) }
 
 // passed returns the value of a flag that a list such as etcd-arg passes on.
-func (f k3sFlags) passed(list, name string) (value string) {
-	for _, flag := range f[list] {
-		if given, ok := strings.CutPrefix(strings.TrimLeft(flag, "-"), name+"="); ok {
-			value = given
-		}
-	}
-	return value
-}
+func (f k3sFlags) passed(list, name string) string { return argv.Passed(f[list]).Value(name) }
 
 // readK3s makes n a server of k3s. It returns why that can't be recovered.
 func (n *Node) readK3s(c discover.LocalCluster) error {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -82,14 +83,10 @@ func (o *restoreOptions) ownFlags(member restore.Target, seats []roster.Seat, r 
 }
 
 // withFlags returns an etcd command line in which these flags are added or replaced.
-func withFlags(argv []string, flags map[string]string) []string {
-	argv = slices.DeleteFunc(slices.Clone(argv), func(arg string) bool {
-		name, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
-		_, replaced := flags[name]
-		return replaced
-	})
+func withFlags(words []string, flags map[string]string) []string {
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
-		argv = append(argv, "--"+name+"="+flags[name])
+		argv.Replace(&words, name)
+		words = append(slices.Clip(words), "--"+name+"="+flags[name])
 	}
-	return argv
+	return words
 }

@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -124,19 +125,8 @@ func writes(own defaults, extra arguments, flag argument) bool {
 
 // flagsOf returns the flags in a command line. One without a value is a switch.
 func flagsOf(args []string) (flags []argument) {
-	for i, arg := range args {
-		if !strings.HasPrefix(arg, "-") {
-			continue
-		}
-		name, value, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		switch {
-		case hasValue:
-		case i+1 < len(args) && !strings.HasPrefix(args[i+1], "-"):
-			value = args[i+1]
-		default:
-			value = "true"
-		}
-		flags = append(flags, argument{Name: name, Value: value})
+	for _, flag := range argv.Parse(args) {
+		flags = append(flags, argument{Name: flag.Name, Value: flag.Value})
 	}
 	return flags
 }

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -41,21 +42,16 @@ func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 	if err != nil || c.Pods[0].Manifest != "etcd" && !service {
 		return nil
 	}
-	flags, args := map[string]string{}, slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args)
-	for i, arg := range args {
-		if flag, value, ok := strings.Cut(arg, "="); ok {
-			flags[flag] = value
-		} else if i+1 < len(args) {
-			flags[arg] = args[i+1]
-		}
-	}
-	if servers := flags["--etcd-servers"]; servers == "" || strings.Contains(servers, "$") {
+	container := cmp.Or(discover.StaticContainer(pod), &pod.Spec.Containers[0])
+	given := argv.Parse(slices.Concat(container.Command, container.Args))
+	flags, servers := given.Map(), given.List("etcd-servers")
+	if len(servers) == 0 || strings.Contains(strings.Join(servers, ","), "$") {
 		return nil
 	}
 	return &APIServer{
-		Manifest: name, Servers: strings.Split(flags["--etcd-servers"], ","),
-		Prefix: strings.TrimSuffix(path.Join("/", cmp.Or(flags["--etcd-prefix"], "registry")), "/"),
-		ca:     onNode(root, pod, flags["--etcd-cafile"]), cert: onNode(root, pod, flags["--etcd-certfile"]), key: onNode(root, pod, flags["--etcd-keyfile"]),
+		Manifest: name, Servers: servers,
+		Prefix: strings.TrimSuffix(path.Join("/", cmp.Or(flags["etcd-prefix"], "registry")), "/"),
+		ca:     onNode(root, pod, flags["etcd-cafile"]), cert: onNode(root, pod, flags["etcd-certfile"]), key: onNode(root, pod, flags["etcd-keyfile"]),
 	}
 }
 

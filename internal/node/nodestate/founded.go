@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 )
 
@@ -82,11 +83,6 @@ func (s *State) Prefix() string {
 	if s.system().ID != distro.K3s {
 		return ""
 	}
-	prefix := "registry"
-	for _, flag := range s.Flags["kube-apiserver-arg"] {
-		if given, ok := strings.CutPrefix(strings.TrimLeft(flag, "-"), "etcd-prefix="); ok {
-			prefix = given
-		}
-	}
+	prefix := cmp.Or(argv.Passed(s.Flags["kube-apiserver-arg"]).Value("etcd-prefix"), "registry")
 	return strings.TrimSuffix(path.Join("/", prefix), "/")
 }

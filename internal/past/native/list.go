@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 )
 
@@ -99,18 +100,5 @@ func servers(ctx context.Context, core coreclient.NodesGetter) (Set, error) {
 func parseArgs(annotation string) Flags {
 	var args []string
 	_ = json.Unmarshal([]byte(annotation), &args) // then the defaults count
-	flags := Flags{}
-	for i, arg := range args {
-		name, value, joined := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		switch {
-		case !strings.HasPrefix(arg, "-"):
-		case joined:
-			flags[name] = value
-		case i+1 < len(args) && !strings.HasPrefix(args[i+1], "-"):
-			flags[name] = args[i+1]
-		default:
-			flags[name] = "true"
-		}
-	}
-	return flags
+	return argv.Parse(args).Map()
 }

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -88,15 +89,14 @@ func EtcdOf(value []byte) distro.System {
 	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &pod) != nil || len(pod.Spec.Containers) == 0 {
 		return distro.System{}
 	}
-	var s distro.System
-	for _, arg := range slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args) {
-		if file, ok := strings.CutPrefix(arg, "--etcd-certfile="); ok && distro.ByPath(file).Known() {
-			return distro.ByPath(file)
-		}
-		own := func(host string) bool { return host != "" && strings.Contains(arg, "//"+host+":") }
-		if strings.HasPrefix(arg, "--etcd-servers=") && (strings.Contains(arg, ",") || !slices.ContainsFunc([]string{"127.0.0.1", "[::1]", "localhost", pod.Status.HostIP}, own)) {
-			s.ID = distro.External
-		}
+	flags := argv.Parse(slices.Concat(pod.Spec.Containers[0].Command, pod.Spec.Containers[0].Args))
+	if s := distro.ByPath(flags.Value("etcd-certfile")); s.Known() {
+		return s
 	}
-	return s
+	servers := flags.List("etcd-servers")
+	own := func(host string) bool { return host != "" && strings.Contains(servers[0], "//"+host+":") }
+	if len(servers) > 1 || len(servers) == 1 && !slices.ContainsFunc([]string{"127.0.0.1", "[::1]", "localhost", pod.Status.HostIP}, own) {
+		return distro.System{ID: distro.External}
+	}
+	return distro.System{}
 }

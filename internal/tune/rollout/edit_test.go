@@ -84,7 +84,7 @@ func TestEditOtherForms(t *testing.T) {
 			}
 			continue
 		}
-		if pod, err := parsePod(e.after); err != nil || strings.Join(argv(pod), " ") != want || !e.Rewritten {
+		if pod, err := parsePod(e.after); err != nil || strings.Join(commandLine(pod), " ") != want || !e.Rewritten {
 			t.Errorf("%s: %v\n%s", manifest, err, e.after)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
@@ -50,7 +51,7 @@ func container(pod *corev1.Pod) *corev1.Container {
 	return nil
 }
 
-func argv(pod *corev1.Pod) []string {
+func commandLine(pod *corev1.Pod) []string {
 	c := container(pod)
 	return slices.Concat(c.Command, c.Args)
 }
@@ -63,7 +64,7 @@ func edit(manifest string, flags Flags) (Edit, error) {
 		return e, err
 	}
 	c := container(pod)
-	if slices.ContainsFunc(argv(pod), func(arg string) bool { return flagOf(arg) == "config-file" }) {
+	if argv.Parse(commandLine(pod)).Value("config-file") != "" {
 		return e, errors.New("etcd reads its settings from a --config-file")
 	}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
@@ -73,7 +74,7 @@ func edit(manifest string, flags Flags) (Edit, error) {
 			return e, fmt.Errorf("%s is set in the %s", name, now.From)
 		}
 		if flags.removes(name) {
-			for _, old := range slices.Concat(replace(&c.Command, name), replace(&c.Args, name)) {
+			for _, old := range slices.Concat(argv.Replace(&c.Command, name), argv.Replace(&c.Args, name)) {
 				e.Removed, e.after = append(e.Removed, old), editLine(e.after, old, "", true)
 			}
 			continue
@@ -87,7 +88,7 @@ func edit(manifest string, flags Flags) (Edit, error) {
 			}
 		}
 		e.Added = append(e.Added, arg)
-		old := slices.Concat(replace(&c.Command, name, arg), replace(&c.Args, name, arg))
+		old := slices.Concat(argv.Replace(&c.Command, name, arg), argv.Replace(&c.Args, name, arg))
 		e.Removed = append(e.Removed, old...)
 		if len(old) > 0 {
 			e.after = editLine(e.after, old[0], arg, true)
@@ -115,33 +116,6 @@ func edit(manifest string, flags Flags) (Edit, error) {
 
 // isJSON reports whether a manifest is in JSON. It stays so, because whatever has written it may read it again.
 func isJSON(manifest string) bool { return json.Valid([]byte(manifest)) }
-
-// flagOf returns the name of the flag in an argument, or "".
-func flagOf(arg string) string {
-	if !strings.HasPrefix(arg, "-") {
-		return ""
-	}
-	name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-	return name
-}
-
-// replace puts args in the place of each use of a flag, and returns the arguments that it has removed.
-func replace(list *[]string, name string, args ...string) (removed []string) {
-	for i := 0; i < len(*list); {
-		if flagOf((*list)[i]) != name {
-			i++
-			continue
-		}
-		end := i + 1
-		if !strings.Contains((*list)[i], "=") && end < len(*list) && flagOf((*list)[end]) == "" { // the value is the next argument
-			end++
-		}
-		removed = append(removed, (*list)[i:end]...)
-		*list = slices.Replace(*list, i, end, args...)
-		i += len(args)
-	}
-	return removed
-}
 
 // editLine writes arg instead of the list item old, or after it. An empty arg removes the item. It returns the text
 // unchanged if it finds no such line.

@@ -44,7 +44,7 @@ func Risks(nodes []*Node, o etcd.Overview, goal Flags) (risks []string) {
 		if err != nil { // it was refused before
 			continue
 		}
-		before, after := Flags(discover.EtcdFlags(argv(pod))), Flags{}
+		before, after := Flags(discover.EtcdFlags(commandLine(pod))), Flags{}
 		maps.Copy(after, before)
 		maps.Copy(after, goal)
 		found := tuneRisks(n.Member, o, after, goal)

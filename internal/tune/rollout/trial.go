@@ -25,7 +25,7 @@ func rejected(ctx context.Context, program, manifest string, goal Flags) string 
 	if err != nil {
 		return ""
 	}
-	flags := Flags(discover.EtcdFlags(argv(pod)))
+	flags := Flags(discover.EtcdFlags(commandLine(pod)))
 	if flags == nil || invalid(ctx, program, flags) != "" { // the trial doesn't work with this etcd
 		return ""
 	}

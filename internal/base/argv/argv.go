@@ -1,0 +1,86 @@
+// Package argv reads and edits the flags in another program's command line: etcd's, the API server's or that of k3s.
+//
+// A flag has one or two dashes, and is written as "--name=value", "--name value" or just "--name". Other words are
+// ignored, and so is everything after "--".
+package argv
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Flag is one use of a flag. Its name has no dashes. A flag without a value has "true".
+type Flag struct {
+	Name, Value string
+
+	from, to int // its words
+}
+
+// Flags are the flags of a command line, in their order.
+type Flags []Flag
+
+var (
+	flagName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)
+	negative = regexp.MustCompile(`^-[0-9]`)
+)
+
+// Parse returns the flags among words.
+func Parse(words []string) (flags Flags) {
+	for i := 0; i < len(words) && words[i] != "--"; i++ {
+		name, value, joined := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(words[i], "-"), "-"), "=")
+		switch {
+		case !strings.HasPrefix(words[i], "-") || !flagName.MatchString(name):
+		case joined:
+			flags = append(flags, Flag{name, value, i, i + 1})
+		case i+1 < len(words) && (!strings.HasPrefix(words[i+1], "-") || negative.MatchString(words[i+1])):
+			flags = append(flags, Flag{name, words[i+1], i, i + 2})
+			i++
+		default:
+			flags = append(flags, Flag{name, "true", i, i + 1})
+		}
+	}
+	return flags
+}
+
+// Passed returns the flags in the values of a flag such as k3s's --etcd-arg, where the dashes are optional.
+func Passed(values []string) Flags {
+	words := make([]string, len(values))
+	for i, value := range values {
+		words[i] = "-" + strings.TrimLeft(value, "-")
+	}
+	return Parse(words)
+}
+
+// Map returns the last value of each flag.
+func (f Flags) Map() map[string]string {
+	values := map[string]string{}
+	for _, flag := range f {
+		values[flag.Name] = flag.Value
+	}
+	return values
+}
+
+// Value returns the last value of a flag, or "".
+func (f Flags) Value(name string) string { return f.Map()[name] }
+
+// List returns the items of a flag such as --etcd-servers, which takes a list with commas and may be repeated.
+func (f Flags) List(name string) (items []string) {
+	for _, flag := range f {
+		if flag.Name == name && flag.Value != "" {
+			items = append(items, strings.Split(flag.Value, ",")...)
+		}
+	}
+	return items
+}
+
+// Replace puts with in the place of each use of a flag, and returns the words that it has removed.
+func Replace(words *[]string, name string, with ...string) (removed []string) {
+	for _, flag := range slices.Backward(Parse(*words)) {
+		if flag.Name == name {
+			removed = slices.Concat((*words)[flag.from:flag.to], removed)
+			*words = slices.Replace(slices.Clone(*words), flag.from, flag.to, with...)
+		}
+	}
+	return removed
+}

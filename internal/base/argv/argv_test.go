@@ -1,0 +1,45 @@
+package argv
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Every spelling of a flag, between all kinds of neighbours, is read and replaced alike.
+func TestSpellings(t *testing.T) {
+	for _, value := range []string{"x", "a=b", "-1", "https://a:1,https://b:2"} {
+		for _, spelling := range []string{"--f=", "-f=", "--f ", "-f "} {
+			for _, around := range []string{"%s", "etcd %s --on", "--on %s --ff 2", "--a f %s -- --f=late"} {
+				words := strings.Fields(fmt.Sprintf(around, spelling+value))
+				if got := Parse(words).Value("f"); got != value {
+					t.Errorf("%q: the value is %q", words, got)
+				}
+				edited := words
+				removed := Replace(&edited, "f", "--f=new")
+				if strings.Join(removed, " ") != spelling+value || strings.Join(edited, " ") != fmt.Sprintf(around, "--f=new") {
+					t.Errorf("%q became %q, without %q", words, edited, removed)
+				}
+			}
+		}
+	}
+}
+
+func TestRepeatedFlag(t *testing.T) {
+	words := strings.Fields("--s=a,b --on --s c")
+	if flags := Parse(words); flags.Value("s") != "c" || flags.Value("on") != "true" || !slices.Equal(flags.List("s"), []string{"a", "b", "c"}) {
+		t.Errorf("got %v", flags)
+	}
+	if removed := Replace(&words, "s"); strings.Join(removed, " ") != "--s=a,b --s c" || !slices.Equal(words, []string{"--on"}) {
+		t.Errorf("%q is left, without %q", words, removed)
+	}
+}
+
+func TestPassed(t *testing.T) {
+	got := Passed([]string{"a=1", "", "on", "--b=2", "a=3"}).Map()
+	if !maps.Equal(got, map[string]string{"a": "3", "b": "2", "on": "true"}) {
+		t.Errorf("got %v", got)
+	}
+}
