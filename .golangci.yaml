@@ -198,6 +198,7 @@ linters:
           files: ["**/pkg/tune/**", "!$test"]
           allow:
             - $gostd
+            - github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
         kubernetes-knows-no-etcd:
           files: ["**/pkg/discover/**", "**/pkg/tunnel/**", "**/pkg/relay/**", "!$test"]

@@ -8,17 +8,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
 )
 
 const gib = int64(1) << 30
 
-// etcd's own limits for a warning (server/v3 etcdserver recommendedMaxRequestBytes, storage MaxQuotaBytes)
+// etcd's own limits for a warning (server/v3 etcdserver recommendedMaxRequestBytes)
 // and defaults (embed DefaultMaxRequestBytes, storage DefaultQuotaBytes).
 const (
 	defaultRequest = 3 << 19
 	maxRequest     = 10 << 20
 	defaultQuota   = 2 * gib
-	maxQuota       = 8 * gib
 )
 
 // rules returns all flags except the two timeouts, for members of a version. Defaults are from
@@ -113,23 +114,25 @@ func judgeSnapshotCount(a *adviser, value string) ruling {
 }
 
 func judgeQuota(a *adviser, value string) ruling {
-	quota, _ := strconv.ParseInt(value, 10, 64)
-	switch {
-	case quota < 0:
-		return ruling{LevelWarning, strconv.FormatInt(maxQuota, 10), "there is no quota: the database may grow until the disk is full"}
-	case quota > maxQuota:
-		return ruling{LevelWarning, strconv.FormatInt(maxQuota, 10), "etcd itself warns of more than 8 GiB: a restart reads all of it, and memory must hold it"}
-	}
+	current, _ := strconv.ParseInt(value, 10, 64)
 	size, missing := a.largestDB()
+	most, share := max(quota.Largest, quota.For(size)), float64(size)/float64(current)
 	switch {
-	case float64(size) >= a.options.FullDB*float64(quota) && quota < maxQuota:
-		return ruling{LevelWarning, strconv.FormatInt(min(2*quota, maxQuota), 10), fmt.Sprintf("the database has %.0f%% of it (from %.0f%% on is our own number): compact and defragment, or raise it", 100*float64(size)/float64(quota), 100*a.options.FullDB)}
-	case float64(size) >= a.options.FullDB*float64(quota):
-		return ruling{LevelWarning, "", fmt.Sprintf("the database has %.0f%% of it: compact and defragment", 100*float64(size)/float64(quota))}
+	case current < 0:
+		return ruling{LevelWarning, strconv.FormatInt(most, 10), "there is no quota: the database may grow until the disk is full"}
+	case current > quota.Largest && most > quota.Largest:
+		return ruling{LevelWarning, "", "etcd itself warns of more than 8 GiB, but the database needs more: make it smaller first"}
+	case current > quota.Largest:
+		return ruling{LevelWarning, strconv.FormatInt(most, 10), "etcd itself warns of more than 8 GiB: a restart reads all of it, and memory must hold it"}
+	case share >= a.options.FullDB && current < quota.Largest:
+		return ruling{LevelWarning, strconv.FormatInt(quota.Raised(size, current), 10),
+			fmt.Sprintf("the database has %.0f%% of it (from %.0f%% on is our own number): compact and defragment, or raise it", 100*share, 100*a.options.FullDB)}
+	case share >= a.options.FullDB:
+		return ruling{LevelWarning, "", fmt.Sprintf("the database has %.0f%% of it: compact and defragment", 100*share)}
 	case missing != "":
 		return ruling{LevelUnknown, "", "how full it is was not measured: " + missing}
 	}
-	return ruling{LevelKeep, "", fmt.Sprintf("the database has %.0f%% of it; memory must hold all of it", 100*float64(size)/float64(quota))}
+	return ruling{LevelKeep, "", fmt.Sprintf("the database has %.0f%% of it; memory must hold all of it", 100*share)}
 }
 
 // largestDB returns the size of the largest known database, and why there may be a larger one.

@@ -75,6 +75,8 @@ func TestRules(t *testing.T) {
 		{"quota-backend-bytes", "0", nil, LevelKeep, ""},
 		{"quota-backend-bytes", "8589934592", nil, LevelKeep, ""},
 		{"quota-backend-bytes", "8589934593", nil, LevelWarning, "8589934592"},
+		{"quota-backend-bytes", "7516192768", dbSize(7 << 30), LevelWarning, "9663676416"},
+		{"quota-backend-bytes", "9663676416", dbSize(7 << 30), LevelWarning, ""},
 		{"quota-backend-bytes", "-1", nil, LevelWarning, "8589934592"},
 		{"quota-backend-bytes", "0", dbSize(1740 << 20), LevelKeep, ""}, // of 2 GiB, 84.96 %
 		{"quota-backend-bytes", "0", dbSize(1741 << 20), LevelWarning, "4294967296"},

@@ -36,7 +36,7 @@ func TestCheckRoom(t *testing.T) {
 		}
 		checkRoom(&plan, c.quota)
 		got := strings.Join(plan.Warnings, "")
-		if !strings.Contains(got, c.warning) || strings.HasSuffix(got, "--quota-backend-bytes=6442450944") != (c.warning != "") {
+		if !strings.Contains(got, c.warning) || strings.HasSuffix(got, "--quota-backend-bytes=8589934592") != (c.warning != "") {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -34,9 +35,6 @@ const (
 	roomy      = 0.8  // a fix must bring the database below this
 	mostlyLive = 0.65 // with more live data, a fix that frees the rest doesn't last
 )
-
-// largestQuota is the largest quota that etcd doesn't warn about (server/v3 storage.MaxQuotaBytes).
-const largestQuota = 8 << 30
 
 // Of returns the cause that the worst member has. contents may be nil.
 func Of(o etcd.Overview, contents *Contents) Cause {
@@ -133,30 +131,24 @@ func Fix(cause Cause, o etcd.Overview, system distro.System, nodes ...string) co
 // raiseQuota comes before deleting objects, which a full etcd 3.5 refuses.
 func raiseQuota(o etcd.Overview, system distro.System, nodes []string) command.Text {
 	const MiB, GiB = 1 << 20, 1 << 30
-	var size int64
+	var size, current int64
 	for _, m := range o.Members {
 		if m.Status != nil {
-			size = max(size, m.Status.DBSize, m.Quota)
+			size, current = max(size, m.Status.DBSize), max(current, m.Quota)
 		}
 	}
-	quota := int64(MiB)
-	for quota < size+size/2 {
-		quota *= 2
-	}
-	if float64(size) < roomy*largestQuota {
-		quota = min(quota, largestQuota)
-	}
+	raised := quota.Raised(size, current)
 	if system.Known() {
 		return command.Textf("raise the quota on one machine after the other: %s; then clear the alarm: %s",
-			system.Set("quota-backend-bytes", strconv.FormatInt(quota, 10)), command.New(command.Cluster, "alarm", "disarm"))
+			system.Set("quota-backend-bytes", strconv.FormatInt(raised, 10)), command.New(command.Cluster, "alarm", "disarm"))
 	}
 	if len(nodes) == 0 {
 		return command.Textf("raise the quota: restart one member after the other with --quota-backend-bytes=%d; then clear the alarm: %s",
-			quota, command.New(command.Cluster, "alarm", "disarm"))
+			raised, command.New(command.Cluster, "alarm", "disarm"))
 	}
-	setting := fmt.Sprintf("quota-backend-bytes=%dMiB", quota/MiB)
-	if quota >= GiB {
-		setting = fmt.Sprintf("quota-backend-bytes=%dGiB", quota/GiB)
+	setting := fmt.Sprintf("quota-backend-bytes=%dMiB", raised/MiB)
+	if raised >= GiB {
+		setting = fmt.Sprintf("quota-backend-bytes=%dGiB", raised/GiB)
 	}
 	raise := append([]string{"tune", "--apply", "--set", setting}, nodes...)
 	return command.Textf("raise the quota: %s", command.New(command.Kubernetes, raise...))

@@ -64,7 +64,7 @@ func TestMuchLiveDataIsNamed(t *testing.T) {
 }
 
 func TestRaisedQuotaHasRoom(t *testing.T) {
-	for size, want := range map[int64]string{17 << 20: "32MiB", 2<<30 + 5: "4GiB", 6 << 30: "8GiB", 8 << 30: "16GiB"} {
+	for size, want := range map[int64]string{17 << 20: "32MiB", 2<<30 + 5: "4GiB", 6 << 30: "8GiB", 7 << 30: "9GiB", 8 << 30: "10GiB"} {
 		got := Fix(LiveData, etcd.Overview{Members: []etcd.MemberView{member(size, size, size)}}, distro.System{}, "--on-node").String()
 		if !strings.HasSuffix(got, "quota-backend-bytes="+want+" --on-node") {
 			t.Errorf("%d bytes: %s, want %s", size, got, want)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -48,10 +49,5 @@ func (q Quota) Describe(size int64) string {
 	return fmt.Sprintf("%s, %.0f%% of the quota of %s (%s)", etcd.Size(size), share, etcd.Size(q.Limit()), q.From)
 }
 
-// Needed returns a quota that leaves room to work: twice the size in whole GiB, and at least etcd's default. It is above
-// the 8 GiB that etcd is made for only if it has to be.
-func Needed(size int64) int64 {
-	const gib = 1 << 30
-	whole := func(bytes int64) int64 { return (bytes + gib - 1) / gib * gib }
-	return max(etcd.DefaultQuota, min(whole(2*size), 8*gib), whole(size+size/4))
-}
+// Needed returns a quota that leaves room to work, and at least etcd's default.
+func Needed(size int64) int64 { return max(etcd.DefaultQuota, quota.For(size)) }

@@ -21,7 +21,7 @@ func TestQuota(t *testing.T) {
 }
 
 func TestNeeded(t *testing.T) {
-	for size, want := range map[int64]int64{1 << 20: 2 << 30, 2100 << 20: 5 << 30, 5 << 30: 8 << 30, 8 << 30: 10 << 30} {
+	for size, want := range map[int64]int64{1 << 20: 2 << 30, 2100 << 20: 4 << 30, 5 << 30: 8 << 30, 7 << 30: 9 << 30, 8 << 30: 10 << 30} {
 		if got := Needed(size); got != want {
 			t.Errorf("Needed(%d) is %d, want %d", size, got, want)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -48,11 +49,7 @@ func CheckRoom(goal Flags, o etcd.Overview) error {
 			largest = max(largest, m.Status.DBSize)
 		}
 	}
-	enough := int64(etcd.DefaultQuota)
-	for enough < largest+largest/2 {
-		enough *= 2
-	}
-	refusal := &QuotaError{Enough: fmt.Sprintf("%s=%dGiB", quotaFlag, enough>>30)}
+	refusal := &QuotaError{Enough: fmt.Sprintf("%s=%dGiB", quotaFlag, fit.Needed(largest)>>30)}
 	switch quota, set := goal.Quota(); {
 	case !set && Full(o):
 		refusal.reason = "etcd is full, so its quota must be raised first"
