@@ -15,12 +15,12 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
@@ -150,7 +150,7 @@ func noAPIServer(f Failure) []command.Text {
 	case apierrors.IsUnauthorized(f.Err):
 		return []command.Text{logInHint, OnNodeHint, endpointsHint}
 	case slices.Contains([]string{"status", "health", "recover"}, strings.TrimPrefix(f.path, CommandName+" ")):
-		return []command.Text{OnNodeHint, endpointsHint, diagnosis.IfGone}
+		return []command.Text{OnNodeHint, endpointsHint, advice.IfGone}
 	}
 	return []command.Text{OnNodeHint, endpointsHint}
 }

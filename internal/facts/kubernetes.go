@@ -11,7 +11,10 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -19,23 +22,23 @@ import (
 
 // Kubernetes collects what the API server knows about one etcd cluster, for health.
 type Kubernetes struct {
-	Cluster *connect.Cluster // it must have been reached through Kubernetes
-	Deep    bool             // read every key
-	Timeout time.Duration    // for one member
+	Cluster *connect.Cluster
+	Deep    bool          // read every key
+	Timeout time.Duration // for one member
 	// Agents asks the backup agents.
 	Agents func(context.Context) []health.Agent
+	// Objects returns [Observer.Objects].
+	Objects func() cluster.Fact[objects.Survey]
 }
 
 func (k *Kubernetes) client() connect.Client { return k.Cluster.Kubernetes.Client }
 
-// Collect asks for everything in parallel.
+// Collect asks for everything in parallel. The cluster must have been reached through Kubernetes.
 func (k *Kubernetes) Collect(whole context.Context) *health.Kubernetes {
 	ctx, cancel := context.WithTimeout(whole, connect.APITimeout)
 	defer cancel()
 	found := &health.Kubernetes{
 		Serves: k.serves(), Again: k.metrics, Uncounted: k.Cluster.Kubernetes.Uncounted, Podless: k.Cluster.Kubernetes.Podless,
-		Encryption: health.Unknown[health.Encryption]("values are looked at with --deep"),
-		Large:      health.Unknown[[]health.Object]("sizes are looked at with --deep"),
 	}
 	for _, server := range k.Cluster.Kubernetes.APIServers {
 		found.Servers = append(found.Servers, health.APIServer(server))
@@ -53,6 +56,28 @@ func (k *Kubernetes) Collect(whole context.Context) *health.Kubernetes {
 	return found
 }
 
+// CollectOnNode is Collect for the API server of the node whose disk is at root. The node must have its manifest.
+func (k *Kubernetes) CollectOnNode(whole context.Context, root string) *health.Kubernetes {
+	const unread = "--on-node doesn't list them"
+	found := &health.Kubernetes{
+		OnNode: true, Serves: k.Cluster.Name, Servers: []health.APIServer{health.APIServer(*k.Cluster.Node.APIServer)},
+		Jobs: health.Unknown[[]health.BackupJob](unread), Nodes: health.Unknown[int](unread),
+	}
+	api, err := Observer{Cluster: k.Cluster, NodeRoot: root}.apiServer()
+	found.Again = func(ctx context.Context) health.Fact[*etcd.Metrics] {
+		if err != nil {
+			return health.Unknown[*etcd.Metrics](etcd.Shorten(err))
+		}
+		return serverMetrics(ctx, api)
+	}
+	ctx, cancel := context.WithTimeout(whole, k.Timeout)
+	defer cancel()
+	found.Metrics = found.Again(ctx)
+	found.Counts = countsOf(found.Metrics)
+	k.readKeys(whole, found)
+	return found
+}
+
 // serves returns which part of the API servers' data is in this etcd, or "" if they don't use
 // it.
 func (k *Kubernetes) serves() string {
@@ -64,7 +89,11 @@ func (k *Kubernetes) serves() string {
 
 // metrics returns the metrics of the API server that the kubeconfig names.
 func (k *Kubernetes) metrics(ctx context.Context) health.Fact[*etcd.Metrics] {
-	page, err := k.client().CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
+	return serverMetrics(ctx, k.client().CoreV1())
+}
+
+func serverMetrics(ctx context.Context, api coreclient.CoreV1Interface) health.Fact[*etcd.Metrics] {
+	page, err := api.RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
 		return health.Unknown[*etcd.Metrics](WhyNot("the API server's metrics", err))
 	}
@@ -127,19 +156,22 @@ func (k *Kubernetes) nodes(ctx context.Context) health.Fact[int] {
 	return health.Known(n)
 }
 
-// readKeys reads every key once, from a member that is not the leader, if Deep is set.
+// readKeys adds what the stored values show, if Deep is set.
 func (k *Kubernetes) readKeys(ctx context.Context, found *health.Kubernetes) {
 	if !k.Deep {
+		found.Encryption = health.Unknown[health.Encryption]("values are looked at with --deep")
+		found.Large = health.Unknown[[]health.Object]("sizes are looked at with --deep")
 		return
 	}
-	client := k.Cluster.Reader(ctx, k.Timeout)
-	if client == nil {
-		const why = "no member could be read: a client certificate is needed, or none answers"
-		found.Encryption, found.Large = health.Unknown[health.Encryption](why), health.Unknown[[]health.Object](why)
-		found.Counts = health.Unknown[map[string]int64](why)
-		return
+	survey := k.Objects()
+	found.Large.Reason, found.Counts = survey.Reason, health.Fact[map[string]int64]{Value: survey.Value.Counts, Reason: survey.Reason}
+	for _, object := range survey.Value.Largest {
+		found.Large.Value = append(found.Large.Value, health.Object(object))
 	}
-	prefix := keyPrefix(ctx, k.Cluster, client)
-	found.Encryption = health.SampleEncryption(ctx, client, prefix)
-	found.Large, found.Counts = health.Largest(ctx, client, prefix)
+	found.Encryption = health.Unknown[health.Encryption](noReader)
+	if client := k.Cluster.Reader(ctx, k.Timeout); client != nil {
+		ctx, cancel := context.WithTimeout(ctx, 6*k.Timeout) // for five pages and the prefix
+		defer cancel()
+		found.Encryption = health.SampleEncryption(ctx, client, keyPrefix(ctx, k.Cluster, client))
+	}
 }

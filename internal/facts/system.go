@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -58,9 +59,9 @@ func Recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, 
 }
 
 // recognise takes the command lines of the members, by their sources.
-func recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, flags map[string]map[string]string) distro.System {
+func recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, flags map[string]cluster.Fact[map[string]string]) distro.System {
 	for _, view := range overview.Members {
-		if s := distro.ByPath(cmp.Or(flags[view.Source]["cert-file"], flags[view.Source]["config-file"])); s.Known() {
+		if s := distro.ByPath(cmp.Or(flags[view.Source].Value["cert-file"], flags[view.Source].Value["config-file"])); s.Known() {
 			return s
 		}
 		if inventoryName(view) != "" {

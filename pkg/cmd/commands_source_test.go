@@ -178,7 +178,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["reads"], values["readsThere"] = []string{"verify", "--etcd", "main"}, slices.Concat([]string{"backups"}, flags.Archive)
 	values["readOwn"] = []string{"top", dir + "/snapshot.db"}
 	values["export"] = slices.Concat([]string{"export"}, flags.Archive, []string{"--latest", "--bump-revision", "1000000000", "-f", dir + "/raised.db"})
-	values["strconv.Itoa(restore.DefaultBump)"], values["raised.db"] = []string{"1000000000"}, []string{dir + "/for-talos.db"}
+	values["strconv.Itoa(revisionBump)"], values["raised.db"] = []string{"1000000000"}, []string{dir + "/for-talos.db"}
 	values["makeDirs"] = []string{"restore", "--from-file", dir + "/snapshot.db", "--out-dir", dir + "/by-hand"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}

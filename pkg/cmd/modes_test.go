@@ -124,6 +124,7 @@ func checkUsesAllFlags(t *testing.T, args []string) {
 func withFlag(f *pflag.Flag) string {
 	values := map[string]string{
 		"bool": "true", "count": "1", "duration": "7h", "int": "7", "int64": "7", "color": "never", "output": "json", "kubeconfig": "/nothing",
+		"overrule": f.Usage[strings.LastIndex(f.Usage, " ")+1:], // its help ends with a finding
 	}
 	for _, key := range []string{f.Name, f.Value.Type()} {
 		if value, ok := values[key]; ok {
@@ -149,6 +150,8 @@ var modeLines = map[string]string{
 	"tune":                                      "set unset dry-run force give-up-after ssh",
 	"tune --simulate rtt=1ms":                   "sample cacert context",
 	"tune --apply --set a=b --ssh r@{node}":     "sample suggest",
+	"tune --apply":                              "",
+	"alarm disarm --disarm-corrupt":             "",
 	"tune -o patch":                             "for-version",
 	"top":                                       "identity timeline trusted-writer",
 	"top --endpoints e":                         "n",

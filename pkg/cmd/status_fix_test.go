@@ -23,7 +23,8 @@ func TestPrintedFixWorks(t *testing.T) {
 		says     string
 	}{
 		{"read-only: the database is full", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_NOSPACE) }, []string{"--yes"}, cli.ExitOK, "disarmed"},
-		{"at risk: members hold different data", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_CORRUPT) }, nil, cli.ExitFindings, "CORRUPT, raised by b"},
+		{"at risk: the alarm CORRUPT still stops etcd", func(c *etcdtest.Cluster) { c.RaiseAlarm(c.Members[1].ID(), pb.AlarmType_CORRUPT) },
+			[]string{"--yes"}, cli.ExitOK, "disarmed CORRUPT"},
 		{"is down; no further member may fail", func(c *etcdtest.Cluster) { c.Members[c.Follower()].Stop() }, []string{"--dry-run"}, cli.ExitOK, "nothing was changed"},
 	} {
 		t.Run(test.headline, func(t *testing.T) {

@@ -42,6 +42,8 @@ type LocalCluster struct {
 	Kubeconfig string
 	// APIServerManifest is the static pod of the API server on this node; empty if there is none.
 	APIServerManifest string
+	// APIServer is what that manifest starts; nil if there is none.
+	APIServer *APIServer `json:"-"`
 	// Remote means that this node has no member, only an API server that uses Servers. Then Pods is empty, and so is
 	// everything about the node's own member.
 	Remote bool

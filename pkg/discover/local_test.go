@@ -60,7 +60,10 @@ func TestReadNode(t *testing.T) {
 		}
 		got := local.Clusters[0]
 		cluster := got.Cluster
-		got.Cluster, got.Flags = Cluster{}, nil
+		if (got.APIServer != nil) != (test.want.APIServerManifest != "") {
+			t.Errorf("%s: the API server is %+v", test.dir, got.APIServer)
+		}
+		got.Cluster, got.Flags, got.APIServer = Cluster{}, nil, nil
 		if diff := cmp.Diff(test.want, fromRoot(got, onNode+test.dir)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.dir, diff)
 		}

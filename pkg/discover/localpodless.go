@@ -159,8 +159,8 @@ func nameServices(clusters []LocalCluster) {
 func (d disk) addAPIServer(c *LocalCluster, manifests []manifest) {
 	c.Kubeconfig, c.Servers = d.existing(kubeadmAdmin), otherServers(c.Name, readAPIServers(podsIn(manifests)))
 	for _, one := range manifests {
-		if _, ok := readAPIServer(&one.pod); ok && one.dir != "" {
-			c.APIServerManifest = one.path
+		if server, ok := readAPIServer(&one.pod); ok && one.dir != "" {
+			c.APIServerManifest, c.APIServer = one.path, &server
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -120,6 +121,7 @@ func (j *judgement) judgeCertificates(members []MemberView, now time.Time) {
 		said[text] = true
 		if level != LevelOK {
 			j.add(AtRisk, level, command.Textf("renew it; on a kubeadm node: kubeadm certs renew all"), "%s", text)
+			j.about(topic.Certificate)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -158,4 +159,6 @@ type Verdict struct {
 	// HasQuorum says whether a linearizable read succeeded. It is nil if that is unknown: if no
 	// voter could be reached, or if only our own timeouts speak against a quorum.
 	HasQuorum *bool `json:"hasQuorum,omitempty"`
+	// Topic is what Summary is about.
+	Topic topic.Topic `json:"-"`
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -81,11 +82,15 @@ type problem struct {
 	level Level
 	text  string
 	fix   command.Text
+	topic topic.Topic
 }
 
 func (j *judgement) add(state State, level Level, fix command.Text, format string, args ...any) {
-	j.problems = append(j.problems, problem{state, level, fmt.Sprintf(format, args...), fix})
+	j.problems = append(j.problems, problem{state, level, fmt.Sprintf(format, args...), fix, topic.Other})
 }
+
+// about sets the topic of the problem that was added last.
+func (j *judgement) about(t topic.Topic) { j.problems[len(j.problems)-1].topic = t }
 
 // urgency is the order of states in which conclude chooses the main problem. Later ones are usually
 // consequences of earlier ones.
@@ -104,7 +109,7 @@ func (j *judgement) conclude() {
 		return
 	}
 	first := j.problems[0]
-	j.Level, j.State, j.Summary, j.Fix = first.level, first.state, first.text, first.fix
+	j.Level, j.State, j.Summary, j.Fix, j.Topic = first.level, first.state, first.text, first.fix, first.topic
 	if first.state == Degraded {
 		j.Summary += "; " + j.spare()
 	}
@@ -289,6 +294,7 @@ func (j *judgement) judgeAlarms(o Overview) {
 		case "CORRUPT":
 			j.add(AtRisk, LevelCritical, command.Textf("find the member that differs: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep")),
 				"members hold different data (alarm CORRUPT: %s)", who)
+			j.about(topic.Corrupt)
 		default:
 			j.add(AtRisk, LevelCritical, seeHealth, "the alarm %s is raised (%s)", alarm, who)
 		}
@@ -362,10 +368,12 @@ func (j *judgement) judgeMembers(members []MemberView) {
 	}
 	if j.Healthy < j.Quorum {
 		j.add(Degraded, LevelWarning, seeHealth, "there is quorum, but %s can't be reached from here", strings.Join(down, " and "))
+		j.about(topic.Silent)
 		return
 	}
 	j.add(Degraded, LevelWarning, command.Textf("start etcd on %s, or replace it: %s", down[0], command.New(command.Cluster, "member", "replace", down[0])),
 		"%s", describeSilent(silent))
+	j.about(topic.Silent)
 }
 
 // describeSilent says which members without a status are down, and for which only our time ran out.
@@ -400,6 +408,7 @@ func (j *judgement) judgeQuota(m MemberView) {
 	if m.Quota > maxQuota {
 		j.add(Attention, LevelWarning, command.Textf("set --quota-backend-bytes=8589934592 in /etc/kubernetes/manifests/etcd.yaml (kubeadm) on its node"),
 			"%s has a quota of %.1f GiB, more than the 8 GiB that etcd is made for", m.Name, float64(m.Quota)/(1<<30))
+		j.about(topic.LargeQuota)
 	}
 }
 

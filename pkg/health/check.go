@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -141,7 +142,7 @@ func (o *outcome) weighDoubts(f *Facts, id string) {
 
 // restartEtcd restarts etcd on a kubeadm node, where the kubelet starts whatever is in its manifest
 // directory.
-const restartEtcd = "cd /etc/kubernetes && mv manifests/etcd.yaml . && sleep 30 && mv etcd.yaml manifests/"
+const restartEtcd = advice.RestartStaticPod
 
 // stopEtcd stops etcd in the same way.
 const stopEtcd = "mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"
@@ -151,9 +152,12 @@ func applySetting(setting string) command.Command {
 	return command.New(command.Kubernetes, "tune", "--apply", "--set", setting)
 }
 
+// throughKubernetes reports whether etcd was found through an API server, which shows all pods.
+func (f *Facts) throughKubernetes() bool { return f.Kubernetes != nil && !f.Kubernetes.OnNode }
+
 // canApply reports whether applySetting leads to this etcd: it changes only the main one of the kubeconfig's cluster.
 func (f *Facts) canApply() bool {
-	return f.Kubernetes != nil && f.Kubernetes.Serves == mainEtcd && !f.System.Known()
+	return f.throughKubernetes() && f.Kubernetes.Serves == mainEtcd && !f.System.Known()
 }
 
 // checks returns a command that runs other checks. Remedies use it if those checks show the

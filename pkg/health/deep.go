@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -18,9 +19,7 @@ import (
 const (
 	hashTries    = 3 // members may compact between two hashes, which then can't be compared
 	hashTimeout  = 60 * time.Second
-	secretSample = 50  // number of Secrets to sample
-	scanPage     = 100 // keys per request; at 1.5 MiB, the largest value that etcd accepts, that is 150 MiB
-	keptObjects  = 10  // number of largest objects to report
+	secretSample = 50 // number of Secrets to sample
 )
 
 // hashAll gets the hash of every voter at the same revision. It asks one after the other, and the
@@ -117,31 +116,13 @@ func provider(value []byte) string {
 
 // Largest returns the largest objects below prefix, and the number of keys of each resource.
 func Largest(ctx context.Context, client *etcd.Client, prefix string) (Fact[[]Object], Fact[map[string]int64]) {
-	var top []Object
-	counts := map[string]int64{}
-	err := client.Scan(ctx, prefix+"/", scanPage, 0, func(stored etcd.KeyValue) bool {
-		counts[resourceOf("/registry"+strings.TrimPrefix(stored.Key, prefix))]++
-		top = append(top, Object{stored.Key, int64(len(stored.Value))})
-		if len(top) >= 2*scanPage {
-			top = keepLargest(top)
-		}
-		return true
-	})
+	survey, err := objects.Read(ctx, client, prefix)
 	if err != nil {
 		return Unknown[[]Object](shortReason(ctx, err)), Unknown[map[string]int64](shortReason(ctx, err))
 	}
-	return Known(keepLargest(top)), Known(counts)
-}
-
-func keepLargest(objects []Object) []Object {
-	slices.SortFunc(objects, func(a, b Object) int { return cmp.Or(cmp.Compare(b.Size, a.Size), cmp.Compare(a.Key, b.Key)) })
-	return objects[:min(keptObjects, len(objects))]
-}
-
-// resourceOf returns the resource of a key as kubectl names it, or "other".
-func resourceOf(key string) string {
-	if object, ok := registry.ParseKey([]byte(key)); ok {
-		return object.ResourceName()
+	var top []Object
+	for _, object := range survey.Largest {
+		top = append(top, Object(object))
 	}
-	return "other"
+	return Known(top), Known(survey.Counts)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -37,8 +38,8 @@ func remedyFor(c Check, s distro.System) command.Text {
 		return c.Remedy
 	}
 	own := map[string]command.Text{
-		"H07": command.Textf("restart the member that differs from the others (if its etcd is older than 3.5.26, upgrade it first): %s", s.Restart()),
-		"H08": command.Textf("stop etcd on the member that differs from the others: %s", s.Halt()),
+		"H07": advice.RestartMember(s, oddMember+upgradeFirst),
+		"H08": advice.StopMember(s, oddMember),
 		"H09": command.Textf("give each member a name of its own, in %s", s.Place()),
 		"H20": command.Textf("look for its cause in etcd's log: %s; then disarm it: etcdctl alarm disarm", s.WholeLog()),
 		"H25": command.Textf("on one machine after the other, %s; use less than these 8 GiB if a machine has less memory", s.Set("quota-backend-bytes", "8589934592")),

@@ -59,6 +59,8 @@ project chose the number. Change a limit with ` + "`--set NAME=VALUE`" + `.
 
 Some checks read a metric twice; ` + "`--sample`" + ` sets the time between the two readings. A check that can't be
 measured is shown with the reason, and never counts as passed.
+
+The fixes here are the general ones. A finding may print a more exact one, or that of a problem which comes first.
 `
 
 func documentCheck(b *strings.Builder, c Check) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -48,6 +49,8 @@ type Facts struct {
 	Snapshots Fact[native.Set]
 	// System is the distribution whose files and commands the fixes name. If it is zero, they name kubeadm's.
 	System distro.System
+	// Observation is what kubectl etcd status judges. The checks defer to what is found there. It may be nil.
+	Observation *cluster.Observation
 }
 
 // Member has the facts of a member, or of an etcd pod that is not in the member list.
@@ -106,6 +109,8 @@ type Clock struct {
 // Kubernetes has the facts of the API servers and their cluster.
 type Kubernetes struct {
 	Servers []APIServer
+	// OnNode means that these facts are from one node, so they lack the pods and the other API servers.
+	OnNode bool
 	// Serves is the role of this etcd for these API servers: "main", "events", or "" if they
 	// don't use it.
 	Serves string

@@ -9,10 +9,10 @@ package health
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -93,12 +93,17 @@ type Report struct {
 // Judge runs checks on the collected facts.
 func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	report := Report{At: facts.At, Sample: facts.Sample, Level: Unmeasured, Counts: map[Level]int{}, NotApplicable: map[string]string{}}
+	var found rules.Findings
+	if facts.Observation != nil {
+		found = rules.Evaluate(facts.Observation)
+	}
 	for _, check := range checks {
 		if why := facts.inapplicable(check); why != "" {
 			report.NotApplicable[check.ID] = why
 			continue
 		}
 		result := check.run(facts, limits)
+		result.deferTo(found)
 		report.Results = append(report.Results, result)
 		report.Counts[result.Level]++
 		if result.Level.AtLeast(report.Level) {
@@ -113,12 +118,28 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	return report
 }
 
+// deferTo gives a result the fix of the finding that has its cause, or that blocks its remedy.
+func (r *Result) deferTo(found rules.Findings) {
+	if cause, ok := found.Explaining(r.ID); ok && r.Level.AtLeast(Warning) {
+		r.Remedy, r.Evidence = cause.Fix, append(r.Evidence, cause.Causes...)
+	} else if first, blocked := found.Obstacle(r.Remedy); blocked {
+		r.Remedy, r.Evidence = first.Fix, append(r.Evidence, "this comes first: "+first.Text)
+	}
+}
+
+// runsHealth reports whether a fix runs health for nothing that a run with or without --deep has not shown.
+func runsHealth(fix command.Text, deep bool) bool {
+	for value := range fix.Commands() {
+		if c, ok := value.(command.Command); ok && len(c.Args) > 0 && c.Args[0] == "health" && (deep || len(c.Args) == 1) {
+			return true
+		}
+	}
+	return false
+}
+
 // leadOn replaces a fix that only says to run health, as was just done, by the remedy of the worst finding.
 func (r *Report) leadOn(deep bool, system distro.System) {
-	self := command.New(command.Nothing, "health").String()
-	repeats := func(fix command.Text) bool {
-		return strings.HasSuffix(fix.String(), self) || deep && strings.Contains(fix.String(), self+" --check")
-	}
+	repeats := func(fix command.Text) bool { return runsHealth(fix, deep) }
 	if !repeats(r.Fix) {
 		return
 	}

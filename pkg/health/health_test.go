@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -25,7 +27,7 @@ type checkCase struct {
 }
 
 func allCases() []checkCase {
-	return slices.Concat(shapeCases(), raftCases(), spaceCases(), latencyCases(), integrityCases(), wiringCases())
+	return slices.Concat(shapeCases(), raftCases(), spaceCases(), latencyCases(), integrityCases(), wiringCases(), readableCases())
 }
 
 // TestChecks runs the checks on every state in the tables.
@@ -170,6 +172,7 @@ func healthy(n int) *Facts {
 		facts.Members = append(facts.Members, healthyMember(list, i))
 	}
 	facts.Overview = overview(facts.Members)
+	facts.Observation = &cluster.Observation{Etcdctl: []string{"etcdctl"}, Objects: cluster.Known(objects.Survey{Decoded: 40})}
 	return facts
 }
 

@@ -204,7 +204,7 @@ func judgeTerm(f *Facts, _ Limits, o *outcome) {
 	case len(answered) == 1 && len(f.Members) > 1:
 		o.unknown("", onlyOne)
 	case len(terms) > 1:
-		o.warn("the members are at %d raft terms, so some can't reach the others", len(terms))
+		o.warn("the members are at %d raft terms, so some are cut off or stalled", len(terms))
 		byTerm := func(a, b Member) int { return cmp.Compare(last(a).RaftTerm, last(b).RaftTerm) }
 		o.fix("test the connection, %s", testConnection(slices.MinFunc(answered, byTerm), slices.MaxFunc(answered, byTerm)))
 		showEach(o, "term", terms)

@@ -1,11 +1,14 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -57,7 +60,7 @@ func shapeChecks() []Check {
 			ID: "H07", Title: "member lists agree", Category: Shape, judge: judgeLists,
 			Measures: "the serializable member list of each member",
 			Source:   "etcd-diagnosis, membership; etcd blog on zombie members (3.5.26)",
-			Remedy:   command.Textf("restart the member that differs from the others (if its etcd is older than 3.5.26, upgrade it first); with kubeadm, on its node: %s", restartEtcd),
+			Remedy:   advice.RestartMember(distro.System{}, oddMember+upgradeFirst),
 		},
 		{
 			ID: "H08", Title: "one cluster, one leader", Category: Shape, judge: judgeSplit,
@@ -153,6 +156,9 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 			}
 			o.unknown(m.Name(), "it was not asked; "+why)
 			notAsked++
+		} else if !m.View.Healthy && m.silent() == "" {
+			o.shows("%s: %s", m.Name(), cmp.Or(m.View.Error, strings.Join(m.View.Alarms, ", ")))
+			o.fix("%s runs; on its machine, %s", m.Name(), advice.ReadLog(f.System))
 		} else if !m.View.Healthy {
 			o.shows("%s: %s", m.Name(), m.View.Error)
 			o.fix("%s", m.unlessHidden(command.Textf("start %s; if it is lost, replace it: %s", m.Name(), command.New(command.Cluster, "member", "replace", m.View.Argument()))))
@@ -172,7 +178,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 		o.fix("some of them run, but can't be reached from here; log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 	case margin == 0 && v.Voters > 1:
 		o.warn("no further voter may fail")
-		if !v.Fix.IsZero() && v.State == etcd.Degraded {
+		if !v.Fix.IsZero() && v.State == etcd.Degraded && !runsHealth(v.Fix, false) {
 			o.fix("%s", v.Fix)
 		}
 	case margin == 0:
@@ -248,7 +254,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	}
 	o.warn("%s", text)
 	if ready.Known() && !ready.Value {
-		o.fix("it can't be promoted before it has caught up: wait a few minutes, then run: %s", command.New(command.Cluster, "member", "promote", m.View.Argument()))
+		o.fix("it does not catch up, so it can't be promoted; %s", advice.ReplaceMember(m.View))
 		return
 	}
 	o.fix("promote it to a full member: %s", command.New(command.Cluster, "member", "promote", m.View.Argument()))

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 	switch {
-	case f.Kubernetes == nil:
+	case !f.throughKubernetes():
 		o.unknown("", f.WithoutKubernetes)
 		return
 	case len(f.listed()) == 0:
@@ -63,6 +64,12 @@ func judgeStray(m Member, o *outcome) {
 	o.fix("add it again, and follow the steps that this prints: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", peerURLs))
 }
 
+// Parts of the fixes for members that disagree.
+const (
+	oddMember    = "the member that differs from the others"
+	upgradeFirst = " (if it is older than 3.5.26, upgrade it first)"
+)
+
 func judgeLists(f *Facts, _ Limits, o *outcome) {
 	lists := map[string][]string{}
 	for _, m := range f.answering(o) {
@@ -87,8 +94,7 @@ func judgeLists(f *Facts, _ Limits, o *outcome) {
 	}
 	o.critical("the members do not list the same members")
 	if odd := outvoted(lists); odd != "" {
-		o.fix("restart etcd on %s (if it is older than 3.5.26, upgrade it first); with kubeadm, on its node: %s", odd, restartEtcd)
-		o.ownFix("restart etcd on %s (if it is older than 3.5.26, upgrade it first): %s", odd, f.System.Restart())
+		o.fix("%s", advice.RestartMember(f.System, odd+upgradeFirst))
 	}
 	for _, list := range sortedKeys(lists) {
 		o.shows("%s: %s", strings.Join(lists[list], ", "), list)
@@ -129,7 +135,7 @@ func judgeSplit(f *Facts, _ Limits, o *outcome) {
 		o.critical("the members belong to %d clusters", len(clusters))
 		if odd := outvoted(clusters); odd != "" {
 			o.fix("stop etcd on %s, which belongs to another cluster; with kubeadm, on its node: %s", odd, stopEtcd)
-			o.ownFix("stop etcd on %s, which belongs to another cluster: %s", odd, f.System.Halt())
+			o.ownFix("%s", advice.StopMember(f.System, odd+", which belongs to another cluster"))
 		}
 		showEach(o, "cluster", clusters)
 	}
@@ -137,7 +143,7 @@ func judgeSplit(f *Facts, _ Limits, o *outcome) {
 		o.critical("%d members claim to be the leader at term %d", len(leaders), term)
 		if odd := outvoted(leaders); odd != "" {
 			o.fixSummary("stop etcd on %s, which follows another leader; with kubeadm, on its node: %s", odd, stopEtcd)
-			o.ownFix("stop etcd on %s, which follows another leader: %s", odd, f.System.Halt())
+			o.ownFix("%s", advice.StopMember(f.System, odd+", which follows another leader"))
 		}
 		showEach(o, "leader", leaders)
 	}

@@ -44,7 +44,7 @@ func (f *Facts) judgeSnapshots(other bool, limits Limits, o *outcome) (counted b
 	case o.level.AtLeast(Warning):
 		o.fixSummary("take a snapshot now, on a server, and read its error if that fails: %s etcd-snapshot save; back up every change from now on: %s", string(set.Distro), installAgent)
 	case newest.InS3():
-	case f.Kubernetes == nil:
+	case !f.throughKubernetes():
 		o.shows("copies in S3, and the other servers' snapshots, can't be seen from here")
 	default:
 		o.info("%s", text)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -24,7 +26,9 @@ func spaceChecks() []Check {
 			ID: "H20", Title: "alarms", Category: Space, judge: judgeAlarms,
 			Measures: "the active alarms of each member and of the whole cluster, as any member reports them",
 			Source:   spaceQuota + "; data corruption",
-			Remedy:   command.Textf("look for its cause in etcd's log: kubectl logs -n kube-system -l component=etcd --tail=-1; then disarm it: etcdctl alarm disarm"),
+			Remedy: command.Textf("NOSPACE needs room, and CORRUPT a repaired member, so see their fix: %s; "+
+				"for another alarm, look for its cause in etcd's log: kubectl logs -n kube-system -l component=etcd --tail=-1; then disarm it: etcdctl alarm disarm",
+				command.New(command.Cluster, "status")),
 		},
 		{
 			ID: "H21", Title: "database and quota", Category: Space, judge: judgeQuotaUse,
@@ -133,7 +137,7 @@ func (f *Facts) alarms() map[string][]string {
 func alarmMeans(alarm string) string {
 	switch alarm {
 	case "CORRUPT":
-		return "members hold different data, reads and writes are refused"
+		return "etcd has seen members with different data, and refuses requests"
 	case "NOSPACE":
 		return "etcd takes only reads and deletes"
 	}
@@ -307,6 +311,9 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 			o.warn("%s has a quota of %s, more than the %s of memory of its node", m.Name(), etcd.Size(m.Value), etcd.Size(memory))
 			o.fixSummary("give the node of %s more than %s of memory", m.Name(), etcd.Size(m.Value))
 		}
+	}
+	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return rules.NeedsLargeQuota(m.View) }) {
+		o.fix("%s", advice.Shrink)
 	}
 	if o.level.AtLeast(Warning) && o.remedy.IsZero() && !f.canApply() && !f.System.Known() {
 		o.fix("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory")

@@ -71,6 +71,12 @@ func wiringChecks() []Check {
 			Source:   "kubernetes.io, Reconfiguring a kubeadm cluster (an upgrade writes each manifest anew); kubeadm #2867",
 			Remedy:   command.Textf("copy them from the manifests to extraArgs and extraVolumes: " + editKubeadmConfig),
 		},
+		{
+			ID: "H60", Title: "readable objects", Category: Wiring, judge: judgeReadable,
+			Measures: "with --deep, whether each stored object can be decoded; encrypted ones are only counted",
+			Source:   "kubernetes #69579 (one such object makes every list of its resource fail)",
+			Remedy:   command.Textf("take a backup: %s; then remove the value with etcdctl del, and create the object again", backupNow),
+		},
 	}
 }
 

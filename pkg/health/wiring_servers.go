@@ -209,6 +209,10 @@ func judgeServersAgree(f *Facts, _ Limits, o *outcome) {
 	if len(servers) == 0 {
 		return
 	}
+	if f.Kubernetes.OnNode {
+		o.unknown("", "only this node's API server is seen")
+		return
+	}
 	if !f.System.Rancher() { // it gives a server with a member other URLs than one without
 		f.compareReach(servers, o)
 	}

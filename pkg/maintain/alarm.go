@@ -59,7 +59,7 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	case len(corrupt) == 0:
 	case options.Corrupt:
 		p.Alarms = append(p.Alarms, corrupt...)
-		p.Warnings = append(p.Warnings, command.Textf("after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
+		p.Warnings = append(p.Warnings, command.Textf("if the members still differ after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
 	case len(noSpace) == 0:
 		p.Kept = corrupt
 		p.Refusals = append(p.Refusals, keepCorrupt())

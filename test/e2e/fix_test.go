@@ -46,7 +46,7 @@ func TestPrintedFixes(t *testing.T) {
 		if _, err := pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(t.Context(), raise); err != nil {
 			t.Fatal(err)
 		}
-		fix := printedFix(t, pluginOnNode(t, n, "status", "--on-node"), "at risk: members hold different data")
-		pluginOnNode(t, n, fix...).wantStdout(t, "CORRUPT, raised by", "node1", "member replace")
+		fix := printedFix(t, pluginOnNode(t, n, "status", "--on-node"), "at risk: the alarm CORRUPT still stops etcd")
+		pluginOnNode(t, n, append(fix, "--yes")...).wantStdout(t, "disarmed CORRUPT")
 	})
 }

@@ -111,7 +111,8 @@ func TestHealthOfAHealthyCluster(t *testing.T) {
 		}
 	}
 	list := readHealth(t, "--sample", "0", "--deep", "--set", disturbed)
-	for _, id := range []string{"H01", "H02", "H05", "H06", "H07", "H08", "H10", "H14", "H20", "H40", "H43", "H44", "H45", "H46", "H48", "H50", "H52", "H55", "H58", "H59"} {
+	for _, id := range []string{"H01", "H02", "H05", "H06", "H07", "H08", "H10", "H14", "H20", "H40", "H43", "H44", "H45", "H46", "H48", "H50", "H52",
+		"H55", "H58", "H59", "H60"} {
 		if level, summary := list.finding(t, id); level != "ok" {
 			t.Errorf("%s: %s: %s", id, level, summary)
 		}

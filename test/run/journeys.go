@@ -45,7 +45,7 @@ func featureSteps() []step {
 		return step{name: name, about: about, suite: all, paths: strings.Fields(paths), calls: calls, inCI: only}
 	}
 	const (
-		judges   = " internal/diagnosis/ internal/etcd/ pkg/etcd/" // they decide what is wrong with etcd
+		judges   = " internal/rules/ internal/cluster/ internal/advice/ internal/etcd/ pkg/etcd/" // they decide what is wrong with etcd
 		podless  = " internal/distro/ pkg/connect/podless pkg/discover/localpodless test/e2e/tasks test/cluster/node-systemd test/cluster/systemd"
 		nodeWork = " internal/node/"
 	)

@@ -78,7 +78,7 @@ func TestWhatCIRuns(t *testing.T) {
 		"test/cluster/k3s.go":                      plain + " k3s",
 		"internal/node/host.go":                    raced + " tune recover",
 		"internal/agent/daemon/daemon.go":          raced + " agent",
-		"internal/diagnosis/down.go":               plain + " maintain health",
+		"internal/rules/down.go":                   plain + " maintain health",
 		"pkg/etcd/verdict.go":                      raced + " maintain health",
 		"internal/distro/rows.go":                  plain + " k3s external health",
 		"test/cluster/k3s.go pkg/health/health.go": raced + " k3s health",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,8 +15,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -194,9 +197,14 @@ func (o *healthOptions) withVerdict(c clusterHealth) health.Level {
 
 func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {
 	facts.AddStoredSettings(ctx, c, o.Timeout)
-	found := health.Collect(ctx, o.sources(c))
-	around := facts.Diagnosis(ctx, c, found.Overview, &facts.Survey{}, o.NodeRoot, o.Timeout)
-	found.Overview.Verdict, found.System = diagnosis.Judge(around), around.System
+	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep}
+	survey := sync.OnceValue(func() cluster.Fact[objects.Survey] { return observer.Objects(ctx) })
+	found := health.Collect(ctx, o.sources(c, survey))
+	seen := observer.Observe(ctx, found.Overview, cluster.Causes|cluster.Hashes)
+	if slices.ContainsFunc(o.chosen, func(c health.Check) bool { return c.Category == health.Wiring }) {
+		seen.Objects = survey()
+	}
+	found.Observation, found.System, found.Overview.Verdict = seen, seen.System, rules.Evaluate(seen).Verdict(seen.Verdict)
 	report := health.Judge(found, o.chosen, o.limits)
 	for i, result := range report.Results {
 		report.Results[i].Remedy = result.Remedy.With(o.HintFlagsFor(c.Cluster))
@@ -204,7 +212,7 @@ func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHe
 	report.Fix = report.Fix.With(o.HintFlagsFor(c.Cluster))
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
-		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found)), verdict: found.Overview.Verdict,
+		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: found.Overview.Verdict,
 	}
 }
 

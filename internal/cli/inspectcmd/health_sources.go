@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -15,7 +17,7 @@ import (
 )
 
 // sources returns the functions that collect the facts for health.
-func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
+func (o *healthOptions) sources(c *connect.Cluster, survey func() cluster.Fact[objects.Survey]) health.Sources {
 	s := health.Sources{
 		Timeout: o.Timeout, Sample: o.sample, Deep: o.deep, Now: o.now,
 		WithoutKubernetes: "etcd was reached without Kubernetes",
@@ -28,8 +30,11 @@ func (o *healthOptions) sources(c *connect.Cluster) health.Sources {
 	s.Snapshots = func(ctx context.Context) health.Fact[native.Set] {
 		return facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
 	}
+	k := &facts.Kubernetes{Cluster: c, Deep: o.deep, Timeout: o.Timeout, Objects: survey}
+	if c.Node != nil && c.Node.APIServer != nil && c.Name == "main" {
+		s.Kubernetes = func(ctx context.Context) *health.Kubernetes { return k.CollectOnNode(ctx, o.NodeRoot) }
+	}
 	if c.Kubernetes != nil {
-		k := &facts.Kubernetes{Cluster: c, Deep: o.deep, Timeout: o.Timeout}
 		k.Agents = func(ctx context.Context) []health.Agent {
 			return facts.Agents(facts.AskAgents(ctx, c.Kubernetes, c.Cluster, o.Timeout), describeBackup)
 		}

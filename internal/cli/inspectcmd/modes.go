@@ -30,6 +30,7 @@ func declareTune(s *cli.Session, c *cobra.Command) {
 			Name: "with --apply", On: cli.With("apply"), Uses: "program", Owns: "dry-run force give-up-after set ssh unset",
 			Enter: func(cli.Line) rerun.Line { return rerun.Add("--apply").Without("--yes") },
 		},
+		cli.Mode{Name: "with --apply, without --ssh", On: func(l cli.Line) bool { return cli.With("apply")(l) && cli.Without("ssh")(l) }, Uses: "overrule"},
 		cli.Mode{Name: "with {node} in --ssh", On: cli.NamesNodes, Uses: cli.KubectlFlags},
 	)...)
 }

@@ -14,9 +14,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -185,9 +186,12 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 			backups := make(chan []agent.Backup, 1)
 			group.Go(func() error { backups <- facts.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
 			overview, err := c.Observe(ctx, o.Timeout)
-			overview.Verdict = diagnosis.Judge(facts.Diagnosis(ctx, c, overview, &o.surveys[i], o.NodeRoot, o.Timeout))
+			observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i]}
+			seen := observer.Observe(ctx, overview, cluster.Causes|cluster.Hashes)
+			overview.Verdict = rules.Evaluate(seen).Verdict(overview.Verdict)
 			overview.Verdict.Fix = overview.Verdict.Fix.With(o.HintFlagsFor(c.Cluster))
 			clusters[i] = newClusterStatus(c, overview)
+			clusters[i].Notes = slices.Concat(c.Notes, rules.Unchecked(seen))
 			clusters[i].Backups = <-backups
 			if !slices.ContainsFunc(clusters[i].Backups, func(b agent.Backup) bool { return b.State != agent.None }) {
 				if own := facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout).Value; len(own.Snapshots) > 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -28,6 +29,7 @@ import (
 // applyFlags are the flags of "kubectl etcd tune --apply".
 type applyFlags struct {
 	apply, dryRun, force bool
+	guard                cli.Guard
 	set, unset           []string
 	giveUpAfter          time.Duration
 	ssh                  cli.SSHHosts
@@ -41,6 +43,7 @@ func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.set, "set", nil, "with --apply: `FLAG=VALUE` to set instead of the suggested ones; repeat it for several")
 	flags.StringSliceVar(&f.unset, "unset", nil, "with --apply: `FLAGS` to remove, also from kubeadm's configuration; separate them with commas")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --apply: show the changes, but restart nothing")
+	f.guard.AddFlag(flags, rules.Restart)
 	flags.BoolVar(&f.force, "force", false, "with --apply: restart the only member, although Kubernetes' API is down meanwhile")
 	flags.DurationVar(&f.giveUpAfter, "give-up-after", 3*time.Minute, "with --apply: `TIME` after which a member that is not back gets its old manifest")
 	f.ssh.AddFlag(flags)

@@ -152,12 +152,19 @@ func (o *tuneOptions) targets(ctx context.Context, s *site, c discover.Cluster) 
 	if err != nil {
 		return nil, err
 	}
-	if s.cluster = clusters[0]; o.here() {
-		return []node.Target{{Name: "this node", Shell: node.Local}}, canApply(s.cluster.Cluster)
+	s.cluster = clusters[0]
+	if err := canApply(s.cluster.Cluster); err != nil {
+		return nil, err
 	}
 	overview, err := s.observe(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if err := o.guard.Check(ctx, &o.Target, s.cluster, overview); err != nil {
+		return nil, err
+	}
+	if o.here() {
+		return []node.Target{{Name: "this node", Shell: node.Local}}, nil
 	}
 	if rollout.Full(overview) {
 		return nil, cli.WithHints(errors.New("etcd is full, so Kubernetes can't start the pods that reach the nodes"),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -139,7 +140,8 @@ func viewAlarms(s *render.Screen, c clusterAlarms) {
 type alarmDisarmOptions struct {
 	cli.Target
 	cli.UpkeepFlags
-	plan maintain.DisarmOptions
+	plan  maintain.DisarmOptions
+	guard cli.Guard
 }
 
 // disarming is the plan of "alarm disarm" and its result.
@@ -161,7 +163,9 @@ func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.plan.Corrupt, "disarm-corrupt", false, "disarm CORRUPT, too; only after you have rebuilt the damaged member")
 	o.AddConsent(c.Flags())
 	o.AddFlags(c.Flags())
-	s.Declare(c, "disarm-corrupt force "+cli.ConsentFlags, cli.Connecting("", nil)...)
+	o.guard.AddFlag(c.Flags(), rules.DisarmCorrupt)
+	s.Declare(c, "disarm-corrupt force "+cli.ConsentFlags,
+		append(cli.Connecting("", nil), cli.Mode{Name: "with --disarm-corrupt", On: cli.With("disarm-corrupt"), Uses: "overrule"})...)
 	return c
 }
 
@@ -176,6 +180,9 @@ func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	done := disarming{Cluster: c.Name, Namespace: c.Namespace, Plan: maintain.PlanDisarm(overview, o.plan)}
+	if o.plan.Corrupt {
+		done.Plan.Refusals = append(done.Plan.Refusals, o.guard.Refusals(ctx, &o.Target, c, overview)...)
+	}
 	if c.Transport == connect.Exec && len(done.Plan.Alarms) > 0 && len(done.Plan.Kept) > 0 {
 		done.Plan.Refusals = append(done.Plan.Refusals, maintain.Refusal{
 			Reason:  "the etcdctl in the pods would disarm CORRUPT too",

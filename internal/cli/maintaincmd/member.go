@@ -57,6 +57,7 @@ func NewMemberCommand(s *cli.Session) *cobra.Command {
 type memberChange struct {
 	cli.Target
 	cli.UpkeepFlags
+	guard   cli.Guard
 	wait    time.Duration
 	told    string // the last reported state of a step
 	since   time.Time
@@ -123,8 +124,12 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		return err
 	}
 	if system := o.ownerOf(ctx, c, overview); system.Known() {
+		if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
+			return err
+		}
 		return o.asked(system, c.Cluster, overview)
 	}
+	blocked := o.guard.Refusals(ctx, &o.Target, c, overview)
 	sources, strangers := control.WithoutStrangers(c.Sources(), overview)
 	if o.cluster = c; len(strangers) > 0 {
 		overview = etcd.Observe(ctx, sources, o.Timeout)
@@ -137,6 +142,9 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	}
 	if done.Plan, err = plan(overview); err != nil {
 		return err
+	}
+	if len(blocked) > 0 { // the plan's own advice takes the data for sound
+		done.Plan.Steps, done.Plan.After, done.Plan.Refusals, done.Plan.Warnings = []maintain.MemberStep{}, done.Plan.Before, blocked, nil
 	}
 	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
 	for _, name := range strangers {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -48,7 +49,8 @@ func newMemberAddCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringSliceVar(&o.peers, "peer-urls", nil, "`URL` at which the other members reach it, such as https://10.0.0.4:2380")
 	c.Flags().BoolVar(&o.new.Voter, "voter", false, "add it as a voter; it then counts for the quorum before it runs")
 	o.addFlags(c.Flags())
-	s.Declare(c, "peer-urls voter "+cli.ConsentFlags, cli.Connecting("", nil)...)
+	o.guard.AddFlag(c.Flags(), rules.ChangeMembers)
+	s.Declare(c, "overrule peer-urls voter "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
@@ -30,6 +31,7 @@ func newMemberRemoveCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.addFlags(c.Flags())
-	s.Declare(c, cli.ConsentFlags, cli.Connecting("", nil)...)
+	o.guard.AddFlag(c.Flags(), rules.ChangeMembers)
+	s.Declare(c, "overrule "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -59,7 +60,8 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
 	flags.BoolVar(&o.how.Force, "force", false, "replace the member even if it still answers")
 	o.addFlags(flags)
-	s.Declare(c, "force kubeadm-join "+cli.ConsentFlags,
+	o.guard.AddFlag(c.Flags(), rules.ChangeMembers)
+	s.Declare(c, "force kubeadm-join overrule "+cli.ConsentFlags,
 		append(cli.Connecting("", nil), cli.Mode{Name: "without --kubeadm-join", On: cli.Without("kubeadm-join"), Owns: "name peer-urls"})...)
 	return c
 }

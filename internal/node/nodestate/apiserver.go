@@ -32,13 +32,17 @@ type APIServer struct {
 }
 
 // readAPIServer reads the manifest that kubeadm writes for the API server, if it uses the main etcd.
-func readAPIServer(root string, c discover.LocalCluster) *APIServer {
+func (s *State) readAPIServer(root string) *APIServer {
+	c := s.LocalCluster
 	name := filepath.Join(filepath.Dir(c.Manifest), "kube-apiserver.yaml")
 	service := c.Manifest == "" && c.Name == "main"
 	if service {
 		name = c.APIServerManifest
 	}
 	pod, err := staticpod.Read(name)
+	if err != nil && len(newest(name)) > 0 {
+		s.noteUnread(name, err)
+	}
 	if err != nil || c.Pods[0].Manifest != "etcd" && !service {
 		return nil
 	}
@@ -53,6 +57,10 @@ func readAPIServer(root string, c discover.LocalCluster) *APIServer {
 		Prefix: strings.TrimSuffix(path.Join("/", cmp.Or(flags["etcd-prefix"], "registry")), "/"),
 		ca:     onNode(root, pod, flags["etcd-cafile"]), cert: onNode(root, pod, flags["etcd-certfile"]), key: onNode(root, pod, flags["etcd-keyfile"]),
 	}
+}
+
+func (s *State) noteUnread(file string, err error) {
+	s.Unread = append(s.Unread, file+" ("+etcd.Shorten(err)+")")
 }
 
 // onNode returns where this process finds a file of a pod's container, or "" if it is not from the node's disk.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -34,6 +35,7 @@ const (
 type Certificate struct {
 	Role          Role
 	File, KeyFile string
+	Present       []string            // those of the two that exist
 	Err           error               // why it can't be loaded with its key
 	Chain         []*x509.Certificate // its own first
 	Authority     *x509.CertPool      // that the other side trusts; nil if it is not known
@@ -51,6 +53,7 @@ func readCertificates(root string, s *State) (all []Certificate) {
 	if s.Manifest != "" {
 		pod, err := staticpod.Read(s.Manifest)
 		if err != nil {
+			s.noteUnread(s.Manifest, err)
 			return nil
 		}
 		file = func(flag string) string { return onNode(root, pod, own.Settings[flag].Value) }
@@ -72,9 +75,15 @@ func readCertificates(root string, s *State) (all []Certificate) {
 			continue
 		}
 		c.Chain, c.Err = readPair(c.File, c.KeyFile)
+		c.Present = slices.DeleteFunc(slices.Compact([]string{c.File, c.KeyFile}), func(name string) bool {
+			_, err := os.Lstat(name)
+			return errors.Is(err, fs.ErrNotExist)
+		})
 		// On a mounted disk, a symbolic link may lead nowhere.
 		optional := errors.Is(c.Err, fs.ErrNotExist) && (!s.Live || c.Role == OwnClient)
-		if !optional && !errors.Is(c.Err, fs.ErrPermission) {
+		if errors.Is(c.Err, fs.ErrPermission) {
+			s.noteUnread(c.File, c.Err)
+		} else if !optional {
 			all = append(all, c)
 		}
 	}
@@ -196,19 +205,19 @@ func (s *State) certificateFault(now time.Time) (faults []Fault) {
 	return []Fault{f}
 }
 
-// recreate returns the commands that replace certificates. A renewal would keep their names, and kubeadm keeps files that exist.
+// recreate returns the commands that replace certificates.
 func recreate(certificates []Certificate) command.Text {
-	remove, create := []string{"rm", "-f"}, ""
+	var steps []string
 	for _, c := range certificates {
-		remove = append(remove, c.File, c.KeyFile)
-		create += " && kubeadm init phase certs " + command.Quote(string(c.Role))
+		steps = append(steps, advice.RemakeCertificate(string(c.Role), c.Present...))
 	}
-	return command.Textf("create new certificates on this node: %s", command.Join(remove)+create)
+	return command.Textf("create new certificates on this node: %s", strings.Join(steps, " && "))
 }
 
 // OtherAuthority returns the fault of a node whose certificates fit its own CA, but not that of the member called other.
 func (s *State) OtherAuthority(other string) Fault {
-	fix := command.Textf("copy etcd's ca.crt and ca.key from %s to this node; then %s; then restart etcd on this node", other, recreate(s.Certificates))
+	fix := command.Textf("set this node's ca.crt and ca.key of etcd aside, and copy those from %s; then %s; then restart etcd on this node",
+		other, recreate(s.Certificates))
 	if system := s.system(); system.Known() {
 		fix = command.Textf("copy etcd's CA from %s to this node, and give it certificates of that CA; %s", other, system.ThenRestart())
 	}

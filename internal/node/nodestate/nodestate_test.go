@@ -119,9 +119,9 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 		{good.CertPEM, good.KeyPEM, now, "panic: the end", ""},
 		{good.CertPEM, good.KeyPEM, now.Add(2 * time.Hour), "expired", "on each control plane node"},
 		{good.CertPEM, good.KeyPEM, now.AddDate(-20, 0, 0), "not valid before", "clock"},
-		{good.CertPEM, copied.KeyPEM, now, "does not match", "kubeadm init phase certs etcd-peer"},
-		{copied.CertPEM, copied.KeyPEM, now, "not for this node's address 10.0.0.1", "kubeadm init phase certs etcd-peer"},
-		{foreign.CertPEM, foreign.KeyPEM, now, "not signed by etcd's CA", "kubeadm init phase certs etcd-peer"},
+		{good.CertPEM, copied.KeyPEM, now, "does not match", ".key.old && kubeadm init phase certs etcd-peer"},
+		{copied.CertPEM, copied.KeyPEM, now, "not for this node's address 10.0.0.1", ".key.old && kubeadm init phase certs etcd-peer"},
+		{foreign.CertPEM, foreign.KeyPEM, now, "not signed by etcd's CA", ".key.old && kubeadm init phase certs etcd-peer"},
 	} {
 		write("srv/pki/peer.crt", test.cert)
 		write("srv/pki/peer.key", test.key)
@@ -147,7 +147,7 @@ func TestWhereTheAPIServerWrites(t *testing.T) {
 		}
 		local := discover.LocalCluster{Manifest: filepath.Join(dir, "etcd.yaml")}
 		local.Pods = []discover.Pod{{Manifest: "etcd"}}
-		if api := readAPIServer("/", local); api == nil || api.Prefix != want {
+		if api := (&State{LocalCluster: local}).readAPIServer("/"); api == nil || api.Prefix != want {
 			t.Errorf("%s: got %+v, want %q", flags, api, want)
 		}
 	}

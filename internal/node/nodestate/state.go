@@ -19,7 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// State is what a node shows about its etcd. What could not be read has its zero value, and causes no fault.
+// State is what a node shows about its etcd. What could not be read causes no fault.
 type State struct {
 	discover.LocalCluster
 	// Live means that this program runs on the node. Otherwise only its disk is mounted here.
@@ -40,6 +40,7 @@ type State struct {
 	Addresses    []string // those that the node has, without loopback
 	Certificates []Certificate
 	APIServer    *APIServer // nil if none on this node uses this etcd
+	Unread       []string   // the files that could not be checked, each with the reason
 }
 
 // Process is etcd's process.
@@ -58,7 +59,7 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 	}
 	s.Disk = readDisk(c.DataDir)
 	s.Log = readLogs(root, pod)
-	s.APIServer = readAPIServer(root, c)
+	s.APIServer = s.readAPIServer(root)
 	s.Founded = readFounded(root, s)
 	s.Certificates = readCertificates(root, s)
 	if !s.Live {

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // file is a flag that names a file.
@@ -105,12 +105,7 @@ func signed(pair tls.Certificate, authority string) bool {
 	return !errors.As(err, new(x509.UnknownAuthorityError))
 }
 
-// remake returns the command that replaces the certificate. Renewing it would keep its addresses, and kubeadm makes only
-// one that is missing.
+// remake returns the command that replaces the certificate.
 func (u use) remake(host node.Host) string {
-	var steps []string
-	for _, path := range []string{u.certificate.on(host), u.key.on(host)} {
-		steps = append(steps, command.Join([]string{"mv", path, path + ".old"}))
-	}
-	return strings.Join(append(steps, command.Join([]string{"kubeadm", "init", "phase", "certs", u.name})), " && ")
+	return advice.RemakeCertificate(u.name, u.certificate.on(host), u.key.on(host))
 }

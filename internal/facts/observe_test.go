@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/diagnosis"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -31,7 +31,7 @@ func TestUsesOthers(t *testing.T) {
 		repeated := strings.ReplaceAll(servers, ",", " --etcd-servers=")
 		for _, line := range []string{"--etcd-servers=" + servers, "--etcd-servers " + servers, "--etcd-servers=" + repeated} {
 			pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Command: strings.Fields("kube-apiserver " + line)}}}}
-			if got := usesOthers(pod, diagnosis.ControlNode{Name: "node3", Address: "10.0.0.4"}); got != want {
+			if got := usesOthers(pod, cluster.ControlNode{Name: "node3", Address: "10.0.0.4"}); got != want {
 				t.Errorf("%s: got %t, want %t", line, got, want)
 			}
 		}
@@ -91,9 +91,14 @@ func TestStartedAnew(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := startedAnew(t.Context(), client, "/"+name, test.founded, now); got != test.want {
-			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		if got, err := startedAnew(t.Context(), client, "/"+name, test.founded, now); got != test.want || err != nil {
+			t.Errorf("%s: got %t and %v, want %t", name, got, err, test.want)
 		}
+	}
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if got := cluster.Read(startedAnew(expired, client, "/blank", before, now)); got.Known() {
+		t.Errorf("after the deadline: %+v", got)
 	}
 }
 
@@ -127,7 +132,7 @@ func TestALateEtcdPortIsNotAClosedOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	n, port := diagnosis.ControlNode{Address: "127.0.0.1"}, listener.Addr().(*net.TCPAddr).Port
+	n, port := cluster.ControlNode{Address: "127.0.0.1"}, listener.Addr().(*net.TCPAddr).Port
 	patient := deadline.With(t.Context(), time.Minute)
 	if got := askEtcdPort(patient, n, port); !got.RunsEtcd || got.Late {
 		t.Errorf("an open port: %+v", got)

@@ -1,41 +1,22 @@
-package diagnosis
+package rules
 
 import (
 	"net"
 	"strconv"
-	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-// inOwnWords replaces the two fixes of package etcd that name kubeadm, because it knows no distribution.
-func (f Facts) inOwnWords(fix command.Text) command.Text {
-	switch text := fix.String(); {
-	case !f.System.Known():
-	case strings.HasSuffix(text, "kubeadm certs renew all"):
-		return command.Textf("%s", f.System.Renew())
-	case strings.Contains(text, kubeadmManifest):
-		return command.Textf("on its machine, %s", f.System.Set("quota-backend-bytes", "8589934592"))
-	}
-	return fix
-}
-
-// stopCommand returns the command that stops a member, on its machine.
-func (f Facts) stopCommand() string {
-	if f.System.Known() {
-		return f.System.Halt()
-	}
-	return stopEtcd
-}
+// revisionBump is restore.DefaultBump. That package links etcd's server, which programs that import health don't need.
+const revisionBump = 1_000_000_000
 
 // recovers reports whether recover has a way for this cluster, or names the owner's.
-func (f Facts) recovers() bool { return f.Kubeadm || f.System.Known() }
+func (f facts) recovers() bool { return f.Kubeadm || f.System.Known() }
 
 // ownersRecovery returns how a distribution regains its quorum if recover can't do that, or nothing.
-func (f Facts) ownersRecovery() command.Text {
+func (f facts) ownersRecovery() command.Text {
 	switch s := f.System; {
 	case !s.Known() || s.Recovers():
 		return command.Text{}
@@ -43,13 +24,13 @@ func (f Facts) ownersRecovery() command.Text {
 		return command.Textf("%s", s.Regain())
 	case s.RestoresFile(): // its own restore doesn't raise the revision
 		return command.Textf("prepare a backup, and get %s's steps to restore it: %s", s.Name(),
-			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(restore.DefaultBump), "-f", "raised.db"))
+			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(revisionBump), "-f", "raised.db"))
 	}
 	return command.Textf("restore a backup: %s", f.System.Owner().Restore)
 }
 
 // lookOn returns the step that shows more about a machine. purpose says what the user looks for.
-func (f Facts) lookOn(machine, purpose string) command.Text {
+func (f facts) lookOn(machine, purpose string) command.Text {
 	if f.System.ID == distro.Talos { // it has no shell
 		return command.Textf("%s, in the log of %s: %s", purpose, machine, f.System.Log())
 	}
@@ -57,7 +38,7 @@ func (f Facts) lookOn(machine, purpose string) command.Text {
 }
 
 // machineOf is nodeOf, but also for a member that is not named after its machine.
-func (f Facts) machineOf(m etcd.MemberView) string {
+func (f facts) machineOf(m etcd.MemberView) string {
 	if !f.System.Known() || m.Node != "" {
 		return nodeOf(m)
 	}

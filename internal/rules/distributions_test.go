@@ -1,4 +1,4 @@
-package diagnosis
+package rules
 
 import (
 	"fmt"
@@ -6,11 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 func TestFixesAreTheDistributions(t *testing.T) {
@@ -18,27 +21,27 @@ func TestFixesAreTheDistributions(t *testing.T) {
 	for _, id := range []distro.ID{distro.K3s, distro.RKE2, distro.Kubespray, distro.External, distro.Talos, distro.K0s} {
 		s := distro.System{ID: id}
 		for name, test := range map[string]struct {
-			change func(*Facts)
+			change func(*facts)
 			fix    string
 		}{
-			"a member is down":      {func(f *Facts) { f.stop(2) }, "node2"},
-			"no quorum":             {func(f *Facts) { f.stop(1, 2) }, "node1 and node2"},
-			"this node's is down":   {func(f *Facts) { f.onNode().Distro = string(id); f.stop(0) }, s.Start()},
-			"live data fills it":    {func(f *Facts) { f.fill(fullness.Contents{Stored: 99 << 20}) }, s.Restart()},
-			"a cluster of its own":  {func(f *Facts) { f.Disagree, f.Members[2].Status.ClusterID, f.Members[2].Status.Leader = true, 8, 3 }, s.Halt()},
-			"a certificate ends":    {func(f *Facts) { f.Verdict.Fix = command.Textf("renew it; on a kubeadm node: kubeadm certs renew all") }, s.Renew()},
-			"the quota is too high": {func(f *Facts) { f.Verdict.Fix = command.Textf("set it in " + kubeadmManifest) }, s.Restart()},
-			"force-new-cluster": {func(f *Facts) {
-				f.Pods, f.Flags = map[string]*discover.Pod{}, map[string]map[string]string{"node1": {"force-new-cluster": "true"}}
+			"a member is down":      {func(f *facts) { f.stop(2) }, "node2"},
+			"no quorum":             {func(f *facts) { f.stop(1, 2) }, "node1 and node2"},
+			"this node's is down":   {func(f *facts) { f.onNode().Distro = string(id); f.stop(0) }, s.Start()},
+			"live data fills it":    {func(f *facts) { f.fill(fullness.Contents{Stored: 99 << 20}) }, s.Restart()},
+			"a cluster of its own":  {func(f *facts) { f.Disagree, f.Members[2].Status.ClusterID, f.Members[2].Status.Leader = true, 8, 3 }, s.Halt()},
+			"a certificate ends":    {func(f *facts) { f.Verdict.Topic = topic.Certificate }, s.Renew()},
+			"the quota is too high": {func(f *facts) { f.Verdict.Topic = topic.LargeQuota }, s.Restart()},
+			"force-new-cluster": {func(f *facts) {
+				f.Pods, f.Flags = map[string]*discover.Pod{}, of("node1", map[string]string{"force-new-cluster": "true"})
 			}, s.Place()},
 		} {
 			f := kubeadm(3)
-			f.Kubeadm, f.System, f.ControlPlane = false, s, nil
+			f.Kubeadm, f.System, f.ControlPlane.Value = false, s, nil
 			for _, pod := range f.Pods {
 				pod.Manifest = ""
 			}
 			test.change(f)
-			v := Judge(*f)
+			v := f.judge()
 			if text := strings.Join(append(v.Reasons, v.Summary, v.Fix.String()), "\n"); foreign.MatchString(text) || !strings.Contains(v.Fix.String(), test.fix) {
 				t.Errorf("%s, %s: want %q in\n%s", id, name, test.fix, text)
 			}
@@ -52,7 +55,7 @@ func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
 		f.onNode().Distro = string(id)
 		f.Kubeadm, f.System = false, distro.System{ID: id}
 		f.stop(0, 1)
-		for _, fix := range []command.Text{f.orReplace(f.Members[0]), f.newData(f.Members[0])} {
+		for _, fix := range []command.Text{f.orReplace(f.Members[0]), f.fixForLostData(f.Members[0])} {
 			if strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
 				t.Errorf("%s: %s", id, fix)
 			}
@@ -63,7 +66,7 @@ func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
 func TestAMachineIsNamedInPlaceOfItsMember(t *testing.T) {
 	member := etcd.MemberView{Name: "web-1-0123abcd", Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.7:2380"}}}
 	for id, want := range map[distro.ID]string{"": "web-1-0123abcd", distro.K3s: "web-1", distro.Kubespray: "10.0.0.7"} {
-		if got := (Facts{System: distro.System{ID: id}}).machineOf(member); got != want {
+		if got := (facts{&cluster.Observation{System: distro.System{ID: id}}}).machineOf(member); got != want {
 			t.Errorf("%q: %s", id, got)
 		}
 	}
@@ -72,28 +75,28 @@ func TestAMachineIsNamedInPlaceOfItsMember(t *testing.T) {
 // troublesWithoutNodes returns the fixes for members that are called etcd0 to etcd2, on machines whose names are not known.
 func troublesWithoutNodes(id distro.ID) map[string]string {
 	fixes := map[string]string{}
-	for name, change := range map[string]func(*Facts){
-		"no quorum":         func(f *Facts) { f.stop(1, 2) },
-		"a bad certificate": func(f *Facts) { f.stop(2); f.Members[2].Err = etcd.ErrExpired },
-		"empty":             func(f *Facts) { f.Empty = true },
-		"force-new-cluster": func(f *Facts) { f.Flags = map[string]map[string]string{"node1": {"force-new-cluster": "true"}} },
-		"another address":   func(f *Facts) { f.runsWith("node1", "https://10.0.0.9:2380", "https://10.0.0.9:2380") },
-		"cut off":           func(f *Facts) { f.stop(2); f.Members[2].Status = &etcd.Status{ClusterID: 9} },
-		"left behind": func(f *Facts) {
+	for name, change := range map[string]func(*facts){
+		"no quorum":         func(f *facts) { f.stop(1, 2) },
+		"a bad certificate": func(f *facts) { f.stop(2); f.Members[2].Err = etcd.ErrExpired },
+		"empty":             func(f *facts) { f.Empty.Value = true },
+		"force-new-cluster": func(f *facts) { f.Flags = of("node1", map[string]string{"force-new-cluster": "true"}) },
+		"another address":   func(f *facts) { f.runsWith("node1", "https://10.0.0.9:2380", "https://10.0.0.9:2380") },
+		"cut off":           func(f *facts) { f.stop(2); f.Members[2].Status = &etcd.Status{ClusterID: 9} },
+		"left behind": func(f *facts) {
 			f.stop(2)
 			f.Disagree, f.Members[2].Status = true, &etcd.Status{ClusterID: 9, Revision: 99}
 		},
-		"three clusters": func(f *Facts) {
+		"three clusters": func(f *facts) {
 			f.Disagree, f.Members[1].Status.Leader, f.Members[2].Status.Leader = true, 2, 3
 		},
 	} {
 		f := kubeadm(3)
-		f.Kubeadm, f.Kubernetes, f.System, f.ControlPlane, f.Pods = false, false, distro.System{ID: id}, nil, nil
+		f.Kubeadm, f.Kubernetes, f.System, f.ControlPlane.Value, f.Pods = false, false, distro.System{ID: id}, nil, nil
 		for i := range f.Members {
 			f.Members[i].Name, f.Members[i].Node = fmt.Sprint("etcd", i), ""
 		}
 		change(f)
-		fixes[name] = Judge(*f).Fix.String()
+		fixes[name] = f.judge().Fix.String()
 	}
 	return fixes
 }
@@ -105,7 +108,7 @@ func TestNoFixSendsTheUserToAMember(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]string{"10.0.0.7:2379": "10.0.0.7", "[fd00::7]:2379": "fd00::7"} {
-		if got := (Facts{System: distro.System{ID: distro.External}}).machineOf(etcd.MemberView{Name: address}); got != want {
+		if got := (facts{&cluster.Observation{System: distro.System{ID: distro.External}}}).machineOf(etcd.MemberView{Name: address}); got != want {
 			t.Errorf("the machine of %s is %s", address, got)
 		}
 	}
@@ -118,7 +121,7 @@ func TestNoFixNeedsAShellOnTalos(t *testing.T) {
 			t.Errorf("%s: %q", name, fix)
 		}
 	}
-	if fix := fixes["no quorum"]; !strings.Contains(fix, "--bump-revision") {
+	if fix := fixes["no quorum"]; !strings.Contains(fix, fmt.Sprint("--bump-revision ", restore.DefaultBump)) {
 		t.Errorf("the revision is not raised: %s", fix)
 	}
 }
@@ -126,13 +129,13 @@ func TestNoFixNeedsAShellOnTalos(t *testing.T) {
 func TestAServiceAtAnotherAddress(t *testing.T) {
 	for id, want := range map[distro.ID]etcd.Level{distro.K3s: etcd.LevelCritical, distro.Kubespray: etcd.LevelWarning} {
 		f := kubeadm(1)
-		f.Kubeadm, f.System, f.ControlPlane, f.Pods["node0"].Manifest = false, distro.System{ID: id}, nil, ""
+		f.Kubeadm, f.System, f.ControlPlane.Value, f.Pods["node0"].Manifest = false, distro.System{ID: id}, nil, ""
 		f.onNode().Distro = string(id)
-		if v := Judge(*f); v.Level != etcd.LevelOK {
+		if v := f.judge(); v.Level != etcd.LevelOK {
 			t.Errorf("%s, at its address: %+v", id, v)
 		}
 		f.Pods["node0"].PeerURLs = []string{"https://10.0.0.77:2380"}
-		if v := Judge(*f); v.Level != want || !strings.Contains(v.Fix.String(), "--peer-urls=https://10.0.0.77:2380") {
+		if v := f.judge(); v.Level != want || !strings.Contains(v.Fix.String(), "--peer-urls=https://10.0.0.77:2380") {
 			t.Errorf("%s, at another address: %+v", id, v)
 		}
 	}

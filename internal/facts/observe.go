@@ -1,0 +1,355 @@
+package facts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/url"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// known returns what c and its overview show without another request.
+func known(c *connect.Cluster, overview etcd.Overview) *cluster.Observation {
+	f := &cluster.Observation{
+		Overview: overview, Kubernetes: c.Kubernetes != nil, Managed: c.Owner.Managed, Pods: map[string]*discover.Pod{}, System: System(c),
+		Kubeadm: c.Distro == "kubeadm" && len(c.Pods) > 0 && c.Pods[0].Manifest == "etcd",
+	}
+	for _, m := range c.Members {
+		if m.Pod != nil {
+			f.Pods[m.Name] = m.Pod
+		}
+	}
+	if c.Node != nil && !c.Node.Remote {
+		f.Node, f.Own = &nodestate.State{LocalCluster: *c.Node}, c.Members[0].Name
+	}
+	return f
+}
+
+// TuneFlags returns the flags with which tune reaches the nodes of c while etcd is full, or nil if it can't change them.
+func TuneFlags(c *connect.Cluster, overview etcd.Overview) []string {
+	return rules.TuneFlags(known(c, overview))
+}
+
+// Observer collects what the access to a cluster shows around an overview of it.
+type Observer struct {
+	Cluster  *connect.Cluster
+	NodeRoot string        // where the node's disk is mounted, with --on-node
+	Timeout  time.Duration // for each round of requests
+	Deep     bool          // wait for the hashes of large databases
+	Survey   *Survey       // it may be nil
+}
+
+// Observe never fails: a fact that can't be read has the reason.
+func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs cluster.Needs) *cluster.Observation {
+	c, f := o.Cluster, known(o.Cluster, overview)
+	f.Etcdctl, f.Objects = etcdctlLine(c), cluster.Unknown[objects.Survey](needsDeep)
+	bounded, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	var asked sync.WaitGroup
+	if needs&cluster.Causes != 0 {
+		asked.Go(func() {
+			f.Contents = cmp.Or(o.Survey, &Survey{}).get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, o.Timeout) })
+		})
+		asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
+		asked.Go(func() { f.Cache = o.cache(ctx, f.Working()) })
+		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
+			asked.Go(func() { f.Links = links(bounded, c, overview) })
+			asked.Go(func() { f.Ports = o.ports(ctx) })
+		}
+		if c.Kubernetes != nil && f.Kubeadm {
+			asked.Go(func() { f.Exits = exits(bounded, c, overview) })
+			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c.Kubernetes.Client) })
+		}
+	}
+	if needs&cluster.Hashes != 0 && f.Corrupt() {
+		asked.Go(func() { f.Hashes = o.hashes(ctx, f.Voters()) })
+	}
+	f.Flags = runningFlags(bounded, c, overview)
+	if f.Node != nil {
+		o.readNode(ctx, f, needs)
+	} else if c.Transport == connect.Direct {
+		o.readEndpoints(ctx, f)
+	}
+	asked.Wait()
+	return f
+}
+
+// readNode adds what the node that this runs on shows.
+func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cluster.Needs) {
+	f.Node = nodestate.Read(ctx, o.NodeRoot, *o.Cluster.Node, o.Timeout)
+	o.probeFromNode(ctx, f)
+	switch {
+	case needs&cluster.Causes == 0:
+	case !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy }):
+		f.Node.ReadJournal(ctx, o.NodeRoot, o.Timeout)
+	case f.Probed == f.Own && f.Node.APIServer != nil:
+		readStored(ctx, o.Cluster, f, o.Timeout)
+	}
+}
+
+// readEndpoints adds what members show that were named by their addresses.
+func (o Observer) readEndpoints(ctx context.Context, f *cluster.Observation) {
+	bounded, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	f.System = recognise(bounded, o.Cluster, f.Overview, f.Flags)
+	o.probeEndpoints(ctx, f)
+}
+
+// askEach reads a fact of each wanted member at the same time, and returns them by source.
+func askEach[T any](c *connect.Cluster, overview etcd.Overview, wanted func(*connect.Member, etcd.MemberView) bool,
+	read func(*connect.Member, etcd.MemberView) (T, error),
+) map[string]cluster.Fact[T] {
+	views := slices.DeleteFunc(slices.Clone(overview.Members), func(v etcd.MemberView) bool { return memberOf(c, v) == nil || !wanted(memberOf(c, v), v) })
+	all := map[string]cluster.Fact[T]{}
+	for i, fact := range parallel.Map(views, func(v etcd.MemberView) cluster.Fact[T] { return cluster.Read(read(memberOf(c, v), v)) }) {
+		all[views[i].Source] = fact
+	}
+	return all
+}
+
+// memberOf returns the connection to the member in a row, or nil.
+func memberOf(c *connect.Cluster, view etcd.MemberView) *connect.Member {
+	if at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Name == view.Source }); at >= 0 {
+		return c.Members[at]
+	}
+	return nil
+}
+
+// runningFlags returns the command lines of the members that answer, and whose pods are not known.
+func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]cluster.Fact[map[string]string] {
+	podless := func(m *connect.Member, view etcd.MemberView) bool {
+		return m.Pod == nil && m.Client != nil && view.Status != nil
+	}
+	return askEach(c, overview, podless, func(m *connect.Member, _ etcd.MemberView) (map[string]string, error) {
+		page, err := m.Client.Page(ctx, "/debug/vars")
+		if err != nil {
+			return nil, err
+		}
+		vars, err := page.Vars()
+		return discover.EtcdFlags(vars.Argv), err
+	})
+}
+
+func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]cluster.Fact[time.Duration] {
+	learns := func(_ *connect.Member, view etcd.MemberView) bool { return view.Status != nil && view.Status.Learner }
+	return askEach(c, overview, learns, func(m *connect.Member, _ etcd.MemberView) (time.Duration, error) {
+		metrics, err := m.Metrics(ctx) // nil has no values
+		if started, ok := metrics.Value("process_start_time_seconds"); ok {
+			return metrics.Since(time.Unix(int64(started), 0)), nil
+		}
+		if m.Pod != nil && !m.Pod.Started.IsZero() {
+			return overview.At.Sub(m.Pod.Started), nil
+		}
+		return 0, cmp.Or(err, errors.New("its metrics don't say when it started"))
+	})
+}
+
+// exits reads the logs of the pods that don't answer, on nodes that do.
+func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]cluster.Fact[*nodestate.Exit] {
+	ended := func(m *connect.Member, view etcd.MemberView) bool {
+		return m.Pod != nil && view.Status == nil && m.Pod.NodeReady && !m.Pod.Ready
+	}
+	return askEach(c, overview, ended, func(m *connect.Member, _ etcd.MemberView) (*nodestate.Exit, error) {
+		read := func(previous bool) (*nodestate.Exit, error) {
+			log, err := logOf(ctx, c.Kubernetes.Client, m.Pod.Namespace, m.Pod.Name, corev1.PodLogOptions{Container: m.Pod.Container, Previous: previous})
+			return nodestate.ReadLog(strings.NewReader(log)), err
+		}
+		exit, err := read(false)
+		if exit == nil && overview.At.Sub(m.Pod.LastEnd) < 6*time.Minute { // this run may not have failed yet
+			return read(true)
+		}
+		return exit, err
+	})
+}
+
+// logOf returns the end of a pod's log.
+func logOf(ctx context.Context, client connect.Client, namespace, pod string, options corev1.PodLogOptions) (string, error) {
+	options.TailLines = new(int64(500))
+	stream, err := client.CoreV1().Pods(namespace).GetLogs(pod, &options).Stream(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer stream.Close() //nolint:errcheck // it was only read
+	text, err := io.ReadAll(io.LimitReader(stream, nodestate.LogBytes))
+	return string(text), err
+}
+
+// refusedByEtcd matches gRPC's line about a failed handshake in an API server's log.
+var refusedByEtcd = regexp.MustCompile(`createTransport failed.*?((?:tls|x509): [^"\\]+)`)
+
+// controlPlane returns the control plane's nodes, from the API server's cache.
+func controlPlane(ctx context.Context, client connect.Client) cluster.Fact[[]cluster.ControlNode] {
+	var all []cluster.ControlNode
+	for _, label := range role.Labels() {
+		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: label, ResourceVersion: "0"})
+		if err != nil {
+			return cluster.Unknown[[]cluster.ControlNode](WhyNot("nodes", err))
+		}
+		all = controlNodes(nodes.Items)
+		if all != nil {
+			break
+		}
+	}
+	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "component=kube-apiserver", ResourceVersion: "0"})
+	if err != nil { // they show which nodes need no member
+		return cluster.Unknown[[]cluster.ControlNode](WhyNot("pods", err))
+	}
+	for _, pod := range pods.Items {
+		at := slices.IndexFunc(all, func(n cluster.ControlNode) bool { return n.Name == pod.Spec.NodeName })
+		if at < 0 {
+			continue
+		}
+		all[at].Client = usesOthers(pod, all[at])
+		if !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return !s.Ready }) {
+			continue
+		}
+		log, err := logOf(ctx, client, pod.Namespace, pod.Name, corev1.PodLogOptions{})
+		all[at].Refused = cluster.Read("", err)
+		if match := refusedByEtcd.FindStringSubmatch(log); match != nil {
+			all[at].Refused = cluster.Known(match[1])
+		}
+	}
+	return cluster.Known(all)
+}
+
+// usesOthers reports whether the --etcd-servers of an API server name no etcd on its own node.
+func usesOthers(pod corev1.Pod, n cluster.ControlNode) bool {
+	own := func(server string) bool {
+		u, err := url.Parse(server)
+		if err != nil || u.Hostname() == "" || strings.Contains(server, "$") {
+			return true
+		}
+		host := u.Hostname()
+		return net.ParseIP(host).IsLoopback() || slices.Contains([]string{"localhost", n.Name, n.Address, pod.Status.HostIP}, host) ||
+			strings.HasPrefix(host, n.Name+".")
+	}
+	for _, container := range pod.Spec.Containers {
+		if servers := argv.Parse(slices.Concat(container.Command, container.Args)).List("etcd-servers"); servers != nil {
+			return !slices.ContainsFunc(servers, own)
+		}
+	}
+	return false
+}
+
+// decode reads a stored object, and reports whether it could.
+func decode[T corev1.Node | corev1.Pod | corev1.Namespace](value []byte, into *T) bool {
+	object, err := registry.Decode(value)
+	return err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, into) == nil
+}
+
+// mostNodes is how many Nodes are read from etcd to find those of the control plane.
+const mostNodes = 500
+
+// readStored adds whether this node's API server can connect, and the control plane's Nodes as its member has them.
+func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation, timeout time.Duration) {
+	own, api := c.Members[0], f.Node.APIServer
+	if f.Node.Live {
+		api.Connect(ctx, timeout)
+	}
+	if !f.Kubeadm { // its members follow no nodes
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var nodes []corev1.Node
+	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, func(kv etcd.KeyValue) bool {
+		var node corev1.Node
+		if role.Mentioned(kv.Value) && decode(kv.Value, &node) {
+			nodes = append(nodes, node)
+		}
+		return true
+	})
+	f.ControlPlane = cluster.Read(controlNodes(nodes), err)
+	outsiders := f.Outsiders()
+	f.ControlPlane.Value = parallel.Map(f.ControlPlane.Value, func(n cluster.ControlNode) cluster.ControlNode {
+		if !slices.Contains(outsiders, n) {
+			return n
+		}
+		var pod corev1.Pod
+		stored, _, err := own.Client.ValueAt(ctx, api.Prefix+"/pods/kube-system/kube-apiserver-"+n.Name, 0)
+		n.Client = err == nil && stored != nil && decode(stored, &pod) && usesOthers(pod, n)
+		if n.Client || n.Address == "" || !f.Node.Live {
+			return n
+		}
+		return askEtcdPort(ctx, n, c.Pods[0].ClientPort)
+	})
+}
+
+// askEtcdPort returns n with RunsEtcd or Late.
+func askEtcdPort(ctx context.Context, n cluster.ControlNode, port int) cluster.ControlNode {
+	reach := knock(ctx, net.JoinHostPort(n.Address, strconv.Itoa(port))).Reach
+	n.RunsEtcd, n.Late = reach == cluster.Open, reach == cluster.Dropped
+	return n
+}
+
+func controlNodes(nodes []corev1.Node) (all []cluster.ControlNode) {
+	for _, node := range role.ControlPlane(nodes) {
+		all = append(all, controlNode(node))
+	}
+	return all
+}
+
+func controlNode(node corev1.Node) cluster.ControlNode {
+	n := cluster.ControlNode{Name: node.Name}
+	for _, a := range node.Status.Addresses {
+		if a.Type == corev1.NodeInternalIP {
+			n.Address = cmp.Or(n.Address, a.Address)
+		}
+	}
+	return n
+}
+
+// etcdctlLine returns a command line that runs etcdctl: the node's own if it has one, or else that in a pod.
+func etcdctlLine(c *connect.Cluster) []string {
+	at := slices.IndexFunc(c.Pods, func(pod discover.Pod) bool { return pod.Exec != nil && (pod.Ready || c.Node != nil) })
+	if at < 0 && c.Node != nil && len(c.Node.Certificates) > 0 && System(c).Podless() {
+		own := c.Node.Certificates[0]
+		return []string{"etcdctl", "--endpoints", c.Node.URL, "--cacert", own.CA, "--cert", own.Cert, "--key", own.Key}
+	}
+	if at < 0 {
+		return []string{"etcdctl"}
+	}
+	pod := c.Pods[at]
+	inPod := append([]string{"exec", "-n", pod.Namespace, pod.Name, "--"}, pod.Exec...)
+	if c.Node == nil {
+		return append([]string{"kubectl"}, inPod...)
+	}
+	if _, err := exec.LookPath("etcdctl"); err != nil || len(c.Node.Certificates) == 0 {
+		return append([]string{"kubectl", "--kubeconfig", adminConfig(c)}, inPod...)
+	}
+	files := c.Node.Certificates[0]
+	return []string{"etcdctl", "--endpoints", c.Node.URL, "--cacert", files.CA, "--cert", files.Cert, "--key", files.Key}
+}
+
+// adminConfig returns the administrator's kubeconfig on the node that this runs on.
+func adminConfig(c *connect.Cluster) string {
+	if System(c).Rancher() {
+		return cmp.Or(c.Node.Kubeconfig, System(c).Kubeconfig())
+	}
+	return "/etc/kubernetes/admin.conf"
+}

@@ -1,0 +1,135 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// cause explains the problem in etcd's own verdict. What it leaves empty stays as it is without it.
+type cause struct {
+	text     string
+	headline string // replaces a summary that the facts contradict
+	fix      command.Text
+	explains []string // as in Finding
+}
+
+// depth orders causes that fit at the same time. One can bring about those of a later depth: a member with the wrong CA
+// never gets its data, and one without data has no connections.
+type depth int
+
+const (
+	membership depth = iota
+	machine
+	admission
+	data
+	symptom
+)
+
+// suspect is a possible cause. It fits only if a fact speaks for it, and none against it.
+type suspect struct {
+	name  string
+	depth depth
+	fits  func(facts) (cause, bool)
+}
+
+func suspects() []suspect {
+	return []suspect{
+		{"unlisted", membership, facts.unlisted},
+		{"authority", machine, facts.otherAuthority},
+		{"node", machine, facts.brokenNode},
+		{"peer port", machine, facts.closedPeerPort},
+		{"certificate", admission, facts.refusedCertificate},
+		{"unstarted", admission, facts.neverStarted},
+		{"data", data, facts.lostData},
+		{"leftover alarm", data, facts.leftoverAlarm},
+		{"cut off", symptom, facts.cutOff},
+		{"hidden", symptom, facts.hidden},
+		{"stalled", symptom, facts.stalled},
+		{"unreachable", symptom, facts.unreachable},
+	}
+}
+
+// causes returns all that fit at the first depth at which any does.
+func (f facts) causes(suspects []suspect) (fitting []cause) {
+	slices.SortFunc(suspects, func(a, b suspect) int { return cmp.Or(cmp.Compare(a.depth, b.depth), cmp.Compare(a.name, b.name)) })
+	deepest := symptom
+	for _, s := range suspects {
+		if c, ok := s.fits(f); ok && s.depth <= deepest {
+			fitting, deepest = append(fitting, c), s.depth
+		}
+	}
+	return fitting
+}
+
+// memberChecks are the checks of health that notice a member which doesn't work, whatever the cause.
+var memberChecks = []string{"H02", "H10", "H12", "H14", "H15", "H17", "H48"}
+
+// explained returns etcd's own verdict, with its causes and a fix that fits the access.
+func (f facts) explained() []Finding {
+	v := f.Verdict
+	found := Finding{State: v.State, Level: v.Level, Text: v.Summary, Fix: v.Fix, also: v.Reasons}
+	if _, apart := f.split(); apart || f.Empty.Value {
+		return []Finding{found}
+	}
+	for _, m := range f.Members {
+		if v.Level == etcd.LevelOK && m.Status != nil && m.Status.Learner {
+			found.Text += "; " + m.Name + " is joining as a learner"
+		}
+	}
+	causes := f.causes(suspects())
+	if !slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() }) {
+		causes = append(causes, f.byState())
+	}
+	for _, c := range slices.Backward(causes) {
+		if c.text != "" {
+			found.Causes = slices.Insert(found.Causes, 0, c.text)
+		}
+		if !c.fix.IsZero() {
+			found.Fix, found.explains = c.fix, c.explains
+		}
+		found.Text = cmp.Or(c.headline, found.Text)
+	}
+	return []Finding{found}
+}
+
+// byState returns what etcd's state alone suggests, if no suspect has a fix.
+func (f facts) byState() (c cause) {
+	v, full := f.Verdict, fullness.Of(f.Overview, f.Contents)
+	own, ownDown := f.ownDown()
+	allSilent := v.State == etcd.Unknown && len(f.silentOthers()) == len(f.Members)
+	switch {
+	case ownDown:
+		c.text, c.fix = f.fixForOwn(own)
+		c.explains = memberChecks
+	case allSilent && f.Node == nil && !f.Kubernetes && !f.System.Known() && !slices.ContainsFunc(f.Members, badCertificate):
+		c.fix = command.Textf("start etcd, or correct --endpoints; or %s; %s", v.Fix, advice.IfGone)
+	case v.State == etcd.Down, allSilent && f.System.Known() && len(f.Members) > 0:
+		c.fix, c.explains = f.regainQuorum(), []string{"H02", "H10"}
+	case v.State == etcd.Degraded:
+		c.text, c.fix = f.bringBack()
+	case v.Topic == topic.Certificate && f.System.Known():
+		c.fix = command.Textf("%s", f.System.Renew())
+	case v.Topic == topic.Certificate:
+	case v.Topic == topic.LargeQuota && slices.ContainsFunc(f.Members, NeedsLargeQuota):
+		c.fix = advice.Shrink
+	case v.Topic == topic.LargeQuota && f.System.Known():
+		c.fix = command.Textf("on its machine, %s", f.System.Set("quota-backend-bytes", strconv.FormatInt(quota.Largest, 10)))
+	case full != fullness.None && (v.State == etcd.ReadOnly || v.State == etcd.AtRisk && v.Level == etcd.LevelWarning):
+		c.text, c.fix = fullness.Explain(full, f.Overview, f.Contents, f.System, TuneFlags(f.Observation)...)
+		c.explains = []string{"H21"}
+	}
+	return c
+}
+
+// NeedsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
+func NeedsLargeQuota(m etcd.MemberView) bool {
+	return m.Status != nil && quota.For(m.Status.DBSize) > quota.Largest
+}

@@ -1,0 +1,156 @@
+package rules
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// those returns the members for which a condition holds.
+func those(members []etcd.MemberView, holds func(etcd.MemberView) bool) []etcd.MemberView {
+	return slices.DeleteFunc(slices.Clone(members), func(m etcd.MemberView) bool { return !holds(m) })
+}
+
+// machinesOf names the machines of some members, for a sentence.
+func (f facts) machinesOf(members []etcd.MemberView) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, f.machineOf(m))
+	}
+	return strings.Join(names, " and ")
+}
+
+// failing returns the members whose failure is the problem to fix first.
+func (f facts) failing() []etcd.MemberView {
+	own, down := f.ownDown()
+	switch {
+	case down && own.Status == nil && !f.awaitsOthers(own):
+		return []etcd.MemberView{own}
+	case down, f.Verdict.State == etcd.Down, f.Verdict.State == etcd.Unknown, f.Verdict.State == etcd.Degraded:
+		return those(f.Members, fails)
+	}
+	return nil
+}
+
+// runs reports whether a member's process is seen. An etcd that starts without a quorum listens, but answers no client.
+func (f facts) runs(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return m.Status != nil || badCertificate(m) || ports.Client.Reach == cluster.Open || ports.Peer.Reach == cluster.Open
+}
+
+// linked reports whether from says that it is connected to a peer.
+func (f facts) linked(from, to etcd.MemberView) bool {
+	return slices.Contains(f.Links[from.Source].Value, to.ID())
+}
+
+// reachesPeers reports whether this node can connect to enough peer ports for a quorum.
+func (f facts) reachesPeers() bool {
+	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == cluster.Open })
+	return len(open) > 0 && len(open)+1 >= f.Verdict.Quorum
+}
+
+// closedPeerPort rests on etcd opening its peer port before its client port (server/v3 embed, StartEtcd).
+func (f facts) closedPeerPort() (cause, bool) {
+	own, down := f.ownDown()
+	candidates := f.failing()
+	if down {
+		candidates = those(f.Members, func(m etcd.MemberView) bool { return m.Leads() || !f.reachesPeers() })
+	}
+	closed := those(candidates, func(m etcd.MemberView) bool {
+		ports := f.Ports[m.Source]
+		return ports.Client.Reach == cluster.Open && ports.Peer.Closed() && !f.linked(own, m)
+	})
+	if len(closed) == 0 {
+		return cause{}, false
+	}
+	peer := f.Ports[closed[0].Source].Peer
+	host, port, _ := net.SplitHostPort(peer.Address) // it was dialled
+	fix := command.Textf("open port %s between the nodes, in each firewall; this tests it: %s", port, command.Join([]string{"nc", "-zv", host, port}))
+	if peer.Reach == cluster.Refused {
+		fix = command.Textf("%s; if there is no firewall, see where etcd listens, on %s: ss -ltnp", fix, f.machineOf(closed[0]))
+	}
+	text := fmt.Sprintf("etcd runs on %s, but this node can't reach the peer port there (%s: %s)", f.machinesOf(closed), peer.Address, peer.Reach)
+	return memberCause(text, fix), true
+}
+
+// givesNoSign reports whether nothing shows that a member's machine is on.
+func (f facts) givesNoSign(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return !f.runs(m) && !f.takesPart(m) && ports.Client.Unanswered() && ports.Peer.Unanswered()
+}
+
+func (f facts) unreachable() (cause, bool) {
+	away := those(f.failing(), f.givesNoSign)
+	return cause{text: "this node reaches no port of " + f.machinesOf(away) + ": either the machine is off, or a firewall or the network is in the way"},
+		len(away) > 0
+}
+
+// takesPart reports whether a member works with the others, whether or not it answers us. A connection alone doesn't
+// show that, because it outlasts its peer by some seconds.
+func (f facts) takesPart(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool {
+		return f.linked(other, m) && (other.Status.Leader == m.ID() || ports.Peer.Reach == cluster.Open && ports.Client.Closed())
+	})
+}
+
+// hidden fits if no member that is silent is down.
+func (f facts) hidden() (cause, bool) {
+	silent := f.failing()
+	if f.Verdict.Topic != topic.Silent || len(silent) == 0 || slices.ContainsFunc(silent, func(m etcd.MemberView) bool {
+		return m.Status != nil || m.Source == f.Own && f.Node != nil || badCertificate(m) || !f.takesPart(m)
+	}) {
+		return cause{}, false
+	}
+	c := memberCause("", command.Textf("check the way from here to its client port; if it is only slow, raise --timeout"))
+	if client := f.Ports[silent[0].Source].Client; client.Closed() {
+		c.fix = command.Textf("open its client port %s in the firewall, and check that its listen-client-urls have that address", client.Address)
+	} else if f.onNodes() {
+		c.fix = f.lookOn(f.machineOf(silent[0]), "see its state")
+	}
+	c.headline = "etcd on " + f.machinesOf(silent) + " works with the other members, but can't be asked from here"
+	return c, true
+}
+
+// peersOf returns the other voters that answer, by whether m is connected to them. ok is false if that is not known.
+func (f facts) peersOf(m etcd.MemberView) (connected, apart []etcd.MemberView, ok bool) {
+	for _, peer := range f.Voters() {
+		switch {
+		case peer.Status == nil || peer.ID() == m.ID():
+		case f.linked(m, peer):
+			connected = append(connected, peer)
+		default:
+			apart = append(apart, peer)
+		}
+	}
+	links, asked := f.Links[m.Source]
+	return connected, apart, asked && links.Known() && m.Member != nil && m.Status != nil
+}
+
+func (f facts) cutOff() (cause, bool) {
+	for _, m := range f.failing() {
+		if connected, apart, ok := f.peersOf(m); ok && len(apart) > 0 && (len(connected) == 0 || slices.ContainsFunc(apart, etcd.MemberView.Leads)) {
+			return cause{text: fmt.Sprintf("etcd on %s runs, but has no connection to %s: either the network is in the way, or a peer certificate is refused",
+				f.machineOf(m), f.machinesOf(apart))}, true
+		}
+	}
+	return cause{}, false
+}
+
+// stalled fits a member that waits in fsync. It keeps its connections, and the leader that it last knew (etcd-io/etcd#15247).
+func (f facts) stalled() (cause, bool) {
+	stuck := those(f.failing(), func(m etcd.MemberView) bool {
+		connected, apart, ok := f.peersOf(m)
+		return ok && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
+	})
+	where := f.machinesOf(stuck)
+	return memberCause("etcd on "+where+" has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded",
+		command.Textf("%s; if neither is busy, raise --timeout", advice.WatchLoad(f.System, where))), len(stuck) > 0
+}

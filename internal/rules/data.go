@@ -1,0 +1,146 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// emptiness keeps all members while etcd is empty, or may be: one that doesn't work may have the only copy of the data.
+func (f facts) emptiness() []Finding {
+	var found Finding
+	switch {
+	case len(f.Working()) == 0, f.isStray(f.Probed), f.Empty.Known() && !f.Empty.Value:
+		return nil
+	case f.Empty.Known():
+		found = f.startedAnew()
+	default:
+		found = newFinding(etcd.Attention, etcd.LevelWarning, "it is not known whether the cluster's objects are in etcd: "+f.Empty.Reason,
+			command.Textf("use a certificate or user that may read all keys; if etcd is only slow, raise --timeout"))
+	}
+	found.blocking = true
+	return []Finding{found}
+}
+
+// startedAnew is the finding for an etcd that has started anew. It answers like a healthy one.
+func (f facts) startedAnew() Finding {
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "etcd runs, but the cluster's objects are not in it",
+		f.lookOn(f.machineOf(f.Members[0]), "see where its data is"))
+	if f.Node == nil {
+		return found
+	}
+	restore := command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
+	switch pod := &f.Node.Pods[0]; {
+	case onNoVolume(pod):
+		found.Text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
+		found.Fix = command.Textf("change --data-dir and its volume in %s back to %s", f.Node.Manifest, cmp.Or(f.Node.Elsewhere.Dir, "where the data is"))
+	case f.Node.Elsewhere.Dir != "":
+		moved := f.Node.Moved()
+		found.Text = "etcd is empty: " + moved.Cause
+		found.Fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, restore)
+	case f.ownDataIsAhead():
+		found.Text = "etcd has started anew, without the cluster's objects; this node still has its data"
+		found.Fix = f.recoverFromNodes("this node")
+	default: // a manifest names only the members that had joined before, so there may be more
+		found.Fix = command.Textf("look for the data, as root on each other control plane node: %s; if no node has it, %s", statusOnNode, restore)
+	}
+	if f.System.ID == distro.K3s {
+		found.Fix = command.Textf("%s; or, if you want this new cluster, on each server: touch %s", found.Fix, command.Quote(f.System.Manifests()))
+	}
+	return found
+}
+
+// ownDataIsAhead reports whether this node's member doesn't work, and has a later revision than all that do.
+func (f facts) ownDataIsAhead() bool {
+	own, _ := f.own()
+	return !own.Healthy && f.Node.Data.Database != nil && f.Node.Data.Database.Revision > f.served()
+}
+
+// served returns the latest revision of the members that work, or 0.
+func (f facts) served() (revision int64) {
+	for _, m := range f.Members {
+		if m.Healthy {
+			revision = max(revision, m.Status.Revision)
+		}
+	}
+	return revision
+}
+
+// byHash groups the voters by the hash of their data, the largest group first. It leaves out those without a hash, and
+// returns nothing if the hashes can't be compared.
+func (f facts) byHash() (groups [][]etcd.MemberView) {
+	for _, m := range f.Voters() {
+		hash, asked := f.Hashes[m.Source]
+		if !asked || !hash.Known() {
+			continue
+		}
+		if len(groups) > 0 && !f.hashedAlike(m, groups[0][0]) {
+			return nil
+		}
+		at := slices.IndexFunc(groups, func(group []etcd.MemberView) bool { return f.Hashes[group[0].Source].Value.Hash == hash.Value.Hash })
+		if at < 0 {
+			at, groups = len(groups), append(groups, nil)
+		}
+		groups[at] = append(groups[at], m)
+	}
+	slices.SortStableFunc(groups, func(a, b []etcd.MemberView) int { return len(b) - len(a) })
+	return groups
+}
+
+// hashedAlike reports whether two hashes cover the same records. Minor versions may hash them in different ways.
+func (f facts) hashedAlike(a, b etcd.MemberView) bool {
+	x, y := f.Hashes[a.Source].Value, f.Hashes[b.Source].Value
+	sameWay := x.Hash == y.Hash || minorVersion.FindString(a.Status.Version) == minorVersion.FindString(b.Status.Version)
+	return x.HashRevision == y.HashRevision && x.CompactRevision == y.CompactRevision && sameWay
+}
+
+var minorVersion = regexp.MustCompile(`^\d+\.\d+`)
+
+// differentData names the member for which the alarm CORRUPT has to stay. etcd may have raised it for another one.
+func (f facts) differentData() []Finding {
+	groups := f.byHash()
+	if len(groups) < 2 {
+		return nil
+	}
+	odd := groups[len(groups)-1][0]
+	text := odd.Name + " has other data than the majority"
+	if len(groups[0]) < f.Verdict.Quorum {
+		odd.Agreement, text = etcd.Disputed, etcd.Disputed.Err().Error()
+	}
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, odd.Repair())
+	found.blocking, found.explains = true, []string{"H20", "H40", "H48"}
+	return []Finding{found}
+}
+
+// leftoverAlarm fits once the data was repaired. etcd never clears CORRUPT by itself.
+func (f facts) leftoverAlarm() (cause, bool) {
+	groups, voters := f.byHash(), f.Voters()
+	disproved := len(groups) == 1 && len(groups[0]) == len(voters) && !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
+		compared := len(voters) > 1 && m.Member != nil && !m.Member.Learner
+		return m.Agreement != etcd.Agrees || slices.Contains(m.Alarms, "CORRUPT") && !compared
+	})
+	return cause{
+		headline: "the alarm CORRUPT still stops etcd, although all voters have the same data now",
+		fix:      command.Textf("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--disarm-corrupt")),
+		explains: []string{"H02", "H20", "H48"},
+	}, f.Verdict.Topic == topic.Corrupt && disproved
+}
+
+// staleCache finds an API server that kept running while etcd went back (kubernetes/kubernetes#95958).
+func (f facts) staleCache() []Finding {
+	cache := f.Cache.Value
+	if cache.Revision <= cache.Stored {
+		return nil
+	}
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "the API server is ahead of etcd, so it shows objects that are gone and misses changes",
+		advice.EmptyCaches(f.System))
+	found.Causes = []string{fmt.Sprintf("etcd has gone back, as after a restore: it is at revision %d, and the API server at %d", cache.Stored, cache.Revision)}
+	return []Finding{found}
+}

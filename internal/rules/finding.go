@@ -1,0 +1,103 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Finding is a problem, with the step that ends it.
+type Finding struct {
+	State  etcd.State
+	Level  etcd.Level
+	Text   string
+	Causes []string
+	Fix    command.Text
+
+	also     []string // lesser problems that the same rule has found
+	explains []string // the checks of health that see only its symptoms
+	blocking bool     // the operation of its rule must wait
+	waits    bool     // another finding has to be fixed first
+	rule     rule
+}
+
+func newFinding(state etcd.State, level etcd.Level, text string, fix command.Text) Finding {
+	return Finding{State: state, Level: level, Text: text, Fix: fix}
+}
+
+// Rule returns the ID of the rule that has found it.
+func (f Finding) Rule() ID { return f.rule.id }
+
+// Operation is a change that a finding can block.
+type Operation int
+
+// The operations.
+const (
+	ChangeMembers Operation = iota + 1 // add, remove or replace one; the steps set a machine's data aside
+	DisarmCorrupt
+	Restart
+)
+
+// operationOf returns what one of our commands does, or 0 if nothing blocks that.
+func operationOf(c command.Command) Operation {
+	switch {
+	case len(c.Args) < 2:
+	case c.Args[0] == "member" && slices.Contains([]string{"add", "remove", "replace"}, c.Args[1]):
+		return ChangeMembers
+	case c.Args[0] == "alarm" && slices.Contains(c.Args, "--disarm-corrupt"):
+		return DisarmCorrupt
+	case c.Args[0] == "tune" && slices.Contains(c.Args, "--apply"):
+		return Restart
+	}
+	return 0
+}
+
+// Findings are the result of [Evaluate].
+type Findings []Finding
+
+// Verdict returns the first finding with the others as its reasons. It keeps the counts of v.
+func (all Findings) Verdict(v etcd.Verdict) etcd.Verdict {
+	first := all[0]
+	v.Level, v.State, v.Summary, v.Fix, v.Reasons = first.Level, first.State, first.Text, first.Fix, slices.Concat(first.Causes, first.also)
+	if first.rule.id == split { // the other rules have taken the members for one cluster
+		return v
+	}
+	for _, found := range all[1:] {
+		if found.Level != etcd.LevelOK {
+			v.Reasons = slices.Concat(v.Reasons, []string{found.Text}, found.Causes, found.also)
+		}
+	}
+	v.Reasons = slices.DeleteFunc(v.Reasons, func(reason string) bool { return reason == v.Summary })
+	return v
+}
+
+// Blocking returns the findings for which an operation must be refused.
+func (all Findings) Blocking(op Operation) Findings {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.blocking || f.rule.blocks != op })
+}
+
+// Obstacle returns a finding that blocks one of the commands in a fix.
+func (all Findings) Obstacle(fix command.Text) (Finding, bool) {
+	for value := range fix.Commands() {
+		c, _ := value.(command.Command) // any other has no operation
+		if blocking := all.Blocking(operationOf(c)); len(blocking) > 0 {
+			return blocking[0], true
+		}
+	}
+	return Finding{}, false
+}
+
+// Explaining returns the finding that has the cause of what a check of health sees.
+func (all Findings) Explaining(check string) (Finding, bool) {
+	for _, f := range all {
+		if slices.Contains(f.explains, check) {
+			return f, true
+		}
+	}
+	return Finding{}, false
+}
+
+func (all Findings) nameAsCause(text string) bool {
+	return slices.ContainsFunc(all, func(f Finding) bool { return slices.Contains(f.Causes, text) })
+}

@@ -1,0 +1,271 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// nodeFindings returns what is wrong on this node, whether or not etcd works.
+func (f facts) nodeFindings() (all []Finding) {
+	own, ok := f.own()
+	if !ok {
+		return nil
+	}
+	explained := false
+	for _, fault := range f.Node.Faults(f.At) {
+		// A member that is being defragmented answers no read.
+		if fault.Level == "" || fault.Kind == nodestate.Leftover && !own.Healthy && f.Node.Process.PID != 0 {
+			continue
+		}
+		explained = explained || fault.Kind == nodestate.Certificates
+		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, fault.Fix))
+	}
+	if api := f.Node.APIServer; api != nil && api.Refused != nil && own.Healthy && !explained {
+		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical,
+			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
+			command.Textf("set --etcd-servers=%s in %s, and check its other flags for etcd", f.Node.URL, api.Manifest)))
+	}
+	return all
+}
+
+// catchUpTime is how long a learner may be behind before it counts as stuck.
+const catchUpTime = 10 * time.Minute
+
+// learners finds learners that wait for their vote, or that don't catch up.
+func (f facts) learners() (all []Finding) {
+	for _, m := range f.Members {
+		if m.Member == nil || !m.Healthy || !m.Status.Learner || !f.hasQuorum() {
+			continue
+		}
+		caughtUp := *m.Lag <= m.Status.RaftIndex/9 // etcd promotes from 90% of the leader's index on
+		promote := command.New(command.Cluster, "member", "promote", m.Argument())
+		switch {
+		case caughtUp:
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is still a learner: it has no vote, and serves no API server",
+				command.Textf("promote it: %s", promote)))
+		case f.Running[m.Source].Value > catchUpTime:
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that does not catch up", advice.ReplaceMember(m)))
+		case f.Verdict.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that is catching up",
+				command.Textf("wait for it, and promote it: %s", promote)))
+		}
+	}
+	for i := range all {
+		all[i].explains = []string{"H01", "H04"}
+	}
+	return all
+}
+
+// unsafeRestarts finds members whose next start loses their data, or the other members.
+func (f facts) unsafeRestarts() (all []Finding) {
+	manifest := "its manifest"
+	if f.Node != nil {
+		manifest = f.Node.Manifest
+	} else if f.Kubeadm {
+		manifest = kubeadmManifest
+	}
+	for _, m := range f.Members {
+		pod := f.Pods[m.Source]
+		static := pod != nil && pod.Manifest != ""
+		if on, _ := strconv.ParseBool(f.Flags[m.Source].Value["force-new-cluster"]); on {
+			all = append(all, f.forcedAnew(f.machineOf(m), "its manifest or service"))
+		}
+		if (static || pod != nil && f.System.Plain()) && forcesNewCluster(pod) {
+			all = append(all, f.forcedAnew(f.machineOf(m), manifest))
+		}
+		if static && f.Kubeadm && onNoVolume(pod) && !f.Empty.Value {
+			all = append(all, f.withoutVolume(m, manifest))
+		}
+	}
+	for i := range all {
+		all[i].blocking = all[i].Level == etcd.LevelCritical
+	}
+	return all
+}
+
+// placement finds members that are not what, or where, their static pods say.
+func (f facts) placement() (all []Finding) {
+	for _, m := range f.Members {
+		pod := f.Pods[m.Source]
+		if pod == nil || pod.Manifest == "" {
+			if pod != nil && f.System.Known() && f.Node != nil && m.Source == f.Own && movedAway(m, pod) {
+				all = append(all, f.movedService(m, pod.PeerURLs))
+			}
+			all = append(all, f.placementByFlags(m)...)
+			continue
+		}
+		if m.Member == nil || m.Status == nil || !f.Kubeadm {
+			continue
+		}
+		if movedAway(m, pod) {
+			all = append(all, f.misplaced(m, pod.PeerURLs))
+		}
+		// A member publishes its name and client URLs when it starts. Only on the node is the manifest sure to be current.
+		name := pod.Settings["name"].Value
+		if f.Node != nil && f.Node.Live && m.Healthy && (differ(m.Member.ClientURLs, pod.ClientURLs) || name != "" && !strings.Contains(name, "$") && name != m.Member.Name) {
+			all = append(all, newFinding(etcd.Attention, etcd.LevelWarning,
+				fmt.Sprintf("this node's etcd runs as %s at %s, which is not what its manifest says", m.Member.Name, strings.Join(m.Member.ClientURLs, ",")),
+				command.Textf("make the kubelet read the manifest again, on this node: systemctl restart kubelet")))
+		}
+	}
+	return all
+}
+
+// movedAway reports whether a member that answers is listed at an address that it neither advertises nor listens on.
+func movedAway(m etcd.MemberView, pod *discover.Pod) bool {
+	return m.Member != nil && m.Status != nil && differ(m.Member.PeerURLs, pod.PeerURLs) &&
+		!slices.Contains(strings.Split(pod.Settings["listen-peer-urls"].Value, ","), strings.Join(m.Member.PeerURLs, ","))
+}
+
+// movedService is misplaced for a member without a pod. k3s waits for ever until it is listed at its address (pkg/etcd, Test).
+func (f facts) movedService(m etcd.MemberView, peers []string) Finding {
+	found := f.misplaced(m, peers)
+	if f.System.Rancher() { // which brings no etcdctl
+		found.Level, found.Text = etcd.LevelCritical, found.Text+", so "+f.System.Name()+" starts no API server there"
+		found.Fix = command.Textf("%s; or give this node its old address again, and restart it: %s", found.Fix, f.System.Restart())
+	}
+	return found
+}
+
+// withoutVolume is the finding for a member whose data is in its container. Only one that runs has data there to save.
+func (f facts) withoutVolume(m etcd.MemberView, manifest string) Finding {
+	node, where := nodeOf(m), "where the data is"
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "the data directory of "+node+" is on no volume, so each restart loses its data",
+		command.Textf("back it up: %s; then mount a hostPath volume at --data-dir in %s on %s", command.New(command.Cluster, "backup", "-f", "FILE"), manifest, node))
+	if m.Status != nil {
+		return found
+	}
+	if f.Node != nil {
+		where = cmp.Or(f.Node.Elsewhere.Dir, where)
+	}
+	found.Fix = command.Textf("change --data-dir and its volume in %s on %s back to %s; if that data is out of date, %s",
+		manifest, node, where, advice.ReplaceMember(m))
+	return found
+}
+
+// placementByFlags is placement for a member of which only the command line is known. Its peer URL may have been changed on
+// purpose since then, but not to an address on which it doesn't listen, nor to a loopback address, which is etcdutl's default.
+func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
+	flags := f.Flags[m.Source].Value
+	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
+	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) || peers[0] == "" || wanted.IsLoopback() {
+		return all
+	}
+	found := f.misplaced(m, peers)
+	if f.Node == nil && f.onNodes() && f.System.ID != distro.Talos {
+		found.Fix = f.lookOn(f.machineOf(m), "get the command that corrects it")
+	}
+	return append(all, found)
+}
+
+// listedElsewhere reports whether a member listens only at the address that it advertises, and is listed at another.
+func listedElsewhere(m etcd.MemberView, advertised, listens string) bool {
+	return m.Member != nil && advertised == listens && differ(m.Member.PeerURLs, []string{listens})
+}
+
+func listedAtLoopback(m etcd.MemberView) bool {
+	if m.Member == nil || len(m.Member.PeerURLs) == 0 {
+		return false
+	}
+	listed, _ := addressOf(m.Member.PeerURLs[0])
+	return listed.IsLoopback()
+}
+
+func (f facts) misplaced(m etcd.MemberView, peers []string) Finding {
+	update := slices.Concat(f.Etcdctl, []string{"member", "update", m.Member.ID.String(), "--peer-urls=" + strings.Join(peers, ",")})
+	return newFinding(etcd.AtRisk, etcd.LevelWarning, fmt.Sprintf("the member list has %s at %s, but its flags say %s", m.Name, m.Member.PeerURLs[0], peers[0]),
+		command.Textf("correct the member list: %s", command.Join(update)))
+}
+
+func (f facts) forcedAnew(node, manifest string) Finding {
+	level := etcd.LevelWarning
+	if f.System.Known() {
+		manifest = f.System.Place()
+	}
+	if f.Verdict.Voters > 1 {
+		level = etcd.LevelCritical
+	}
+	return newFinding(etcd.AtRisk, level, "etcd on "+node+" has --force-new-cluster, so each restart drops all other members",
+		command.Textf("set --force-new-cluster=false in %s on %s", manifest, node))
+}
+
+func forcesNewCluster(pod *discover.Pod) bool {
+	on, _ := strconv.ParseBool(pod.Settings["force-new-cluster"].Value)
+	return on
+}
+
+// onNoVolume claims nothing about a pod that shows neither its data directory nor its volumes.
+func onNoVolume(pod *discover.Pod) bool {
+	dir := pod.Settings["data-dir"]
+	shown := pod.Settings["name"].From == discover.FromFlag && (dir.From == discover.FromFlag || pod.PodFiles != nil)
+	return pod.DataDir == "" && shown && !strings.Contains(dir.Value, "$")
+}
+
+// differ reports whether two lists of URLs are sure to have no address in common. A DNS name may lead to any but a loopback address.
+func differ(some, others []string) bool {
+	for _, a := range some {
+		for _, b := range others {
+			x, xPort := addressOf(a)
+			y, yPort := addressOf(b)
+			if xPort == yPort && (x == y || x.IsLoopback() == y.IsLoopback() && (!x.IsValid() || !y.IsValid())) {
+				return false
+			}
+		}
+	}
+	return len(some) > 0 && len(others) > 0
+}
+
+// addressOf returns the host and port of a URL. The host is not valid if it is a name other than localhost.
+func addressOf(text string) (host netip.Addr, port string) {
+	u, err := url.Parse(text)
+	if err != nil {
+		return host, ""
+	}
+	host, _ = netip.ParseAddr(strings.Replace(u.Hostname(), "localhost", "127.0.0.1", 1))
+	return host, u.Port()
+}
+
+// outsiders finds control plane nodes that don't use this cluster.
+func (f facts) outsiders() (all []Finding) {
+	if !f.hasQuorum() {
+		return nil
+	}
+	for _, n := range f.Outsiders() {
+		add := advice.AddMember(n.Name, []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")})
+		if n.RunsEtcd {
+			fix := command.Textf("%s; then, on this node, %s", advice.StopMember(f.System, n.Name+", whose own writes this cluster lacks"), add)
+			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself
+				fix = f.keepOne()
+			}
+			all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical, "control plane node "+n.Name+" runs an etcd that is not in this cluster", fix))
+			continue
+		}
+		text := "control plane node " + n.Name + " has no etcd member"
+		if n.Late {
+			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
+		}
+		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text,
+			command.Textf("%s; if the node is gone for good: kubectl delete node %s", add, command.Quote(n.Name))))
+	}
+	for _, n := range f.ControlPlane.Value {
+		if n.Refused.Value != "" {
+			all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on "+n.Name+" can't use etcd: "+n.Refused.Value,
+				f.lookOn(n.Name, "check the certificates")))
+		}
+	}
+	return all
+}

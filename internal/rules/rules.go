@@ -1,0 +1,156 @@
+// Package rules decides what is wrong with a cluster, why, and which changes must wait. It does no I/O.
+//
+// [Evaluate] runs every rule on an observation. status shows the [Findings.Verdict], health lets its checks defer to
+// the findings, and a command that changes something refuses on those that are [Findings.Blocking].
+//
+// The order of the rules means nothing. A rule names those that it has to wait for.
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// ID names a rule. Users type those of rules that block something, so these never change.
+type ID string
+
+// The rules that others wait for, or that block something.
+const (
+	empty         ID = "empty"
+	split         ID = "split"
+	differentData ID = "different-data"
+	unsafeRestart ID = "unsafe-restart"
+)
+
+// scope is what a rule looks at. Of two findings that are equally urgent, the one that is nearer to the data comes first.
+type scope int
+
+const (
+	ofData scope = iota
+	ofRaft
+	ofNode
+	ofSettings
+	ofKubernetes
+)
+
+type rule struct {
+	id     ID
+	scope  scope
+	after  []ID      // a critical finding of these is fixed first, however urgent this one is
+	blocks Operation // what its findings may block
+	check  func(facts) []Finding
+}
+
+func allRules() []rule {
+	return []rule{
+		{id: split, scope: ofData, blocks: ChangeMembers, check: facts.separateClusters},
+		{id: empty, scope: ofData, blocks: ChangeMembers, after: []ID{split}, check: facts.emptiness},
+		{id: differentData, scope: ofData, blocks: DisarmCorrupt, after: []ID{split, empty}, check: facts.differentData},
+		{id: "etcd", scope: ofRaft, after: []ID{split, empty}, check: facts.explained},
+		{id: "learner", scope: ofSettings, check: facts.learners},
+		{id: "node", scope: ofNode, check: facts.nodeFindings},
+		{id: unsafeRestart, scope: ofSettings, blocks: Restart, check: facts.unsafeRestarts},
+		{id: "placement", scope: ofSettings, after: []ID{unsafeRestart}, check: facts.placement},
+		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},
+		{id: "stale-cache", scope: ofKubernetes, check: facts.staleCache},
+	}
+}
+
+// Guards returns the IDs of the rules that may block an operation.
+func Guards(op Operation) (ids []string) {
+	for _, r := range allRules() {
+		if r.blocks == op {
+			ids = append(ids, string(r.id))
+		}
+	}
+	return ids
+}
+
+// facts gives the rules their helpers.
+type facts struct{ *cluster.Observation }
+
+// Evaluate returns the findings of all rules, beginning with the one to fix first. There is always one for etcd itself.
+// No fix names a command that another finding blocks.
+func Evaluate(o *cluster.Observation) Findings { return evaluate(facts{o}, allRules()) }
+
+func evaluate(f facts, rules []rule) (all Findings) {
+	for _, r := range rules {
+		for _, found := range r.check(f) {
+			found.rule = r
+			all = append(all, found)
+		}
+	}
+	if f.Verdict.State != etcd.Attention { // a fault that has stopped a member is as serious as the loss of that member
+		all = slices.DeleteFunc(slices.Clone(all), func(found Finding) bool { return all.nameAsCause(found.Text) })
+	}
+	for i, found := range all {
+		all[i].waits = f.mustWait(found, all)
+	}
+	slices.SortStableFunc(all, byUrgency)
+	for i, found := range all {
+		if first, blocked := all.Obstacle(found.Fix); blocked && first.rule.id != found.rule.id {
+			all[i].Fix = first.Fix
+		}
+	}
+	return all
+}
+
+// mustWait reports whether another finding has to be fixed first. Nothing that is only a warning is changed while a voter is missing.
+func (f facts) mustWait(found Finding, all Findings) bool {
+	if found.Level == etcd.LevelWarning && found.rule.scope != ofRaft && f.Verdict.State == etcd.Degraded && f.Verdict.Healthy < f.Verdict.Voters {
+		return true
+	}
+	return slices.ContainsFunc(all, func(other Finding) bool {
+		return other.Level == etcd.LevelCritical && slices.Contains(found.rule.after, other.rule.id)
+	})
+}
+
+func byUrgency(a, b Finding) int {
+	levels := []etcd.Level{etcd.LevelCritical, etcd.LevelWarning, etcd.LevelOK}
+	states := []etcd.State{etcd.Down, etcd.Unknown, etcd.AtRisk, etcd.ReadOnly, etcd.Degraded, etcd.Attention, etcd.Healthy}
+	return cmp.Or(
+		slices.Index(levels, a.Level)-slices.Index(levels, b.Level),
+		order.FalseFirst(a.waits, b.waits),
+		slices.Index(states, a.State)-slices.Index(states, b.State),
+		cmp.Compare(a.rule.scope, b.rule.scope),
+		cmp.Compare(a.rule.id, b.rule.id),
+	)
+}
+
+// TuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
+func TuneFlags(o *cluster.Observation) []string {
+	f := facts{o}
+	switch hosts := f.sshHosts(); {
+	case f.Managed, f.System.Known():
+	case f.Node != nil && f.Kubeadm:
+		return []string{"--on-node"}
+	case f.Kubernetes && f.Kubeadm:
+		return []string{"--ssh", "root@{node}"}
+	case f.Node == nil && !f.Kubernetes && hosts != "":
+		return []string{"--ssh", hosts}
+	}
+	return nil
+}
+
+// own returns the member of the node that this runs on.
+func (f facts) own() (etcd.MemberView, bool) {
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own })
+	if f.Node == nil || at < 0 {
+		return etcd.MemberView{}, false
+	}
+	return f.Members[at], true
+}
+
+func (f facts) hasQuorum() bool { return f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum }
+
+// nodeOf returns the name of a member's node. kubeadm names a member after it.
+func nodeOf(m etcd.MemberView) string { return cmp.Or(m.Node, m.Name) }
+
+const kubeadmManifest = "/etc/kubernetes/manifests/etcd.yaml"
+
+var statusOnNode = command.New(command.Nothing, "status", "--on-node")

@@ -1,0 +1,38 @@
+package rules
+
+import (
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+)
+
+// Unchecked returns a note for each thing that the rules could not judge, because a request failed.
+func Unchecked(o *cluster.Observation) (notes []string) {
+	note := func(what, reason string) {
+		if reason != "" {
+			notes = append(notes, fmt.Sprintf("not checked: %s (%s)", what, reason))
+		}
+	}
+	for _, m := range o.Members {
+		note("the log of "+m.Name, o.Exits[m.Source].Reason)
+		note("how long "+m.Name+" has been a learner", o.Running[m.Source].Reason)
+		note("whether "+m.Name+" has the same data as the others", o.Hashes[m.Source].Reason)
+		if !m.Healthy {
+			note("the connections of "+m.Name+" to its peers", o.Links[m.Source].Reason)
+		}
+		if !o.System.Rancher() && !m.IsProxy() { // they never show a command line
+			note("the flags of "+m.Name, o.Flags[m.Source].Reason)
+		}
+	}
+	for _, n := range o.ControlPlane.Value {
+		note("why the API server on "+n.Name+" is not ready", n.Refused.Reason)
+	}
+	note("whether each control plane node has its member", o.ControlPlane.Reason)
+	note("whether the API server's revision fits etcd's", o.Cache.Reason)
+	if o.Node != nil {
+		for _, file := range o.Node.Unread {
+			notes = append(notes, "not checked: "+file)
+		}
+	}
+	return notes
+}
