@@ -109,7 +109,7 @@ func ages(times []time.Time, newest time.Time, confirmed func(i int, usual time.
 	var age time.Duration
 	for i, step := range steps {
 		pace, usual := time.Duration(0), step
-		if before := steps[i+1 : min(i+5, len(steps))]; len(before) > 0 {
+		if before := lastSteps(steps[i+1:]); len(before) > 0 {
 			pace = slices.Max(before)
 			usual = 2*pace + time.Hour
 		}
@@ -122,6 +122,19 @@ func ages(times []time.Time, newest time.Time, confirmed func(i int, usual time.
 		all = append(all, age)
 	}
 	return all
+}
+
+// lastSteps returns the first four of some steps. Those between jobs that ran at once, on several nodes, come on top: they don't
+// show how often backups are taken.
+func lastSteps(steps []time.Duration) []time.Duration {
+	const atOnce, mostNodes = 4 * time.Minute, 9
+	n := 0
+	for long := 0; n < min(len(steps), 4*mostNodes) && long < 4; n++ {
+		if steps[n] >= atOnce {
+			long++
+		}
+	}
+	return steps[:n]
 }
 
 // ownAges returns the ages of a timeline's bases, counted from its own end.

@@ -106,7 +106,13 @@ func (r *Pruner) doubtSegments(ctx context.Context, a *Archive, all []*Contents,
 		if planted > 0 {
 			suspects = slices.DeleteFunc(suspects, func(s Segment) bool { return read[s] })
 			all[i], found = c.Without(nil, suspects), true
-			all[i].doubted = slices.Concat(c.doubted, suspects)
+			now, err := a.Contents(ctx, c.Timeline)
+			if err != nil {
+				return false, err
+			}
+			doubted := &Contents{Segments: suspects}
+			gone := doubted.Without(nil, now.Segments).Segments // another job has pruned them
+			all[i].doubted = slices.Concat(c.doubted, doubted.Without(nil, gone).Segments)
 		}
 	}
 	return found, nil
@@ -124,7 +130,9 @@ func doubtReplacement(ctx context.Context, a *Archive, all []*Contents, plans []
 		if unusable(err) {
 			i := slices.IndexFunc(all, func(c *Contents) bool { return c.Timeline.ID == next.timeline })
 			all[i] = all[i].Without([]Mark{next.first.Mark}, nil)
-			all[i].broken = append(slices.Clip(all[i].broken), next.first.Mark)
+			if _, err := a.readInfo(ctx, next.timeline, next.first.Mark); !errors.Is(err, ErrNotFound) { // or else another job has pruned it
+				all[i].broken = append(slices.Clip(all[i].broken), next.first.Mark)
+			}
 			return true, nil
 		}
 		if err != nil {

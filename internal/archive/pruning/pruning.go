@@ -62,7 +62,16 @@ func (p *Pruner) Apply(ctx context.Context, a *store.Archive, plan Plan, done fu
 
 // Prune plans and deletes in one step, for a caller that does so again and again. It calls report for each timeline in
 // which it has deleted something, or found something new to warn of or to leave alone.
-func (p *Pruner) Prune(ctx context.Context, a *store.Archive, rules store.Keep, now time.Time, report func(*store.Pruning)) error {
+func (p *Pruner) Prune(ctx context.Context, a *store.Archive, rules store.Keep, now time.Time, report func(*store.Pruning)) (err error) {
+	for range 3 { // a job on another node may delete what the plan relies on
+		if err = p.pruneOnce(ctx, a, rules, now, report); !errors.Is(err, store.ErrNotFound) {
+			break
+		}
+	}
+	return err
+}
+
+func (p *Pruner) pruneOnce(ctx context.Context, a *store.Archive, rules store.Keep, now time.Time, report func(*store.Pruning)) error {
 	plan, err := p.Plan(ctx, a, rules, now)
 	if err != nil {
 		return err

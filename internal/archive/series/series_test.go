@@ -148,3 +148,16 @@ func TestClockThatJumpsAheadAgesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupsAgeIfSeveralNodesTakeThemAtOnce(t *testing.T) {
+	for nodes := 1; nodes <= 9; nodes++ {
+		dir := t.TempDir()
+		for i := range 12 * nodes {
+			at := start.AddDate(0, 0, i/nodes).Add(time.Duration(i%nodes) * time.Second)
+			prune(t, write(t, dir, nameOf("a", i+1, at), at), store.Keep{Within: 2 * day})
+		}
+		if left, _ := os.ReadDir(dir); len(left) < 2*nodes || len(left) > 5*nodes {
+			t.Errorf("%d files of %d nodes are left", len(left), nodes)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -17,8 +18,31 @@ type Verification struct {
 	BadIndexes []keyindex.Problem `json:"badIndexes,omitempty"`
 }
 
-// Verify is restore.Verify, and also compares the timeline's indexes with its segments.
+// Verify is restore.Verify, and also compares the timeline's indexes with its segments. An object that is deleted meanwhile
+// looks like damage, so it begins again if a job has pruned the timeline.
 func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o restore.VerifyOptions) (*Verification, error) {
+	for range 5 {
+		v, err := verifyOnce(ctx, a, c, o)
+		if err != nil || len(v.Faults)+len(v.BadIndexes) == 0 {
+			return v, err
+		}
+		now, err := a.Contents(ctx, c.Timeline)
+		if err != nil {
+			return nil, err
+		}
+		var bases []store.Mark
+		for _, b := range now.Bases {
+			bases = append(bases, b.Mark)
+		}
+		if gone := c.Without(bases, now.Segments); len(gone.Bases)+len(gone.Segments) == 0 {
+			return v, nil
+		}
+		c = now
+	}
+	return nil, fmt.Errorf("timeline %s was pruned each time that it was read: verify it while no job deletes old backups", c.Timeline.ID)
+}
+
+func verifyOnce(ctx context.Context, a *store.Archive, c *store.Contents, o restore.VerifyOptions) (*Verification, error) {
 	files, err := a.Indexes(ctx, c.Timeline)
 	if err != nil {
 		return nil, err
