@@ -45,7 +45,8 @@ func (s *Session) Explain(err error, path string) Fault {
 		f.Message = requestURL.ReplaceAllString(f.Message, ": ")
 	}
 	system := s.notedSystem()
-	hints := s.leadOut(hintRules.Hints(Failure{Err: errors.Join(err, kubernetesCause(err)), path: path, flags: s.HintFlags, archiveFound: s.archiveFound, system: system}))
+	failure := Failure{Err: errors.Join(err, kubernetesCause(err)), path: path, flags: s.HintFlags, archiveFound: s.archiveFound, system: system}
+	hints := s.leadOut(append(hintRules.Hints(failure), snapshotHints(failure)...))
 	for _, hint := range append(hints, explainPlaceholders(hints, s.HintFlags, system)...) {
 		f.Hints = append(f.Hints, hint.With(s.HintFlags).String())
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -73,6 +74,13 @@ var sourceRules = rules{
 	is(source.ErrSigned, "%s", SignPublicHint),
 	ofType[*source.WriterError]("%s", SignPublicHint),
 	badNameToRead,
+	snapshotsHints,
+	ofType[*source.PackedDirError]("unpack it, then restore the folder that contains the folder member: %s",
+		command.New(command.Nothing, "restore", "--from-data-dir", "DIR")).
+		and(command.Textf("or give up the newest writes, and take only its database: %s", rerun.Add("--skip-hash-check"))),
+	is(unpack.ErrLineEnds, `copy it again without a terminal, or undo the change and use repaired.db: perl -pe 's/\r\n/\n/' <FILE >repaired.db`),
+	is(unpack.ErrRecoded, "that has lost data, so copy the original again with scp; or write a new snapshot straight to a file: %s",
+		command.New(command.Cluster, "backup")),
 	as(func(err *source.ObjectError) []command.Text {
 		if err.Exists {
 			return Texts("a snapshot is read with --from-file, for example: %s", RestoreCommand(err.Address))
@@ -106,6 +114,34 @@ var sourceRules = rules{
 		}
 		return Texts("use another archive or a snapshot file; or, if etcd still runs, take one: %s", TakeBase)
 	}),
+}
+
+// snapshotsHints are for a folder of snapshots in the place of an archive, or of one snapshot.
+func snapshotsHints(f Failure) []command.Text {
+	err, ok := errors.AsType[*source.SnapshotsError](f.Err)
+	switch {
+	case !ok:
+		return nil
+	case strings.HasSuffix(f.path, " prune"):
+		return Texts("backup deletes its own old snapshots if it runs in their folder with a rule: %s",
+			command.New(command.Cluster, "backup", "--keep-last", rerun.Number.String()))
+	case f.inPast() || f.given("--from-file"):
+		return Texts("name one of them, such as the newest: %s", rerun.Set("--from-file", rerun.From(&err.Newest)).Without("--archive"))
+	}
+	return Texts("name one of them instead; this checks the newest: %s", command.New(command.Nothing, "verify", err.Newest))
+}
+
+// snapshotHints follow the other hints for a state that etcd or a snapshot doesn't have. Most people have no archive.
+func snapshotHints(f Failure) []command.Text {
+	switch {
+	case !f.inPast() || !f.is(past.ErrForgotten, past.ErrNotDeleted) || f.given("--archive"):
+		return nil
+	case !f.given("--from-file"):
+		return Texts("or read a snapshot that has the earlier state: %s", rerun.Set("--from-file", rerun.File).Without("--at"))
+	case f.given("--at"):
+		return Texts("or take the state at the snapshot's end: %s", rerun.Without("--at"))
+	}
+	return nil
 }
 
 // NoBackupYet is for an archive that was found, and has no backup.

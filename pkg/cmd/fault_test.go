@@ -98,6 +98,7 @@ var sentinels = map[string]error{
 	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,
 	"dial.ErrOwnMachine": dial.ErrOwnMachine, "dial.ErrPagesElsewhere": dial.ErrPagesElsewhere,
 	"unpack.ErrTooLarge": unpack.ErrTooLarge, "unpack.ErrEncrypted": unpack.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
+	"unpack.ErrLineEnds": unpack.ErrLineEnds, "unpack.ErrRecoded": unpack.ErrRecoded,
 	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "bringback.ErrMayBeCopy": bringback.ErrMayBeCopy,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
 	"accident.ErrTooMuch":   accident.ErrTooMuch,

@@ -43,11 +43,16 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 			row[3].Text = strconv.FormatInt(snap.Contents.Revision, 10)
 			row[4].Text = strconv.FormatInt(snap.Contents.Keys, 10)
 			row[5].Text = views.Dash(snap.Version)
-			use, key = f.Path, nil
 		}
 		if f.Encrypted {
 			row[1], row[7] = s.State("encrypted", render.Warn), render.Cell{Text: "-"}
+		}
+		switch {
+		case strings.Contains(f.Path, "-doubtful.db"): // its member was behind or corrupt
+		case f.Encrypted:
 			use, key = f.Path, []string{"--identity", "FILE"}
+		case f.Snapshot != nil:
+			use, key = f.Path, nil
 		}
 		table.Rows = append(table.Rows, row)
 	}

@@ -24,7 +24,7 @@ func ReadDatabase(ctx context.Context, s Spec, read func(*snapshot.Database) err
 		return err
 	}
 	if u.Bare {
-		f.notice("warning: %s", f.bareWarning())
+		f.notice("warning: %s", f.bareWarning(u))
 	}
 	db, err := snapshot.OpenDatabase(ctx, u, u.Size())
 	if err == nil {
@@ -37,6 +37,9 @@ func ReadDatabase(ctx context.Context, s Spec, read func(*snapshot.Database) err
 }
 
 func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database) error) error {
+	if err := d.checkKind(ctx); err != nil {
+		return err
+	}
 	f := file{d.Spec, filepath.Join(snapshot.MemberDir(d.path), "snap", "db")}
 	opened, err := os.Open(f.path)
 	if err != nil {

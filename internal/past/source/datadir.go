@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
@@ -19,8 +20,23 @@ type dataDir struct {
 	path string
 }
 
+// checkKind returns a [*SnapshotsError] for a folder that has several snapshots, and no member's data.
+func (d dataDir) checkKind(ctx context.Context) error {
+	if KindOf(d.path) != KindFolder {
+		return nil
+	}
+	folder, err := store.OpenBucket(ctx, absolute(d.path), false)
+	if err != nil {
+		return nil //nolint:nilerr // the reader of data directories explains it
+	}
+	return errors.Join(unlessSnapshots(ctx, folder, nil), folder.Close())
+}
+
 // open reads only the database, without the write-ahead log, so it needs no copy.
 func (d dataDir) open(ctx context.Context, m Moment) (*State, error) {
+	if err := d.checkKind(ctx); err != nil {
+		return nil, err
+	}
 	records, err := past.OpenSnapshot(ctx, d.path)
 	if err != nil {
 		return nil, err
@@ -31,6 +47,9 @@ func (d dataDir) open(ctx context.Context, m Moment) (*State, error) {
 
 // snapshot applies the log to a copy of the database. That file has a name while etcd's own code writes it.
 func (d dataDir) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) error {
+	if err := d.checkKind(ctx); err != nil {
+		return err
+	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func (f file) open(ctx context.Context, m Moment) (*State, error) {
 		return nil, errors.Join(f.failed(err), u.close())
 	}
 	if u.Bare {
-		f.notice("warning: %s", f.bareWarning())
+		f.notice("warning: %s", f.bareWarning(u))
 	}
 	return f.stateOf(ctx, records, u.close, m)
 }
@@ -116,10 +116,13 @@ func (f file) whole(ctx context.Context, m Moment, dir string, r *Restorable) (e
 		return f.failed(err)
 	}
 	if r.own.Bare {
+		if !f.SkipHashCheck && r.own.member != "" {
+			return f.failed(&PackedDirError{r.own.member})
+		}
 		if !f.SkipHashCheck {
 			return f.failed(snapshot.ErrNoChecksum)
 		}
-		r.File.Warnings = append(r.File.Warnings, f.bareWarning())
+		r.File.Warnings = append(r.File.Warnings, f.bareWarning(r.own))
 	}
 	return f.findRevision(ctx, m, r.own, r)
 }

@@ -9,6 +9,9 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"time"
+
+	"gocloud.dev/blob"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -107,13 +110,54 @@ func (f file) download(ctx context.Context, w io.Writer) error {
 	return f.Archive.withObject(ctx, f.path, func(b *store.Bucket, name string) error { return b.Download(ctx, name, w, nil) })
 }
 
-// unlessObject returns err, which says why a.Location has no archive, unless the reason is that it is a single object.
-func (a Archive) unlessObject(ctx context.Context, shown string, err error) error {
-	if none, ok := errors.AsType[*NoArchiveError](err); !ok || len(none.Others) > 0 || !IsAddress(a.Location) {
+// unlessObject returns err, which says why a.Location has no archive, unless the reason is that it is a single object, or a
+// folder of snapshots.
+func (a Archive) unlessObject(ctx context.Context, bucket *store.Bucket, err error) error {
+	if none, ok := errors.AsType[*NoArchiveError](err); !ok || len(none.Others) > 0 {
 		return err
 	}
-	if a.withObject(ctx, a.Location, func(*store.Bucket, string) error { return nil }) != nil {
-		return err
+	if !IsAddress(a.Location) || a.withObject(ctx, a.Location, func(*store.Bucket, string) error { return nil }) != nil {
+		return unlessSnapshots(ctx, bucket, err)
 	}
-	return &ObjectError{Address: shown, Exists: true}
+	return &ObjectError{Address: bucket.String(), Exists: true}
 }
+
+// SnapshotsError means that a folder was taken for an archive or a data directory, and has snapshot files.
+type SnapshotsError struct {
+	Folder string
+	Newest string // the path or the address of the one that was written last
+}
+
+func (e *SnapshotsError) Error() string {
+	return e.Folder + " is a folder of snapshot files, and no archive or data directory"
+}
+
+// mostListed limits the search for snapshots, which only improves an error.
+const mostListed = 5000
+
+// unlessSnapshots returns err, which says why a folder can't be read, unless it has snapshot files.
+func unlessSnapshots(ctx context.Context, folder *store.Bucket, err error) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	newest, list := &blob.ListObject{}, folder.List(&blob.ListOptions{Delimiter: "/"})
+	for range mostListed {
+		o, failed := list.Next(ctx)
+		if failed != nil {
+			break
+		}
+		if etcdName.MatchString(o.Key) && snapshotName.MatchString(o.Key) && !notOffered.MatchString(o.Key) && !o.ModTime.Before(newest.ModTime) {
+			newest = o
+		}
+	}
+	if newest.Key == "" {
+		return err
+	}
+	place, _, _ := strings.Cut(folder.String(), "?")
+	return &SnapshotsError{folder.String(), strings.TrimSuffix(place, "/") + "/" + newest.Key + folder.String()[len(place):]}
+}
+
+var (
+	etcdName = regexp.MustCompile(`etcd|snapshot|on-demand|\.db`)
+	// notOffered matches the files of a data directory, the bases of an archive, and snapshots that may lack data.
+	notOffered = regexp.MustCompile(`\.snap\.db$|^base-[0-9a-f]{16}-|-doubtful\.db`)
+)

@@ -94,7 +94,7 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 	}()
 	id, err := s.Archive.find(ctx, bucket)
 	if err != nil {
-		return nil, s.Archive.unlessObject(ctx, bucket.String(), err)
+		return nil, s.Archive.unlessObject(ctx, bucket, err)
 	}
 	a, err := store.NewArchive(bucket, id, keys)
 	if err != nil {

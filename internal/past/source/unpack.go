@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -17,7 +18,8 @@ import (
 // unpacked is the snapshot in a user's file. Its sha256 is checked, if it has one.
 type unpacked struct {
 	*snapshot.Found
-	close func() error
+	close  func() error
+	member string // its folder in the file, if that has a whole data directory
 }
 
 // unpack opens the file. If it needs a temporary file, that is encrypted, and in dir or else the scratch folder.
@@ -35,18 +37,24 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 			return nil, err
 		}
 		return tmpfile.NewScratch(dir)
+	}, OnUnread: func() {
+		f.notice("warning: %s goes on for very long after its first snapshot, and the rest is not read", f.path)
 	}})
 	if err != nil {
 		return nil, f.failed(err)
 	}
 	found, err := snapshot.Find(ctx, data, data.Size())
+	if err == nil && found.Bare && errors.Is(unpack.Explain(data, snapshot.ErrDamaged), unpack.ErrLineEnds) { // its size fits by chance
+		err = snapshot.ErrDamaged
+	}
 	if err != nil {
-		return nil, errors.Join(f.failed(err), data.Close())
+		return nil, errors.Join(f.failed(unpack.Explain(data, err)), data.Close())
 	}
 	if found.Stray > 0 {
 		f.notice("note: %s has %s besides the snapshot; only the snapshot is read, so there is nothing to do", f.path, etcd.Count(found.Stray, "byte"))
 	}
-	return &unpacked{found, data.Close}, nil
+	packed, _ := data.(unpack.DataDir)
+	return &unpacked{found, data.Close, packed.Member}, nil
 }
 
 // read opens the file, or fetches the snapshot with its name or address into an encrypted temporary file.
@@ -69,6 +77,20 @@ func (f file) failed(err error) error {
 }
 
 // bareWarning is for a database without a sha256.
-func (f file) bareWarning() string {
+func (f file) bareWarning(u *unpacked) string {
+	if u.member != "" {
+		return f.path + " has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder"
+	}
 	return f.path + " is a database without a checksum: a changed value can't be noticed, and the newest writes may be only in its member's write-ahead log"
 }
+
+// PackedDirError means that a tar or zip file has a data directory, whose write-ahead log can't be read in there.
+type PackedDirError struct {
+	Member string // the path of its folder member in that file
+}
+
+func (e *PackedDirError) Error() string {
+	return fmt.Sprintf("it is a packed data directory (%q), and no snapshot: its newest writes are in its write-ahead log", e.Member)
+}
+
+func (e *PackedDirError) Unwrap() error { return snapshot.ErrNoChecksum }

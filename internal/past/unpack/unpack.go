@@ -15,6 +15,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -23,9 +25,10 @@ import (
 )
 
 const (
-	maxSize  = 64 << 30  // of what one layer unpacks; etcd is made for 8 GiB
-	maxAfter = 256 << 20 // after the pages that a database counts; bbolt grows in steps of 16 MiB
-	maxDepth = 5
+	maxSize   = 64 << 30  // of what one layer unpacks; etcd is made for 8 GiB
+	maxAfter  = 256 << 20 // after the pages that a database counts; bbolt grows in steps of 16 MiB
+	maxOthers = 2 << 30   // of what all layers together unpack after the snapshot, in search of a second one
+	maxDepth  = 5
 )
 
 // ErrTooLarge means that a file unpacks to more than any snapshot has.
@@ -38,6 +41,15 @@ type Data interface {
 	Size() int64
 }
 
+// DataDir is the database of a data directory that was packed with its write-ahead log.
+type DataDir struct {
+	Data
+	Member string // the path of its folder member in the packed file
+}
+
+// errEnough ends a search that has gone on for too long after its snapshot.
+var errEnough = fmt.Errorf("%w", ErrTooLarge)
+
 // Options configure [Open].
 type Options struct {
 	Stdin io.Reader // is read for the path "-"
@@ -45,6 +57,8 @@ type Options struct {
 	Scratch func(size int64) (*tmpfile.Scratch, error)
 	// Identities may be nil.
 	Identities Identities
+	// OnUnread is called if a file goes on for so long after its snapshot that the rest is not searched. It may be nil.
+	OnUnread func()
 }
 
 // Open returns the snapshot in a file. A regular file that is not packed is returned as it is.
@@ -68,6 +82,7 @@ func Open(ctx context.Context, path string, o Options) (Data, error) {
 	default:
 		err = s.in(ctx, io.NewSectionReader(file, 0, file.Size()), path, 0)
 	}
+	s.head = head
 	return s.result(ctx, errors.Join(err, file.Close()))
 }
 
@@ -141,24 +156,34 @@ type search struct {
 	instead error  // says what the file has, if it has no snapshot
 	broken  error  // the first file in it that can't be unpacked
 	locked  error  // the first file in it that can't be decrypted
+
+	head   []byte   // of the whole file
+	copied bool     // found is complete
+	others int64    // bytes that were unpacked since
+	logs   []string // the first few folders with a write-ahead log
 }
 
 func (s *search) result(ctx context.Context, err error) (Data, error) {
+	if errors.Is(err, errEnough) && s.OnUnread != nil {
+		s.OnUnread()
+	}
 	// What follows a snapshot, or is packed beside it, doesn't matter if its own sha256 is right.
-	if err = cmp.Or(err, s.broken); errors.Is(err, snapshot.ErrDamaged) && s.found != nil {
+	if err = cmp.Or(err, s.broken); (errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, errEnough)) && s.found != nil {
 		if found, failed := snapshot.Find(ctx, s.found, s.found.Size()); failed == nil && !found.Bare {
 			err = nil
 		}
 	}
-	switch {
+	switch member := path.Dir(path.Dir(s.name)); {
+	case err == nil && path.Base(s.name) == "db" && slices.Contains(s.logs, path.Join(member, "wal")):
+		return DataDir{s.found, member}, nil
 	case err == nil && s.found != nil:
 		return s.found, nil
 	case err == nil:
-		return nil, cmp.Or(s.locked, s.instead)
+		err = cmp.Or(s.locked, s.instead)
 	case s.found != nil:
 		_ = s.found.Close() // the first error says more
 	}
-	return nil, err
+	return nil, Explain(bytes.NewReader(s.head), err)
 }
 
 // in searches a stream that is inside of depth layers.
@@ -166,12 +191,18 @@ func (s *search) in(ctx context.Context, r io.Reader, name string, depth int) er
 	if depth > maxDepth {
 		return fmt.Errorf("%w: it is packed more than %d times", snapshot.ErrNotSnapshot, maxDepth)
 	}
-	r = &layer{Reader: r, stopped: ctx.Err}
+	if path.Ext(name) == ".wal" && len(s.logs) < 100 {
+		s.logs = slices.Compact(append(s.logs, path.Dir(name)))
+	}
+	r = &layer{Reader: r, search: s, stopped: ctx.Err}
 	head, err := io.ReadAll(io.LimitReader(r, snapshot.HeadSize))
 	if errors.Is(err, snapshot.ErrDamaged) { // a small snapshot may be complete
 		s.broken, r = cmp.Or(s.broken, err), bytes.NewReader(nil)
 	} else if err != nil {
 		return err
+	}
+	if depth == 0 {
+		s.head = head
 	}
 	head = head[afterText(head):]
 	r = io.MultiReader(bytes.NewReader(head), r)
@@ -213,6 +244,7 @@ func (s *search) inPlain(ctx context.Context, r io.Reader, head []byte, name str
 	s.name = name
 	limit := offset + size + maxAfter
 	if n, err := io.Copy(s.found, io.LimitReader(r, limit)); n < limit {
+		s.copied = true
 		return err
 	}
 	return ErrTooLarge
@@ -275,15 +307,21 @@ func (s *search) inZip(ctx context.Context, data Data, depth int) error {
 // layer limits a stream, and explains its errors.
 type layer struct {
 	io.Reader
+	search  *search
 	stopped func() error
 	size    int64
 }
 
 func (l *layer) Read(p []byte) (int, error) {
 	n, err := l.Reader.Read(p)
+	if l.search.copied {
+		l.search.others += int64(n)
+	}
 	switch l.size += int64(n); {
 	case l.stopped() != nil:
 		return n, l.stopped()
+	case l.search.others > maxOthers:
+		return n, errEnough
 	case l.size > maxSize:
 		return n, ErrTooLarge
 	case err == nil, errors.Is(err, io.EOF):

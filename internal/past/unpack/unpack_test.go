@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -146,6 +147,12 @@ func TestZipAsAStream(t *testing.T) {
 // Whatever it is packed with, a stream that goes on forever after its snapshot ends, and doesn't fill the disk.
 func TestEndlessStreamEnds(t *testing.T) {
 	whole := takeSnapshot(t)
+	var tarred bytes.Buffer
+	files := tar.NewWriter(&tarred)
+	err := files.AddFS(fstest.MapFS{"snapshot": {Data: whole}})
+	if err := errors.Join(err, files.WriteHeader(&tar.Header{Name: "zeros", Size: maxSize})); err != nil {
+		t.Fatal(err)
+	}
 	type layer func(io.Writer) (io.Writer, error)
 	plain := func(w io.Writer) (io.Writer, error) { return w, nil }
 	inGzip := func(w io.Writer) (io.Writer, error) { return gzip.NewWriterLevel(w, gzip.BestSpeed) }
@@ -157,9 +164,10 @@ func TestEndlessStreamEnds(t *testing.T) {
 		start []byte
 		most  int64 // on the disk, besides the snapshot
 	}{
-		"after a zip":         {plain, zipOf(t, zip.Deflate, false, whole), 0},
-		"after a zip in gzip": {inGzip, zipOf(t, zip.Deflate, false, whole), 0},
-		"in a zip":            {inZip, whole, maxAfter},
+		"after a zip":               {plain, zipOf(t, zip.Deflate, false, whole), 0},
+		"after a zip in gzip":       {inGzip, zipOf(t, zip.Deflate, false, whole), 0},
+		"in the next file of a tar": {plain, tarred.Bytes(), 0},
+		"in a zip":                  {inZip, whole, maxAfter},
 	} {
 		_, stored, err := fetchAll(t, func(w io.Writer) error {
 			w, err := form.layer(w)

@@ -57,7 +57,7 @@ func (s *search) inZipStream(ctx context.Context, stream io.Reader, depth int) e
 		if err := s.skip(s.in(ctx, content, name, depth+1)); err != nil {
 			return err
 		}
-		if _, err := io.Copy(io.Discard, &layer{Reader: content, stopped: ctx.Err}); err != nil {
+		if _, err := io.Copy(io.Discard, &layer{Reader: content, search: s, stopped: ctx.Err}); err != nil {
 			return err
 		}
 		if header.Flags&zipHasDescriptor != 0 {
