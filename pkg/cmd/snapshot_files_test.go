@@ -382,18 +382,24 @@ func TestEmptyEtcdReplacesNoSnapshot(t *testing.T) {
 // An API server that finds etcd empty creates the namespace kube-system again.
 func TestNewClusterReplacesNoSnapshot(t *testing.T) {
 	t.Parallel()
-	site, dir := startFileSite(t), t.TempDir()
-	flags := []string{"--overwrite", "-f", filepath.Join(dir, "s.db")}
-	site.setCluster(t, ownUID)
-	site.backUp(t, nil, flags...)
-	_, before := onlyFile(t, dir)
-	site.setCluster(t, otherUID)
-	code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, flags, site.reach)...)
-	if _, after := onlyFile(t, dir); code != cli.ExitError || !bytes.Equal(before, after) || !strings.Contains(stderr, "the file's has "+ownUID) {
-		t.Errorf("code %d\n%s", code, stderr)
+	site := startFileSite(t)
+	for _, encryption := range []string{"--no-encryption", "--recipient=" + site.identity.Recipient().String()} {
+		dir := t.TempDir()
+		flags := []string{"--overwrite", "-f", filepath.Join(dir, "s.db"), encryption}
+		site.setCluster(t, ownUID)
+		site.backUp(t, nil, flags...)
+		_, before := onlyFile(t, dir)
+		site.setCluster(t, otherUID)
+		code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, flags, site.reach)...)
+		if _, after := onlyFile(t, dir); code != cli.ExitError || !bytes.Equal(before, after) || !strings.Contains(stderr, "the file's has "+ownUID) {
+			t.Errorf("code %d\n%s", code, stderr)
+		}
+		site.backUp(t, nil, append(flags, "--cluster-uid", otherUID)...)
+		site.backUp(t, nil, flags...)
+		if code, _, stderr := runIn(t, nil, "verify", flags[2], "--identity", site.keyFile, "--scratch-dir", t.TempDir()); code != 0 {
+			t.Error(stderr)
+		}
 	}
-	site.backUp(t, nil, append(flags, "--cluster-uid", otherUID)...)
-	site.backUp(t, nil, flags...)
 }
 
 func TestVerifyKnowsTheDistributionAsRestoreDoes(t *testing.T) {
@@ -446,6 +452,13 @@ func TestEveryCommandReadsSnapshotsInABucket(t *testing.T) {
 	}
 	if code, output := run("export", server.URL("rke2/odd")); code != 0 {
 		t.Errorf("an unusual name in --from-file: code %d\n%s", code, output)
+	}
+
+	if code, output := run("verify", server.URL("rke2")); code != cli.ExitError || !strings.Contains(output, "rke2/"+usual) {
+		t.Errorf("the folder: code %d\n%s", code, output)
+	}
+	if code, _, stderr := runIn(t, nil, append([]string{"backup", "-f", server.URL("s.db")}, site.reach...)...); !strings.Contains(stderr, "to an address") {
+		t.Errorf("-f with an address: code %d\n%s", code, stderr)
 	}
 
 	archive := t.TempDir()

@@ -77,9 +77,13 @@ type keyKeeper struct {
 // WrapWithLabels implements [age.RecipientWithLabels]. By their labels, age refuses to mix post-quantum keys with others.
 func (k *keyKeeper) WrapWithLabels(key []byte) ([]*age.Stanza, []string, error) {
 	k.key = bytes.Clone(key)
-	if labelled, ok := k.Recipient.(age.RecipientWithLabels); ok {
+	return wrap(k.Recipient, key)
+}
+
+func wrap(r age.Recipient, key []byte) ([]*age.Stanza, []string, error) {
+	if labelled, ok := r.(age.RecipientWithLabels); ok {
 		return labelled.WrapWithLabels(key)
 	}
-	stanzas, err := k.Wrap(key)
+	stanzas, err := r.Wrap(key)
 	return stanzas, nil, err
 }

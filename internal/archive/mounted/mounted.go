@@ -30,7 +30,7 @@ func (e *Error) Error() string {
 
 // Folder is an archive in a folder.
 type Folder struct {
-	Archive string // the absolute path of LOCATION/NAME/ETCD
+	Archive string // the absolute path of LOCATION/NAME/ETCD; or that of a folder of snapshots, with a slash at its end
 	Scratch string
 	// InPod means that the writer can't see the machine's mounts. Any archive that is gone then counts as not mounted.
 	InPod bool
@@ -39,23 +39,32 @@ type Folder struct {
 
 // Check returns an *Error if the archive is missing, and should be on a share.
 func (f Folder) Check() error {
-	before, err := os.ReadFile(f.memory())
+	_, err := os.ReadFile(f.memory())
 	missing := &Error{Archive: f.Archive}
 	if f.InPod && err != nil {
 		return nil
 	}
 	if !f.InPod {
-		expected := append(f.points("etc/fstab"), string(before))
-		i := slices.IndexFunc(expected, func(point string) bool { return point != "" && f.unmounted(point) })
-		if i < 0 {
+		missing.Mount = f.Unmounted()
+		if missing.Mount == "" {
 			return nil
 		}
-		missing.Mount = expected[i]
 	}
 	if _, err := os.Stat(f.Archive); errors.Is(err, fs.ErrNotExist) {
 		return missing
 	}
 	return nil
+}
+
+// Unmounted returns the point above the folder at which a share should be mounted and is not, or "".
+func (f Folder) Unmounted() string {
+	before, _ := os.ReadFile(f.memory()) // there is none at first
+	for _, point := range append(f.points("etc/fstab"), string(before)) {
+		if point != "" && f.unmounted(point) {
+			return point
+		}
+	}
+	return ""
 }
 
 // unmounted reports whether nothing is mounted at a point above the archive. The kernel lists it without symbolic links,

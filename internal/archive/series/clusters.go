@@ -5,17 +5,22 @@ import (
 	"context"
 	"os"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/agefile"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// ClusterUIDs returns the UIDs of the namespaces kube-system in a plain snapshot file. It leaves out an encrypted namespace.
+// ClusterUIDs returns the UIDs of the namespaces kube-system in a plain snapshot file, or the one in the header of an encrypted
+// file. It leaves out an encrypted namespace.
 func ClusterUIDs(ctx context.Context, path string) (uids []string, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // only read
+	if uid := agefile.Cluster(file); uid != "" {
+		return []string{uid}, nil
+	}
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err

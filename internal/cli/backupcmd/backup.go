@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,8 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -97,7 +100,10 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 		Long:    backupLong,
 		Example: backupExample,
 		Args:    cobra.MaximumNArgs(2),
-		RunE:    cli.Run(o.Complete, o.run),
+		RunE: cli.Run(o.Complete, func(ctx context.Context) error {
+			o.Now = clock.Of(ctx)
+			return o.run(ctx)
+		}),
 	}
 	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write, or - for standard output (default etcd-<cluster>-<UTC time>.db)")
 	c.Flags().StringVar(&o.from, "from", "", "read from this `MEMBER` only: its name, or the name of its pod or node")
@@ -178,6 +184,10 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if err := o.checkOverwrite(ctx, c, sources); err != nil {
 		return err
 	}
+	misplaced, err := o.checkShare()
+	if err != nil {
+		return err
+	}
 	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
 		o.NoticeWrapped("warning: %s; this backup has only the data of this node", err)
@@ -188,7 +198,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 		return explainBackup(ctx, c, err)
 	}
 	warnings, err := o.finishPruning(result.Pruned)
-	result.Warnings, result.Lacks = append(result.Warnings, warnings...), o.filesToSave(ctx, c, result.Member)
+	result.Warnings, result.Lacks = slices.Concat(result.Warnings, misplaced, warnings), o.filesToSave(ctx, c, result.Member)
 	next := o.NextAfterBackup(c, result.Path)
 	if result.Encrypted {
 		next.Args = append(next.Args, "--identity", "FILE")
@@ -284,6 +294,25 @@ func (o *Options) write(ctx context.Context, c *connect.Cluster, sources []etcd.
 	if o.toStdout() {
 		return backup.WriteTo(ctx, sources, o.Out, options)
 	}
+	if o.file != "" {
+		options.Recipients = o.recipientsOfFile(ctx, sources)
+	}
+	for try := 1; ; try++ {
+		report, err := o.writeFile(ctx, c, sources, options, mark)
+		if o.file != "" || !errors.Is(err, fs.ErrExist) || try == mostJobs {
+			return report, err
+		}
+		progress.Say("another job has taken that name, so this snapshot gets a later one")
+		if err := wait.Sleep(ctx, time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// mostJobs is how many jobs may begin in the same second and folder, as those of several nodes on one share do.
+const mostJobs = 9
+
+func (o *Options) writeFile(ctx context.Context, c *connect.Cluster, sources []etcd.Source, options backup.Options, mark string) (*backup.Report, error) {
 	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now(), mark))
 	if o.file == "" && o.Writer.Encrypts() {
 		options.Path += ".age"

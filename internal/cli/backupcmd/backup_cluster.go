@@ -9,6 +9,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/agefile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -86,7 +87,8 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 	if !id.NoNamespace {
 		return o.checkSameCluster(ctx, id.KubeSystemUID)
 	}
-	lost := id.Revision <= 1 && isEncrypted(o.file) // all that can be known without its key
+	named, _ := series.ClusterUIDs(ctx, o.file)                         // a damaged file may be replaced
+	lost := isEncrypted(o.file) && (len(named) > 0 || id.Revision <= 1) // all that can be known without its key
 	if old, err := snapshot.Open(ctx, o.file); err == nil {
 		lost = old.Contents.Kubernetes && !old.Contents.Partial
 	}
@@ -103,13 +105,29 @@ func (o *Options) checkSameCluster(ctx context.Context, uid string) error {
 	if uid == "" || uid == o.uid {
 		return nil
 	}
-	old, _ := series.ClusterUIDs(ctx, o.file) // a damaged file may be replaced, and an encrypted one can't be read
+	old, _ := series.ClusterUIDs(ctx, o.file) // a damaged file may be replaced
 	if len(old) == 0 || slices.Contains(old, uid) {
 		return ctx.Err()
 	}
 	err := fmt.Errorf("%s is not replaced, because etcd may have lost its data, or is of another cluster: "+
 		"its namespace kube-system has the UID %s, and the file's has %s", o.file, uid, old[0])
 	return cli.WithHint(err, "restore etcd first; or write to another file: %s", rerun.Set("--file", rerun.File).Without("--overwrite", o.file))
+}
+
+// recipientsOfFile returns the keys for a file that --overwrite may replace later. They also note its cluster, because
+// checkOverwrite can't decrypt it.
+func (o *Options) recipientsOfFile(ctx context.Context, sources []etcd.Source) []age.Recipient {
+	keys := slices.Clone(o.Writer.Recipients)
+	if len(keys) == 0 {
+		return nil
+	}
+	id, err := backup.Identify(ctx, o.chosen(sources), o.uid)
+	if err != nil {
+		o.Noticef("note: it is not known which cluster this is, so a later --overwrite can't check that: %s", etcd.Shorten(err))
+	} else if id.KubeSystemUID != "" {
+		keys[0] = agefile.WithCluster(keys[0], id.KubeSystemUID)
+	}
+	return keys
 }
 
 func isEncrypted(path string) bool {
