@@ -274,7 +274,7 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	case key == "":
 		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
 	}
-	return &Left{Reason: fmt.Sprintf("it is encrypted by %q, which no other %s use: if the API servers no longer have that key, listing them would fail", key, o.Resource), newUID: o.meta != nil}, nil
+	return &Left{Reason: reason.UnusedKey(key, o.Resource), newUID: o.meta != nil}, nil
 }
 
 // nameOfKey returns the name of the key with which a value is encrypted, or "".

@@ -166,13 +166,27 @@ func (w *world) get(ctx context.Context, key string) (*unstructured.Unstructured
 	return object, nil
 }
 
+// reference is the UID that an object gives for its owner, and the revision at which it was written.
+type reference struct {
+	uid     types.UID
+	written int64
+}
+
 // living returns the objects' owners that currently exist and are not being restored with them.
 func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bool, error) {
 	type place struct{ namespace, name string }
-	wanted := map[place][]types.UID{} // an owner is in the same namespace, or cluster-scoped
+	wanted := map[place][]types.UID{}    // an owner is in the same namespace, or cluster-scoped
+	anywhere := map[string][]types.UID{} // the garbage collector leaves a cluster-scoped object alone if its owner has a namespace
+	named := map[registry.Object]reference{}
 	for _, o := range objects {
 		for _, owner := range o.owners() {
 			if !w.comesBack(owner) {
+				if o.Namespace == "" {
+					anywhere[owner.Name] = append(anywhere[owner.Name], owner.UID)
+				}
+				for _, name := range OwnerNames(o.Namespace, []metav1.OwnerReference{owner}) {
+					named[name] = reference{owner.UID, o.stored.ModRevision}
+				}
 				for _, at := range []place{{o.Namespace, owner.Name}, {"", owner.Name}} {
 					wanted[at] = append(wanted[at], owner.UID)
 				}
@@ -190,7 +204,7 @@ func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bo
 			return nil, err
 		}
 		o, _ := w.target.parse(kv.Key)
-		uids := wanted[place{o.Namespace, o.Name}]
+		uids := slices.Concat(wanted[place{o.Namespace, o.Name}], anywhere[o.Name])
 		if len(uids) == 0 {
 			continue
 		}
@@ -200,6 +214,8 @@ func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bo
 		}
 		if meta, err := registry.Metadata(owner.Value); err == nil && slices.Contains(uids, meta.UID) && meta.DeletionTimestamp == nil {
 			alive[meta.UID] = true
+		} else if errors.Is(err, registry.ErrEncrypted) && owner.CreateRevision < named[o].written { // it has had that name all along
+			alive[named[o].uid] = true
 		}
 	}
 	return alive, nil

@@ -1,6 +1,7 @@
 package pastcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,21 +76,23 @@ func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
 		c.Args = cobra.RangeArgs(1, 2)
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if o.at == "" {
+		if o.at == "" && o.file == "" {
 			return cli.BadMoment(errors.New("--at is missing: say how long ago, such as 1h, or the time, such as 14:03"), "--at")
 		}
 		if len(args) == 0 {
 			if err := o.completeType(""); err != nil {
 				return err
 			}
+			o.moment = cmp.Or(o.moment, source.Latest())
 			return o.withTarget(c.Context(), o.runAll)
 		}
 		if err := o.complete(args); err != nil {
 			return err
 		}
+		o.moment = cmp.Or(o.moment, source.Latest())
 		return o.withTarget(c.Context(), o.run)
 	}
-	c.Flags().StringVar(&o.at, "at", "", "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision")
+	c.Flags().StringVar(&o.at, "at", "", "earlier `TIME`: 14:03, 1h (one hour ago), 2026-07-25T14:30:00Z or a revision (with --from-file, default its end)")
 	o.addObject(c.Flags(), earlierFile)
 	return c
 }

@@ -210,7 +210,10 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 	}
 	plan, err := u.findPlan(ctx)
 	if err != nil {
-		return cmp.Or(u.explainStuck(ctx, err), u.explainPlan(u.withNearest(ctx, err), target))
+		return cmp.Or(u.explainStuck(ctx, err), u.explainExisting(ctx, u.explainPlan(u.withNearest(ctx, err), target)))
+	}
+	if err := u.checkOverwritten(ctx, plan); err != nil {
+		return err
 	}
 	return u.carryOut(ctx, plan)
 }
@@ -272,6 +275,13 @@ func (u *undeleter) withoutUnreadable(ctx context.Context, plan *undelete.Plan) 
 	if err != nil {
 		return nil, err
 	}
+	intact, err := bringback.Unmarked(ctx, api, u.client, plan)
+	if err != nil {
+		return nil, err
+	}
+	if intact != plan {
+		plan, u.omitted = intact, accident.Add(intact, u.omitted)
+	}
 	unreadable := bringback.Unreadable(ctx, api, u.client, plan)
 	if len(unreadable) == 0 {
 		return plan, nil
@@ -331,6 +341,8 @@ func (u *undeleter) explainPlan(err error, target undelete.Target) error {
 	switch {
 	case errors.Is(err, past.ErrNotDeleted) && o.spec.Archive.Found(): // without a time, tail would follow the running etcd
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes", "--since", "2d"))
+	case errors.Is(err, past.ErrNotDeleted) && o.file != "":
+		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "see what the snapshot has and the cluster lacks: %s", u.again())
 	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):

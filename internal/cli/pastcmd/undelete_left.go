@@ -93,6 +93,9 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		case reason.Replaced, reason.ReplacedSealed:
 			hints = append(hints, u.revertHint(plan, l))
 		case reason.Undated, reason.SealedOwner, reason.SealedLabels, reason.Stuck:
+			if l.Reason != reason.Stuck && u.config == "" {
+				hints = append(hints, u.ownersHint())
+			}
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
 		case reason.Unreadable, reason.OtherKey:
 			hints = append(hints, u.unreadableHints(l)...)
@@ -103,6 +106,8 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 			hints, blocked = append(hints, u.placeHint(left, registry.Object{Resource: "namespaces", Name: l.Namespace})...), true
 		case reason.NoDefinition(l.ResourceName()):
 			hints, blocked = append(hints, u.placeHint(left, registry.Object{Group: "apiextensions.k8s.io", Resource: "customresourcedefinitions", Name: l.ResourceName()})...), true
+		case reason.UnusedKey(registry.EncryptionKey(l.Stored().Stored().Value), l.Resource):
+			hints = append(hints, u.unreadableHints(l)...)
 		default:
 			blocked = true
 		}
@@ -111,6 +116,20 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 		hints = append(hints, command.Textf("remove the cause, then run this again: %s", u.same()))
 	}
 	return hints
+}
+
+// ownersHint is for encrypted objects, whose UIDs and owners can't be read.
+func (u *undeleter) ownersHint() command.Text {
+	return command.Textf("the owners of encrypted objects can be checked only with the API server's keys: %s", u.same().Set("--encryption-config", rerun.File))
+}
+
+// explainSealedOwners adds a hint to the error for objects that were deleted again, if an owner that is gone may be the cause.
+func (u *undeleter) explainSealedOwners(err error, deleted []undelete.Object) error {
+	hinted, ok := errors.AsType[*cli.HintedError](err)
+	if ok && u.config == "" && slices.ContainsFunc(deleted, func(o undelete.Object) bool { return o.UID == "" }) {
+		hinted.Hints = append([]command.Text{u.ownersHint()}, hinted.Hints...)
+	}
+	return err
 }
 
 // placeHint says how to get a namespace or a definition back, unless that stays deleted for a reason of its own.

@@ -44,6 +44,10 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	}
 	if len(list.Accidents) == 0 {
 		u.hintBegun(list)
+		if n := len(list.Unreturned); n > 0 {
+			newest := u.again(u.alone(list.Unreturned[n-1].Object)...)
+			u.Noticef("%s", command.Textf("hint: bring back each that you need by its name: %s", newest).With(u.HintFlags))
+		}
 		if u.running {
 			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", command.New(command.FoundArchive, "backups")).With(u.HintFlags))
 		}
@@ -113,6 +117,8 @@ func viewDeletions(s *render.Screen, list deletionList) {
 		s.Text(0, "what is missing comes back only by its name, or with its owner", render.Strong)
 	} else if len(list.Begun) > 0 {
 		s.Text(0, "what is missing was deleted before the history begins", render.Strong)
+	} else if len(list.Unreturned) > 0 {
+		s.Text(0, "what is missing has a controller, which may have deleted it on purpose", render.Strong)
 	} else if list.Begin.IsZero() {
 		s.Text(0, fmt.Sprintf("nothing is missing that was deleted since revision %d", list.From), render.Strong)
 	} else {
@@ -127,11 +133,14 @@ func viewDeletions(s *render.Screen, list deletionList) {
 	if len(list.Begun) > 0 {
 		s.Text(0, "its deletion began before the history does: "+summarize(list.Begun), render.Warn)
 	}
+	if len(list.Unreturned) > 0 {
+		s.Text(0, "was deleted, and its controller has not created it again: "+summarize(list.Unreturned), render.Warn)
+	}
 	if list.Sealed > 0 {
 		s.Text(0, "not shown: "+etcd.Count(list.Sealed, "object")+" with encrypted labels; --encryption-config reads them", render.Warn)
 	}
-	if list.Housekeeping > 0 {
-		s.Text(0, "not shown: "+etcd.Count(list.Housekeeping, "object")+" that Kubernetes has cleaned up; --all shows them", render.Dim)
+	if hidden := list.Housekeeping - len(list.Unreturned); hidden > 0 {
+		s.Text(0, "not shown: "+etcd.Count(hidden, "object")+" that Kubernetes has cleaned up; --all shows them", render.Dim)
 	}
 }
 

@@ -126,6 +126,7 @@ func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err err
 	if deleted, ok := errors.AsType[*bringback.DeletedError](err); ok {
 		done.DeletedAgain = deleted.Objects
 		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, u.same())
+		err = u.explainSealedOwners(err, deleted.Objects)
 	} else if err != nil && !u.unchecked {
 		u.nameRest()
 		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", u.same())

@@ -40,7 +40,10 @@ func (l *Log) understand(ctx context.Context, now past.Source, backup bool) erro
 	if err := l.readValues(ctx, changed, (*deletion).revision); err != nil {
 		return err
 	}
-	return l.lookNow(ctx, now, backup)
+	if err := l.lookNow(ctx, now, backup); err != nil {
+		return err
+	}
+	return l.spareDisowned(ctx, now)
 }
 
 func (d *deletion) root() *deletion {

@@ -39,6 +39,7 @@ type selection struct {
 	earlier      []*deletion        // another object of the same name was deleted after them
 	orphans      []*deletion        // the filter matches them or their owner, but that does not come back
 	housekeeping int
+	unreturned   []*deletion // those of the housekeeping that only have a controller, and are still missing
 	sealed       []*deletion // encrypted objects, whose labels the filter can't read
 }
 
@@ -85,6 +86,9 @@ func (l *Log) choose(f Filter) selection {
 			s.sealed = append(s.sealed, d)
 		case !f.All && d.root().routine && f.narrows(d):
 			s.housekeeping++
+			if d.onlyControlled() && (d.now == missing || d.now == going) && last[d.key] == d {
+				s.unreturned = append(s.unreturned, d)
+			}
 		case d.owned && d.now == missing && !d.isRebuilt() && last[d.key] == d && (member(d.parent) || orphaned[d.parent] || f.Names == nil && f.narrows(d)):
 			s.orphans, orphaned[d] = append(s.orphans, d), true
 		case d.parent == nil && !d.routine && wanted(d) && (d.meta == nil || last[d.key].meta == nil || d.meta.UID != last[d.key].meta.UID):
@@ -155,6 +159,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
 	c.omit(reason.SealedLabels, s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
+		c.note("stays deleted because it has a controller, but that has not created it again; to bring it back, name it", s.unreturned)
 		c.kept.Notes = append(c.kept.Notes, undelete.Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}
 	return c, nil

@@ -85,6 +85,21 @@ func Differences(ctx context.Context, then, now past.Source, revision int64, pre
 	return slices.DeleteFunc(found, func(d Difference) bool { return d.Action == "" }), nil
 }
 
+// Overwritten reports whether an object was never deleted since a revision of then, and has or may have other content now.
+func Overwritten(ctx context.Context, then, now past.Source, revision int64, key string) (bool, error) {
+	was, err := past.Get(ctx, then, key, revision)
+	if err != nil || was == nil {
+		return false, err
+	}
+	is, err := past.Get(ctx, now, key, 0)
+	if err != nil || is == nil || is.CreateRevision != was.CreateRevision {
+		return false, err
+	}
+	d := Difference{Action: Changed}
+	d.describe(*was, *is)
+	return d.Action == Changed && !d.StatusOnly, nil
+}
+
 // describeAll compares the values of the objects that were written.
 func describeAll(ctx context.Context, then, now past.Source, revision int64, all []Difference) error {
 	var written []*Difference

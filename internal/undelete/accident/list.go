@@ -48,6 +48,8 @@ type Listing struct {
 	Replaced []Object `json:"existAgain,omitempty"`
 	// Housekeeping is how many more objects Kubernetes and its controllers have cleaned up.
 	Housekeeping int `json:"housekeeping"`
+	// Unreturned are those of them that have a controller, which has not created them again. It may never do so.
+	Unreturned []Object `json:"notRecreated,omitempty"`
 	// Sealed is how many encrypted objects are left out, because the filter can't read their labels.
 	Sealed int `json:"encrypted,omitempty"`
 	// Orphans match the filter and are missing, but their owner was replaced, or doesn't match.
@@ -85,6 +87,9 @@ func (l *Log) Accidents(f Filter) Listing {
 	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: len(s.sealed)}
 	for _, d := range s.orphans {
 		listing.Orphans = append(listing.Orphans, d.object())
+	}
+	for _, d := range s.unreturned {
+		listing.Unreturned = append(listing.Unreturned, d.object())
 	}
 	byRoot := map[*deletion][]*deletion{}
 	var roots []*deletion

@@ -2,6 +2,8 @@
 // and the command chooses its hint by them.
 package reason
 
+import "fmt"
+
 // An object of the same name exists, and the deleted one's content is not in it, or may not be.
 const (
 	Replaced       = "it exists again, with other content"
@@ -21,6 +23,11 @@ const (
 	OtherKey        = "it is encrypted with another key than the existing ones, under the same key name"
 	NeedsUnreadable = "the API server can't read its namespace, its definition or its claim"
 )
+
+// UnusedKey means that all existing objects of a resource are encrypted with other keys.
+func UnusedKey(key, resource string) string {
+	return fmt.Sprintf("it is encrypted by %q, which no other %s use: if the API servers no longer have that key, listing them would fail", key, resource)
+}
 
 // NoNamespace means that an object's namespace has to come back first.
 func NoNamespace(name string) string {
