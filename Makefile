@@ -22,7 +22,7 @@ NODES   ?= $(if $(filter external,$(KIND)),2,3)
 TESTCLUSTER = bin/testcluster
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak drills accidents release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
+.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak drills accidents backup-drills release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -70,6 +70,10 @@ drills: $(if $(PROGRAM),,build) ## follow the program's advice in random trouble
 accidents: ## undelete random accidents on real API servers (SEEDS=20 FROM=1, or SEED=17; PROGRAM=file)
 	go test -tags drills -count=1 -timeout 0 $(if $(SEED),-v) -run TestAccidents ./test/drill/accident -seeds '$(if $(SEED),1,$(or $(SEEDS),20))' -from '$(or $(SEED),$(FROM),0)' \
 		$(if $(PROGRAM),-program '$(abspath $(PROGRAM))')
+
+backup-drills: ## take backups for weeks, with random rules and outages, and restore them; needs root on Linux (SEEDS=20 FROM=1, or SEED=17)
+	go test -tags drills -count=1 -timeout 0 -parallel 4 $(if $(SEED),-v) -run TestBackups ./test/drill/backups \
+		-seeds '$(if $(SEED),1,$(or $(SEEDS),20))' -from '$(or $(SEED),$(FROM),0)'
 
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...

@@ -1,0 +1,154 @@
+//go:build linux && drills
+
+package backups
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var (
+	count = flag.Uint64("seeds", 0, "how many seeds to run (default the fixed ones)")
+	from  = flag.Uint64("from", 0, "the first seed; 0 for a random one")
+)
+
+func TestBackups(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Fatal("the drill mounts its share, so it needs root")
+	}
+	seeds := []uint64{6, 8, 5007} // files of five nodes, cron with an archive, and --follow
+	if *from == 0 {
+		*from = 1000 + rand.Uint64N(1e9)
+	}
+	for i := range *count {
+		seeds = append(seeds[:i], *from+i)
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			newSite(t, seed).drill()
+		})
+	}
+}
+
+// drill plays the story in the past, so that the commands that read can have the real clock.
+func (s *site) drill() {
+	s.t.Log(s.story)
+	at := time.Date(2025, time.March, 1+s.dice.IntN(7), 2, 30, 0, 0, time.UTC)
+	for _, e := range s.events {
+		s.t.Logf("--- %s: %s", at.Format(time.DateTime), e)
+		s.play(e, at)
+		s.checkSecrecy()
+		at = at.Add(s.period)
+	}
+	s.checkListed()
+	s.checkSecrecy()
+	s.checkHarm()
+}
+
+func (s *site) jobArgs() []string {
+	args := append([]string{"backup", "--endpoints", s.etcd.Endpoints()[0]}, s.flags()...)
+	if s.archive {
+		args = append(args, "--archive", s.location, "--archive-name", "prod")
+	}
+	if s.job == follow {
+		args = append(args, "--follow", "--flush", "1s")
+	}
+	if s.encrypted {
+		return append(args, "--recipient", s.key.Recipient().String())
+	}
+	return append(args, "--no-encryption")
+}
+
+// play runs the jobs of one round.
+func (s *site) play(e event, at time.Time) {
+	if e != idle {
+		s.work()
+	}
+	if e == forgets {
+		_, err := s.etcd.Compact(s.t.Context(), s.revision)
+		must(s.t, err)
+	}
+	s.away.Store(e == away)
+	offset, before := time.Until(at), filesIn(s.share)
+	var jobs []process
+	for range s.nodes {
+		jobs = append(jobs, s.start(offset, s.jobArgs()...))
+	}
+	if e == read && s.archive {
+		s.checkIntact()
+	}
+	switch {
+	case e == killed:
+		s.await("a job writes", func() bool { return !slices.Equal(before, filesIn(s.share)) })
+		time.Sleep(time.Duration(s.dice.IntN(20)) * time.Millisecond)
+		signalAll(jobs, syscall.SIGKILL)
+	case s.job == follow && e != away:
+		s.accompany(jobs, e, at)
+		signalAll(jobs, syscall.SIGTERM)
+	}
+	for _, p := range jobs {
+		out, code := p.end()
+		if strings.Contains(out, "damaged") {
+			s.t.Fatal("rule 3: a job speaks of damage, and there is none")
+		}
+		if e != killed && (code == 0 || code == exitStopped) == (e == away) {
+			s.t.Fatalf("rule 1: a job has the exit code %d in a round that is %s", code, e)
+		}
+	}
+	s.backdate(offset)
+	s.checkStore(at, e != killed && e != away)
+}
+
+// pauses matches a job that waits for minutes on purpose: it has seen another's upload, or its own has failed.
+var pauses = regexp.MustCompile(`the next one is taken in|no full backup was taken`)
+
+// accompany lets --follow take its full backup, prune, and store some changes.
+func (s *site) accompany(jobs []process, e event, at time.Time) {
+	all := func(pattern string) func() bool {
+		said := regexp.MustCompile(pattern)
+		return func() bool {
+			silent := slices.DeleteFunc(slices.Clone(jobs), func(p process) bool { return said.MatchString(p.printed()) })
+			return len(silent) < len(jobs) && !slices.ContainsFunc(silent, func(p process) bool { return !pauses.MatchString(p.printed()) })
+		}
+	}
+	s.await("the jobs follow etcd", all(" follow "))
+	s.await("there is a new full backup, and the old ones are deleted", func() bool {
+		rounds, added := s.count(at)
+		return len(added) > 0 && len(s.surplus(rounds)) == 0
+	})
+	if e == blinks {
+		s.away.Store(true)
+		signalAll(jobs, syscall.SIGUSR1)
+		s.await("the share is away", all(unmounted))
+		s.work()
+		s.await("the jobs report that the store is away", all(" error "))
+		s.away.Store(false)
+		signalAll(jobs, syscall.SIGUSR2)
+	}
+	s.work()
+	s.await("the changes are stored", all(fmt.Sprintf(`(segment|base|nothing after) +(revision|revisions \d+ to) %d\b`, s.revision)))
+}
+
+func signalAll(jobs []process, signal syscall.Signal) {
+	for _, p := range jobs {
+		_ = p.Process.Signal(signal) // it may have ended
+	}
+}
+
+func (s *site) await(what string, done func() bool) {
+	s.t.Helper()
+	for began := time.Now(); !done(); time.Sleep(min(time.Millisecond+time.Since(began)/20, time.Second)) {
+		if time.Since(began) > patience/2 {
+			s.t.Fatalf("rule 1: it doesn't happen that %s; the store has\n%s", what, strings.Join(filesIn(s.share), "\n"))
+		}
+	}
+}

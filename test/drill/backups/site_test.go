@@ -1,0 +1,123 @@
+//go:build linux && drills
+
+package backups
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
+)
+
+// secret is in every Secret.
+const secret = "correct-horse-battery-staple"
+
+// site is the etcd, the store and the key of one drill.
+type site struct {
+	story
+	t    *testing.T
+	dice *rand.Rand
+
+	etcd     *clientv3.Client
+	revision int64
+	states   map[int64]map[string]string // etcd's keys at each revision
+
+	home, share, point string // share has the store's files, also those of a bucket
+	location           string // of the archive
+	login              []string
+	away               atomic.Bool
+	key                *age.X25519Identity
+	keyFile            string
+
+	rounds []round
+	known  map[string]int // the round of each full backup, by its path
+}
+
+func newSite(t *testing.T, seed uint64) *site {
+	dice := rand.New(rand.NewPCG(seed, 0))
+	s := &site{story: newStory(dice), t: t, dice: dice, home: t.TempDir(), share: t.TempDir(), point: t.TempDir(), known: map[string]int{}}
+	s.etcd, s.revision, s.states = etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0).Raw(), 1, map[int64]map[string]string{1: {}}
+	s.put("/registry/namespaces/kube-system", `{"apiVersion":"v1","kind":"Namespace","metadata":{"uid":"11111111-1111-1111-1111-111111111111"}}`)
+	var err error
+	s.key, err = age.GenerateX25519Identity()
+	must(t, err)
+	s.keyFile, s.location = filepath.Join(s.home, "key.txt"), filepath.Join(s.point, "etcd")
+	must(t, os.WriteFile(s.keyFile, []byte(s.key.String()), 0o600))
+	if s.bucket {
+		s.startBucket()
+	}
+	return s
+}
+
+func (s *site) startBucket() {
+	server := s3.StartFake(s.t)
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s.away.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		server.Handler().ServeHTTP(w, r)
+	}))
+	s.t.Cleanup(front.Close)
+	server.Endpoint = front.URL
+	s.share, s.location = server.Dir, server.URL("etcd")
+	s.login = []string{"AWS_ACCESS_KEY_ID=" + server.AccessKey, "AWS_SECRET_ACCESS_KEY=" + server.SecretKey, "AWS_EC2_METADATA_DISABLED=true"}
+}
+
+// put writes a key, or deletes it if value is empty.
+func (s *site) put(key, value string) {
+	state, op := maps.Clone(s.states[s.revision]), clientv3.OpPut(key, value)
+	state[key] = value
+	if value == "" {
+		delete(state, key)
+		op = clientv3.OpDelete(key)
+	}
+	answer, err := s.etcd.Txn(s.t.Context()).Then(op).Commit()
+	must(s.t, err)
+	s.revision = answer.Header.Revision
+	s.states[s.revision] = state
+}
+
+// work changes a few Secrets.
+func (s *site) work() {
+	name := func() string { return fmt.Sprint("/registry/secrets/default/s", s.dice.IntN(6)) }
+	s.put(name(), "")
+	for range 1 + s.dice.IntN(3) {
+		s.put(name(), fmt.Sprintf(`{"apiVersion":"v1","kind":"Secret","stringData":{"%d":%q}}`, s.revision, secret))
+	}
+}
+
+// filesIn returns the paths of the files below some folders. Jobs may be changing those.
+func filesIn(folders ...string) (paths []string) {
+	for _, folder := range folders {
+		_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() {
+				paths = append(paths, path)
+			}
+			return nil
+		})
+	}
+	return paths
+}
+
+// backdate gives the store's new files the times of the drill's clock.
+func (s *site) backdate(offset time.Duration) {
+	for _, path := range filesIn(s.share) {
+		if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) < day {
+			must(s.t, os.Chtimes(path, time.Time{}, info.ModTime().Add(offset)))
+		}
+	}
+}
