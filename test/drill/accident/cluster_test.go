@@ -5,6 +5,7 @@ package accident
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -31,11 +32,19 @@ type cluster struct {
 	*controlplane.ControlPlane
 	api  dynamic.Interface
 	etcd *clientv3.Client
+
+	key     key // for Secrets, if they are encrypted
+	keyFile string
 }
 
-func startCluster(t *testing.T) *cluster {
+func startCluster(t *testing.T, encrypted bool) *cluster {
 	t.Helper()
-	c := &cluster{ControlPlane: controlplane.Start(t, controlplane.Selected())}
+	c, flags := &cluster{key: newKey(), keyFile: filepath.Join(t.TempDir(), "keys.yaml")}, []string{"--etcd-compaction-interval=0"}
+	if encrypted {
+		writeKeys(t, c.keyFile, c.key)
+		flags = append(flags, "--encryption-provider-config="+c.keyFile, "--encryption-provider-config-automatic-reload")
+	}
+	c.ControlPlane = controlplane.Start(t, controlplane.Selected(), flags...)
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
 	must(t, err)
 	config.QPS, config.Timeout, config.WarningHandler = -1, time.Minute, rest.NoWarnings{}
@@ -79,6 +88,49 @@ func (c *cluster) all(t *testing.T) (found []unstructured.Unstructured) {
 		})
 	}
 	return found
+}
+
+// checkListable checks rule 4.
+func (c *cluster) checkListable(t *testing.T) {
+	t.Helper()
+	for _, k := range kinds() {
+		var err error
+		for range 10 { // a definition that has just come back is not served at once
+			if _, err = c.of(k, "").List(t.Context(), metav1.ListOptions{}); err == nil || apierrors.IsNotFound(err) {
+				break
+			}
+			time.Sleep(time.Second)
+		}
+		if err != nil && !apierrors.IsNotFound(err) {
+			t.Fatalf("rule 4: %s can't be listed: %v", k.resource, err)
+		}
+	}
+}
+
+// patch merges fields into an object.
+func (c *cluster) patch(t *testing.T, o *thing, fields *unstructured.Unstructured) {
+	t.Helper()
+	text, err := fields.MarshalJSON()
+	must(t, err)
+	_, err = c.of(o.kind, o.namespace).Patch(t.Context(), o.name, types.MergePatchType, text, metav1.PatchOptions{})
+	must(t, err)
+}
+
+// misown gives an object a controller that exists, with a reference that is invalid.
+func (c *cluster) misown(t *testing.T, o *thing, how twist) {
+	t.Helper()
+	of, namespace := kindNamed("ServiceAccount"), "default"
+	if how == staleOwner {
+		of, namespace = kindNamed("Namespace"), ""
+	}
+	owner, err := c.of(of, namespace).Get(t.Context(), "default", metav1.GetOptions{})
+	must(t, err)
+	if how == staleOwner {
+		owner.SetUID(types.UID("before-the-restore-of-" + o.name))
+	}
+	u := o.manifest("old")
+	u.SetOwnerReferences([]metav1.OwnerReference{{APIVersion: "v1", Kind: of.name, Name: "default", UID: owner.GetUID(), Controller: new(true)}})
+	c.patch(t, o, u)
 }
 
 func (c *cluster) state(t *testing.T) state {

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	count    = flag.Uint64("seeds", 3, "how many seeds to run")
+	count    = flag.Uint64("seeds", 0, "how many seeds to run (default the fixed ones)")
 	from     = flag.Uint64("from", 1, "the first seed; 0 for a random one")
 	clusters = flag.Int("clusters", 4, "how many control planes may run side by side")
 	program  = flag.String("program", "", "the `file` to test (default a new build)")
@@ -42,21 +42,27 @@ func TestAccidents(t *testing.T) {
 	if *from == 0 {
 		*from = 1000 + rand.Uint64N(1e9)
 	}
-	seeds := make(chan uint64, *count)
+	seeds := []uint64{1, 123, 125, 231} // among them a foreign owner, an overwritten object and a replaced key
 	for i := range *count {
-		seeds <- *from + i
+		seeds = append(seeds[:i], *from+i)
 	}
-	close(seeds)
+	queues := map[bool]chan uint64{false: make(chan uint64, len(seeds)), true: make(chan uint64, len(seeds))} // by story.encrypted
+	for _, seed := range seeds {
+		queues[newStory(seed).encrypted] <- seed
+	}
 	var running sync.WaitGroup // t.Parallel would start only one for each core
-	for i := range min(*clusters, (len(seeds)+seedsPerCluster-1)/seedsPerCluster) {
-		running.Go(func() {
-			t.Run(fmt.Sprint("cluster ", i), func(t *testing.T) {
-				c := startCluster(t)
-				for seed := range seeds {
-					t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { c.drill(t, newStory(seed)) })
-				}
+	for encrypted, queue := range queues {
+		close(queue)
+		for i := range min((*clusters+1)/2, (len(queue)+seedsPerCluster-1)/seedsPerCluster) {
+			running.Go(func() {
+				t.Run(fmt.Sprint(map[bool]string{true: "encrypted "}[encrypted], "cluster ", i), func(t *testing.T) {
+					c := startCluster(t, encrypted)
+					for seed := range queue {
+						t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { c.drill(t, newStory(seed)) })
+					}
+				})
 			})
-		})
+		}
 	}
 	running.Wait()
 }
@@ -67,9 +73,20 @@ const mostCommands = 4
 // drill plays a story, and checks the rules that CONTRIBUTING.md lists.
 func (c *cluster) drill(t *testing.T, s story) {
 	t.Log(s)
-	j, args := c.play(t, s)
+	has := map[string]string{"--from-file": filepath.Join(t.TempDir(), "snapshot.db"), "--encryption-config": filepath.Join(t.TempDir(), "old.yaml")}
+	writeKeys(t, has["--encryption-config"], c.key)
+	j, args := c.play(t, s, has)
+	if s.passesKeys {
+		args = append(args, "--encryption-config", "FILE")
+	}
 	for commands := 1; ; commands++ {
+		for i, arg := range args {
+			if arg == "FILE" || arg == "TIME" {
+				args[i] = has[args[i-1]]
+			}
+		}
 		out, ok := c.run(t, append(args, "--yes")...)
+		c.checkListable(t)
 		faults := j.faults(c.state(t))
 		if ok && len(faults) > 0 {
 			t.Fatalf("rule 1: the exit code is 0, but %s", strings.Join(faults, "; "))
@@ -86,17 +103,22 @@ func (c *cluster) drill(t *testing.T, s story) {
 	}
 }
 
-// play makes the objects and the accident. It returns the judge, and the operator's first command.
-func (c *cluster) play(t *testing.T, s story) (j judge, args []string) {
+// play makes the objects and the accident. It returns the judge, and the operator's first command. has is what the
+// operator fills in for the placeholders of flags, and gets the time.
+func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, args []string) {
 	c.clear(t)
 	uids := map[*thing]types.UID{}
 	for _, o := range s.things {
 		c.create(t, s, o, "old", uids)
 	}
+	if s.twist == innerOwner {
+		c.misown(t, s.deletions[0].thing, s.twist)
+	}
 	c.operate(t, s.things)
 	c.awaitControllers(t)
 	j.before = c.quiet(t, time.Second)
-	since, snapshot := c.compact(t), filepath.Join(t.TempDir(), "snapshot.db")
+	since, snapshot := c.compact(t), has["--from-file"]
+	has["--at"] = fmt.Sprint(since)
 	if s.decoy != nil {
 		c.create(t, s, s.decoy, "old", uids)
 	}
@@ -111,7 +133,15 @@ func (c *cluster) play(t *testing.T, s story) (j judge, args []string) {
 	emptied := false
 	for _, d := range s.deletions {
 		time.Sleep(d.pause)
-		c.remove(t, d.thing, d.policy)
+		switch s.twist {
+		case overwritten:
+			c.patch(t, d.thing, d.manifest("new"))
+		case staleOwner, foreignOwner:
+			c.misown(t, d.thing, s.twist)
+			j.copies = append(j.copies, d.name)
+		case "", abandoned, innerOwner:
+			c.remove(t, d.thing, d.policy)
+		}
 		j.orphans, emptied = j.orphans || d.policy == metav1.DeletePropagationOrphan, emptied || d.kind.is("Namespace") || d.thing == s.things[0]
 	}
 	if s.recreates {
@@ -124,8 +154,19 @@ func (c *cluster) play(t *testing.T, s story) (j judge, args []string) {
 	if !s.hurries {
 		c.quiet(t, 2*time.Second)
 	}
+	if s.keyChange != "" {
+		c.changeKey(t, s.keyChange)
+		for _, o := range s.things {
+			if o.kind.is("Secret") {
+				j.copies = append(j.copies, o.name)
+			}
+		}
+	}
 	if s.way == bySnapshot {
 		c.compact(t)
+		if s.twist == overwritten && len(s.things)%2 == 0 { // the operator doesn't think of the snapshot
+			return j, s.names()
+		}
 		return j, append(s.names(), "--from-file", snapshot)
 	}
 	return j, c.firstCommand(t, s, since)

@@ -53,6 +53,9 @@ type judge struct {
 	replaced string
 	// orphans means that a deletion has taken the owner references away from objects that stayed.
 	orphans bool
+	// copies are the names of objects that can't be written back as they were stored. They and what they owned need only their
+	// old content.
+	copies []string
 }
 
 // faults returns what is not as before.
@@ -70,7 +73,7 @@ func (j judge) faults(now state) (faults []string) {
 			fault = "is being deleted"
 		case is.content != was.content:
 			fault = fmt.Sprintf("is %s, and was %s", is.content, was.content)
-		case name == j.replaced:
+		case name == j.replaced, j.isCopy(name):
 		case is.uid != was.uid:
 			fault = "has another UID"
 		case slices.ContainsFunc(is.owners, func(owner types.UID) bool { return !slices.Contains(was.owners, owner) }):
@@ -99,4 +102,14 @@ func (j judge) ownedByReplaced() map[types.UID]bool {
 		}
 	}
 	return found
+}
+
+// isCopy reports whether an object is one of the copies, or below one. Owners have no cycles.
+func (j judge) isCopy(name string) bool {
+	for owner, o := range j.before {
+		if slices.Contains(j.before[name].owners, o.uid) && j.isCopy(owner) {
+			return true
+		}
+	}
+	return slices.Contains(j.copies, name)
 }

@@ -43,6 +43,9 @@ func TestJudge(t *testing.T) {
 		{judge{}, func(all objects) { all["more"] = all["owner"].DeepCopy(); all["more"].SetName("more") }, "more exists"},
 		{judge{}, replace, "child is missing; owner has another UID"},
 		{judge{replaced: "owner"}, replace, ""},
+		{judge{copies: []string{"owner"}}, replace, "child is missing"},
+		{judge{copies: []string{"owner"}}, func(all objects) { all["child"].SetUID("new") }, ""},
+		{judge{copies: []string{"child"}}, func(all objects) { all["owner"].SetUID("new") }, "owner has another UID"},
 		{judge{replaced: "owner"}, func(all objects) { replace(all); all["owner"].Object["data"] = "new" }, "owner is {"},
 	} {
 		test.judge.before = stateOf(func(objects) {})

@@ -96,6 +96,27 @@ type deletion struct {
 	pause  time.Duration // before it
 }
 
+// twist is an accident of one object that is no plain deletion.
+type twist string
+
+const (
+	overwritten  twist = "overwritten"
+	abandoned    twist = "abandoned"     // it is deleted, and its controller exists, but doesn't create it again
+	staleOwner   twist = "stale owner"   // its owner has another UID, so the garbage collector deletes it
+	foreignOwner twist = "foreign owner" // the same for an owner in another namespace
+	// innerOwner means that it has no namespace and its owner has one. The garbage collector leaves it alone, and a user deletes it.
+	innerOwner twist = "inner owner"
+)
+
+// keyChange is what happens to the key for Secrets after the accident.
+type keyChange string
+
+const (
+	rotated  keyChange = "rotated" // the API server still has the old key
+	dropped  keyChange = "dropped"
+	sameName keyChange = "replaced under its name"
+)
+
 // story is all that a seed chooses.
 type story struct {
 	things    []*thing // owners first
@@ -104,6 +125,11 @@ type story struct {
 	hurries   bool   // the operator doesn't wait until Kubernetes has done its part
 	recreates bool   // a tool creates the one deleted object again, with other content
 	decoy     *thing // it was deleted on purpose, just before
+	twist     twist  // may be empty
+
+	encrypted  bool      // Secrets are
+	keyChange  keyChange // may be empty
+	passesKeys bool      // the operator passes the old keys without being asked
 }
 
 type dice struct{ *rand.Rand }
@@ -146,7 +172,61 @@ func newStory(seed uint64) story {
 	if s.way != byList && s.way != byPeriod {
 		s.decoy = &thing{kind: kindNamed("ClusterRole"), name: fmt.Sprint("decoy-", seed)}
 	}
+	if d.chance(35) {
+		s.addTwist(d)
+	}
+	if d.chance(40) {
+		s.addEncryption(d)
+	}
 	return s
+}
+
+// strike makes one of the fitting objects the only victim, and reports whether there is any.
+func (s *story) strike(d dice, fits func(*thing) bool) bool {
+	candidates := slices.DeleteFunc(slices.Clone(s.things), func(t *thing) bool { return !fits(t) })
+	if len(candidates) > 0 {
+		s.deletions, s.recreates = []deletion{{thing: pick(d, candidates...), policy: metav1.DeletePropagationBackground}}, false
+	}
+	return len(candidates) > 0
+}
+
+func (s *story) addTwist(d dice) {
+	how := pick(d, overwritten, overwritten, abandoned, staleOwner, foreignOwner, innerOwner)
+	if !s.strike(d, func(t *thing) bool {
+		plain := t.kind.is("ConfigMap", "Secret", "Widget", "Role") && t.finalizer != stuck
+		return map[twist]bool{
+			overwritten: plain, abandoned: plain && t.controlled, staleOwner: plain, foreignOwner: plain, innerOwner: t.kind.is("ClusterRole"),
+		}[how]
+	}) {
+		return
+	}
+	s.twist, s.hurries = how, false
+	if how == overwritten {
+		s.way = pick(d, byName, bySnapshot)
+	}
+	if how == abandoned {
+		s.way, s.decoy = byList, nil
+	}
+}
+
+func (s *story) addEncryption(d dice) {
+	s.encrypted, s.passesKeys, s.keyChange = true, d.chance(30), pick(d, "", "", rotated, dropped, sameName)
+	s.hurries = s.hurries && s.keyChange == ""
+	secrets := slices.DeleteFunc(slices.Clone(s.things), func(t *thing) bool { return !t.kind.is("Secret") })
+	takesSecret := func(t *thing) bool {
+		return slices.ContainsFunc(secrets, func(o *thing) bool { return o == t || o.namespace == t.name || slices.Contains(o.owners, t) })
+	}
+	if s.twist == "" && (d.chance(60) || s.keyChange != "") {
+		s.strike(d, func(t *thing) bool { return !t.controlled && takesSecret(t) })
+	}
+	if !takesSecret(s.deletions[0].thing) { // it would only cost a minute
+		s.keyChange = ""
+	}
+	for _, secret := range secrets { // a known limit: without the keys, the program doesn't guess that these types own a Secret
+		s.passesKeys = s.passesKeys || slices.ContainsFunc(secret.owners, func(o *thing) bool {
+			return o.kind.is("Secret", "Namespace", "ClusterRole", "PersistentVolume") && o.name != secret.namespace
+		})
+	}
 }
 
 func newThings(d dice, seed uint64) (things []*thing) {
@@ -191,6 +271,7 @@ func newThings(d dice, seed uint64) (things []*thing) {
 func (s story) String() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "by %s, in a hurry: %t, created again: %t\n", s.way, s.hurries, s.recreates)
+	fmt.Fprintf(&text, "twist: %q, encrypted: %t, key: %q, passed: %t\n", s.twist, s.encrypted, s.keyChange, s.passesKeys)
 	for _, t := range s.things {
 		fmt.Fprintln(&text, " ", t)
 	}
