@@ -233,6 +233,7 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	passphrase.SetWorkFactor(1)
+	armored := p.through(sealed, func(w io.Writer) (io.WriteCloser, error) { return armor.NewWriter(w), nil })
 	changed := slices.Clone(sealed)
 	changed[len(changed)/2]++
 	for name, form := range map[string]struct {
@@ -241,7 +242,9 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 	}{
 		"in a tar.gz":          {content: p.gzip(p.tar(sealed))},
 		"compressed before":    {content: encrypt(p.gzip([]byte(plain)), site.identity.Recipient())},
-		"armored":              {content: p.through(sealed, func(w io.Writer) (io.WriteCloser, error) { return armor.NewWriter(w), nil })},
+		"armored":              {content: armored},
+		"armored and pasted":   {content: bytes.ReplaceAll(armored, []byte("\n"), []byte("  \r"))},
+		"armored in UTF-16":    {content: slices.Concat([]byte("\xff\xfe"), bytes.Join(bytes.Split(armored, nil), []byte{0}), []byte{0})},
 		"after a banner":       {content: slices.Concat([]byte("Welcome\n"), sealed)},
 		"beside another's":     {content: p.tar(encrypt([]byte("notes"), stranger.Recipient()), []byte(plain))},
 		"with a passphrase":    {encrypt([]byte(plain), passphrase), cli.ExitError},

@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"golang.org/x/crypto/nacl/secretbox"
 
@@ -59,7 +61,7 @@ func ParseProviders(config []byte) (Keys, error) {
 	}
 	// API servers also accept the older name (k8s.io/apiserver's pkg/apis/apiserver/v1/register.go).
 	if err := safeyaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
-		return nil, fmt.Errorf("%w: it is not a valid EncryptionConfiguration", ErrNoKeys) // err might quote a key
+		return nil, fmt.Errorf("%w: it is not a valid EncryptionConfiguration: %s", ErrNoKeys, whyInvalid(err))
 	}
 	keys := Keys{}
 	for _, resource := range parsed.Resources {
@@ -79,6 +81,23 @@ func ParseProviders(config []byte) (Keys, error) {
 		}
 	}
 	return keys, nil
+}
+
+var yamlLine = regexp.MustCompile(`yaml: (line \d+):`)
+
+// whyInvalid describes the parser's error, which may be nil. That itself might quote a key.
+func whyInvalid(err error) string {
+	switch line := yamlLine.FindStringSubmatch(fmt.Sprint(err)); {
+	case err == nil:
+		return "its kind is missing, or another"
+	case errors.Is(err, safeyaml.ErrAliases):
+		return safeyaml.ErrAliases.Error()
+	case errors.As(err, new(base64.CorruptInputError)):
+		return "a secret is not in base64"
+	case line != nil:
+		return "its YAML is wrong near " + line[1] + "; look for tabs and unusual spaces"
+	}
+	return "it is not YAML, or a field has the wrong type"
 }
 
 // add adds the key for the values that begin with a prefix. A value doesn't show where a name with a colon ends, so the

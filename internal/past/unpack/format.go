@@ -10,7 +10,6 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"filippo.io/age/armor"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 )
@@ -48,7 +47,6 @@ var magics = []struct {
 	{xzipped, 0, "\xfd7zXZ\x00"},
 	{bzipped, 4, "1AY&SY"},
 	{ageEncrypted, 0, ageMark},
-	{ageEncrypted, 0, armor.Header},
 }
 
 func formatOf(head []byte) format {
@@ -56,6 +54,9 @@ func formatOf(head []byte) format {
 		if bytes.HasPrefix(head[min(m.offset, len(head)):], []byte(m.bytes)) {
 			return m.format
 		}
+	}
+	if isArmored(head) {
+		return ageEncrypted
 	}
 	if isLZW(head) {
 		return lzwPacked
