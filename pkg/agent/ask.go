@@ -171,7 +171,7 @@ func call[T Report | Proof](ctx context.Context, dial Dial, a Agent, method, pat
 	case err != nil:
 		return answer, err
 	case response.StatusCode != http.StatusOK:
-		return answer, errors.New(strings.TrimSpace(string(body[:min(len(body), 1000)])))
+		return answer, errors.New(cmp.Or(strings.TrimSpace(string(body[:min(len(body), 1000)])), response.Status))
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return answer, fmt.Errorf("read its answer: %w", err)

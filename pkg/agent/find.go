@@ -69,9 +69,13 @@ func (e Etcd) Own(pods []corev1.Pod) []corev1.Pod {
 }
 
 // WithoutPods returns the state of an etcd that has no agent's pod: Stopped for each DaemonSet in kube-system, or else
-// None. A caller who may not list DaemonSets gets None too.
+// None. It is Unknown if they can't be listed.
 func (e Etcd) WithoutPods(ctx context.Context, client appsclient.DaemonSetsGetter) (backups []Backup) {
-	if sets, err := client.DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: Selector}); err == nil {
+	sets, err := client.DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: Selector})
+	if ignoreGone(err) != nil {
+		return []Backup{{State: Unknown, Reasons: []string{"no agent has a pod, and the DaemonSets can't be listed: " + err.Error()}}}
+	}
+	if err == nil {
 		for _, set := range sets.Items {
 			if e.HasAgent(set.Spec.Template.Spec) && set.DeletionTimestamp == nil {
 				backups = append(backups, Backup{State: Stopped, Namespace: set.Namespace, Name: set.Name, Reasons: []string{"its DaemonSet has no pod"}})

@@ -97,12 +97,15 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 	if r.Archive == nil || uid == "" {
 		return nil
 	}
-	timelines, _ := r.Archive.Timelines(ctx) // the agents report what is damaged
+	timelines, err := r.Archive.Timelines(ctx)
 	for _, t := range timelines {
 		if t.Identity.KubeSystemUID == "" || t.Identity.KubeSystemUID == uid {
 			return nil
 		}
 		other = fmt.Errorf("%s: %w", r.Archive.Location(), store.ErrOtherCluster)
+	}
+	if err != nil && !errors.Is(err, store.ErrDamaged) && !errors.Is(err, store.ErrNotFound) { // the agents report what is damaged
+		return fmt.Errorf("check that the archive is this cluster's (--skip-store-check leaves that to the agents): %w", err)
 	}
 	return other
 }
@@ -112,7 +115,10 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 	if installed.DaemonSet == nil {
 		return nil
 	}
-	pods, _ := in.podsOf(ctx, installed.DaemonSet) // then the next request fails too
+	pods, err := in.podsOf(ctx, installed.DaemonSet)
+	if err != nil {
+		return []string{"it is not known whether the agents have changes that wait for the store, which are lost when they end: " + err.Error()}
+	}
 	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
 			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it ends: if you can, let it upload them first")

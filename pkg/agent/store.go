@@ -1,15 +1,12 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -73,8 +70,12 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 		s.Warnings = append(s.Warnings, "the agents don't get the keys of the profile "+profile+", because they have another login")
 	}
 	s.Location = location.With(login.Env)
-	s.InCluster = InCluster(ctx, in.Client.CoreV1(), location, r.Options.Namespace, login.Env)
-	s.Warnings = slices.Concat(s.Warnings, hostWarnings(hostOf(location, login.Env), s.InCluster), handover.Warnings(location.Scheme(), login.Env, time.Now()))
+	host := handover.Host(location, login.Env)
+	s.InCluster, err = handover.IsService(ctx, in.Client.CoreV1(), host, r.Options.Namespace)
+	if err != nil {
+		s.Warnings = append(s.Warnings, handover.ServiceUnknown(err))
+	}
+	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), handover.Warnings(location.Scheme(), login.Env, time.Now()))
 	trust := handover.NewTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
 	bucket, err := store.OpenBucketWith(ctx, location.Text(), false, store.Access{CA: trust.All(), Env: login.Env})
 	if err != nil && r.Options.ServiceAccount == "" && (!r.Untried || !errors.Is(err, store.ErrNoKeys)) { // the nodes may have a login
@@ -181,29 +182,10 @@ func newSecret(o Options, env map[string]string) *corev1.Secret {
 	return secret
 }
 
-// hostOf returns the host of an S3 server, or "" for a provider's own.
-func hostOf(location store.Location, env map[string]string) string {
-	endpoint := strings.TrimSpace(cmp.Or(location.Endpoint(), env["AWS_ENDPOINT_URL_S3"], env["AWS_ENDPOINT_URL"]))
-	if !strings.Contains(endpoint, "://") {
-		endpoint = "https://" + endpoint
-	}
-	u, err := url.Parse(endpoint)
-	if err != nil {
-		return ""
-	}
-	return strings.ToLower(u.Hostname())
-}
-
-// InCluster reports whether a store's host is a Service, for a pod in a namespace that has these variables.
+// InCluster reports whether a store's host is known to be a Service, for a pod in a namespace that has these variables.
 func InCluster(ctx context.Context, client coreclient.ServicesGetter, location store.Location, namespace string, env map[string]string) bool {
-	parts := strings.Split(hostOf(location, env), ".")
-	if len(parts) > 2 || parts[0] == "" {
-		return len(parts) > 2 && parts[2] == "svc"
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiLimit)
-	defer cancel()
-	_, err := client.Services(append(parts, namespace)[1]).Get(ctx, parts[0], metav1.GetOptions{})
-	return err == nil
+	found, _ := handover.IsService(ctx, client, handover.Host(location, env), namespace)
+	return found
 }
 
 // InClusterWarning is for a store that is a Service.

@@ -35,15 +35,17 @@ type Nodes struct {
 	OtherOwner bool
 }
 
-// Read returns the selection for an etcd. Nodes that can't be listed are selected by their labels alone.
-func Read(ctx context.Context, client coreclient.NodesGetter, c discover.Cluster) Nodes {
+// Read returns the selection for an etcd. If nodes can't be listed, it selects them by their labels alone, and says why.
+func Read(ctx context.Context, client coreclient.NodesGetter, c discover.Cluster) (_ Nodes, unlisted error) {
 	var nodes []corev1.Node
 	for _, role := range roles() {
 		if list, err := client.Nodes().List(ctx, metav1.ListOptions{LabelSelector: role, ResourceVersion: "0"}); err == nil {
 			nodes = append(nodes, list.Items...)
+		} else {
+			unlisted = err
 		}
 	}
-	return choose(c, nodes)
+	return choose(c, nodes), unlisted
 }
 
 func choose(c discover.Cluster, nodes []corev1.Node) Nodes {

@@ -275,7 +275,10 @@ func endpointsOf(c discover.Cluster) string {
 func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) placement.Nodes {
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
-	nodes := placement.Read(ctx, k.Client.CoreV1(), c)
+	nodes, err := placement.Read(ctx, k.Client.CoreV1(), c)
+	if err != nil {
+		o.NoticeWrapped("warning: it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s", facts.WhyNot("nodes", err))
+	}
 	files, unlike := placement.Certificate(c, o.node)
 	if len(unlike) > 0 {
 		o.NoticeWrapped("warning: all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s", files.Cert, strings.Join(unlike, ", "))

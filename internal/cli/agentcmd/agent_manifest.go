@@ -2,6 +2,7 @@ package agentcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
@@ -20,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -104,15 +107,11 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if !portGiven {
 		o.port = usualPort(cluster)
 	}
-	listing, cancel := context.WithTimeout(ctx, connect.APITimeout)
-	defer cancel()
-	pods, _ := facts.AgentsEtcd(cluster).Pods(listing, k.Client.CoreV1())
-	var installed *corev1.PodSpec
-	if pods = facts.AgentsEtcd(cluster).Own(pods); len(pods) > 0 {
-		installed = &pods[0].Spec
-	}
-	if set, err := k.Apps.DaemonSets(o.space).Get(listing, o.name, metav1.GetOptions{}); err == nil { // its pods may be older, or gone
-		installed = &set.Spec.Template.Spec
+	installed, node, err := o.installedAgent(ctx, cluster, k)
+	if err != nil {
+		if err := o.withoutInstalled(cluster, err); err != nil {
+			return err
+		}
 	}
 	if err := o.completeFiles(ctx, cluster, k, installed); err != nil {
 		return err
@@ -129,9 +128,7 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	}
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = slices.DeleteFunc(facts.AgentsEtcd(cluster).Nodes, func(node string) bool { return slices.Contains(options.Nodes.Except, node) })[0]
-		if len(pods) == 1 && pods[0].Spec.NodeName != "" {
-			options.Node = pods[0].Spec.NodeName // it has the archive
-		}
+		options.Node = cmp.Or(node, options.Node) // it has the archive
 		o.Noticef("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)
 	}
 	if options.Folder != "" {
@@ -142,12 +139,62 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	}
 	var env map[string]string
 	if o.envFrom != "" {
-		env, _ = agent.SecretEnv(ctx, k.Client.CoreV1(), o.space, o.envFrom) // it may be created later
+		env, err = agent.SecretEnv(ctx, k.Client.CoreV1(), o.space, o.envFrom)
+		if err != nil && !apierrors.IsNotFound(err) && o.place.Endpoint() == "" { // it may be created later
+			o.NoticeWrapped("warning: %s", handover.ServiceUnknown(err))
+		}
 	}
-	if options.ClusterDNS = agent.InCluster(ctx, k.Client.CoreV1(), o.place, o.space, env); options.ClusterDNS {
+	options.ClusterDNS, err = handover.IsService(ctx, k.Client.CoreV1(), handover.Host(o.place, env), o.space)
+	if err != nil {
+		o.NoticeWrapped("warning: %s", handover.ServiceUnknown(err))
+	}
+	if options.ClusterDNS {
 		o.Noticef("warning: %s", agent.InClusterWarning)
 	}
 	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
+}
+
+// installedAgent returns the pod of the installed agents, or nil, and their node if they have only one. After an error, both
+// are what could be read.
+func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (pod *corev1.PodSpec, node string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	pods, unlisted := facts.AgentsEtcd(c).Pods(ctx, k.Client.CoreV1())
+	pods = facts.AgentsEtcd(c).Own(pods)
+	if len(pods) > 0 {
+		pod = &pods[0].Spec
+	}
+	if len(pods) == 1 {
+		node = pod.NodeName
+	}
+	switch set, err := k.Apps.DaemonSets(o.space).Get(ctx, o.name, metav1.GetOptions{}); {
+	case err == nil: // its pods may be older, or gone
+		template := set.Spec.Template
+		return &template.Spec, cmp.Or(agent.OptionsOf(template.ObjectMeta, template.Spec).Node, node), nil
+	case !apierrors.IsNotFound(err):
+		return pod, node, fmt.Errorf("read DaemonSet %s/%s: %w", o.space, o.name, err)
+	case apierrors.IsForbidden(unlisted): // as for install, the rights for one namespace are enough
+		return pod, node, nil
+	}
+	return pod, node, unlisted
+}
+
+// withoutInstalled refuses to guess the settings that a manifest takes from the installed agents. A wrong guess would upload the
+// cluster's keys against the user's choice, or move the agent away from its archive.
+func (o *manifestOptions) withoutInstalled(c discover.Cluster, cause error) error {
+	var hints []command.Text
+	if facts.HasNodeFiles(c) && !o.NoEncryption && o.files.wanted && o.files.given() == "" {
+		hints = append(hints, command.Textf("say whether the agents store the nodes' keys (--node-files=false if not): %s", rerun.Add("--node-files")))
+	}
+	if o.place.Folder() != "" && o.node == "" && !o.sharedFolder {
+		hints = append(hints, command.Textf("say which node has the archive: %s", rerun.Set("--node", rerun.Node)))
+	}
+	err := fmt.Errorf("it is not known whether agents are installed, so their settings may not be kept: %w", cause)
+	if len(hints) > 0 {
+		return cli.WithHints(err, hints...)
+	}
+	o.NoticeWrapped("warning: %v", err)
+	return nil
 }
 
 // checkClusterUID refuses a cluster that is not known to be the one of --cluster-uid.
