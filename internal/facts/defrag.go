@@ -51,7 +51,10 @@ func (d Defrag) Collect(ctx context.Context) (f maintain.DefragFacts, err error)
 			f.Around[view.ID()] = around
 		})
 	}
-	holder, _ := lock.Look(ctx, c.Sources(), d.Timeout) // without a leader, the plan has a better refusal
+	holder, err := lock.Look(ctx, c.Sources(), d.Timeout)
+	if err != nil {
+		f.LockUnseen = etcd.Shorten(err)
+	}
 	f.Locked, f.LockedBy = holder.Left, holder.Work.String()
 	f.Contents, f.Nodes = Contents(ctx, c, f.Overview, d.Timeout), TuneFlags(c, f.Overview)
 	f.System = Recognise(ctx, c, f.Overview, d.Timeout)

@@ -17,6 +17,8 @@ type DefragFacts struct {
 	Backup   Backup
 	Locked   time.Duration // when the lock of another command expires; 0 if there is none
 	LockedBy string        // what that command does
+	// LockUnseen is why the lock could not be read; empty if it was.
+	LockUnseen string
 	// Contents is the live data; nil if it was not measured.
 	Contents *fullness.Contents
 	// Nodes are the flags with which tune reaches the nodes, for the advice to raise the quota.

@@ -73,6 +73,9 @@ func (p *planner) locked() {
 	if isFull(p.facts.Overview) {
 		p.warn("a full etcd grants no lock, so start no other command that disturbs the members meanwhile")
 	}
+	if why := p.facts.LockUnseen; why != "" && len(p.plan.Refusals) == 0 { // without a leader, a refusal says more
+		p.warn("it is not known whether another command is at work, so the run may refuse: %s", why)
+	}
 	if left := p.facts.Locked; left > 0 {
 		p.refuse(awaitLock, "%s (if it was killed, the lock ends in %s)", cmp.Or(p.facts.LockedBy, ErrLocked.Error()), left.Round(time.Second))
 	}

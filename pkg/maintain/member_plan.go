@@ -1,9 +1,13 @@
 package maintain
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
@@ -162,6 +166,8 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 	switch {
 	case view.HiddenByCtl() && !options.Force:
 		p.refuse(replaceAnyway, "%s answers on its metrics port: it is not lost, but etcdctl in its pod is too slow", listName(view))
+	case view.Status == nil && !options.Force && !view.HiddenByKubelet():
+		p.doubtLoss(view)
 	case view.Status == nil || options.Force:
 	case view.Agreement != etcd.Agrees:
 		p.refuse(view.Repair(), "%s answers: it is not lost, but it has other data than most members", listName(view))
@@ -188,6 +194,16 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 		p.add(options.With)
 	}
 	return p.done()
+}
+
+// doubtLoss looks at why a member has not answered. The cause may be on the way to it.
+func (p *memberPlanner) doubtLoss(view etcd.MemberView) {
+	switch err := view.Err; {
+	case apierrors.IsForbidden(err), errors.Is(err, etcd.ErrPermission):
+		p.refuse(command.Textf("if you know that it is lost: %s", rerun.Add("--force")), "%s may be running: it can't be asked%s", listName(view), because(view))
+	case apierrors.IsServiceUnavailable(err), apierrors.IsTimeout(err), errors.Is(err, context.DeadlineExceeded): // a lost node looks the same
+		p.warn("%s counts as lost only because it can't be asked%s", listName(view), because(view))
+	}
 }
 
 // memberPlanner builds a MemberPlan.

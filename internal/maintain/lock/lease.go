@@ -40,7 +40,7 @@ func (w Work) String() string {
 	}[w]
 }
 
-// Holder is what the lease shows of the command that holds the lock. It is zero if none does.
+// Holder is what the lease shows of the command that holds the lock. Its Work is 0 if none does.
 type Holder struct {
 	Work Work
 	Left time.Duration // until the lease expires, unless it is renewed
@@ -48,6 +48,8 @@ type Holder struct {
 	id   int64
 	ttl  time.Duration
 	term uint64 // a new leader resets all leases, which looks like a renewal
+
+	keysDenied bool // a lock that was taken through etcdctl would not be seen
 }
 
 // Look returns the holder of the lock. It fails if etcd has no leader.
@@ -100,7 +102,14 @@ func anyHolder(ctx context.Context, m control.Member, own int64) (Holder, error)
 			return h, err
 		}
 	}
-	leases, _ := m.LeasesBelow(ctx, keyPrefix) // etcd's roles or the alarm CORRUPT may forbid the read
+	leases, err := m.LeasesBelow(ctx, keyPrefix)
+	switch {
+	case errors.Is(err, rpctypes.ErrCorrupt): // etcd then grants no lock either
+	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, etcd.ErrLogin): // its roles must not block a repair
+		return Holder{keysDenied: true}, nil
+	case err != nil:
+		return Holder{}, err
+	}
 	for _, id := range leases {
 		if id == own {
 			continue

@@ -117,6 +117,9 @@ func (l *Lock) take(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if h.keysDenied {
+			l.warn("the keys below " + keyPrefix + " may not be read")
+		}
 		if h.id != before.id || h.ttl != before.ttl {
 			before, since = h, time.Now()
 		}
