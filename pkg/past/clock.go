@@ -129,6 +129,9 @@ func (c *Clock) RevisionAt(ctx context.Context, at time.Time) (int64, error) {
 	if err == nil && revision > 0 && renewed.After(at) {
 		return 0, fmt.Errorf("%w: the time %s is further back than %s, revision %d", ErrForgotten, at.UTC().Format(time.RFC3339), renewed.UTC().Format(time.RFC3339), floor)
 	}
+	if err != nil && !errors.Is(err, ErrForgotten) {
+		return 0, err
+	}
 	if err != nil || revision == 0 {
 		return 0, fmt.Errorf("%w: the time %s is further back", ErrForgotten, at.UTC().Format(time.RFC3339))
 	}

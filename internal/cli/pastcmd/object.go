@@ -187,7 +187,7 @@ func (o *objectOptions) resourceOf(ctx context.Context, name schema.GroupResourc
 	}
 	resource, err := mapper.ResourceFor(name.WithVersion(""))
 	if meta.IsNoMatchError(err) {
-		return name, false, cli.WithHint(fmt.Errorf("the API server has no resource type %q", name),
+		return name, false, cli.WithHint(o.noSuchType(name),
 			"find the right name: kubectl api-resources; if its CustomResourceDefinition was deleted, bring that back first: %s", command.New(command.Cluster, "undelete", "crd/NAME"))
 	}
 	if err != nil {

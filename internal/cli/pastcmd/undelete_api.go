@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -171,6 +172,8 @@ func (o *objectOptions) api() (undelete.API, error) {
 		return undelete.API{}, err
 	}
 	config.QPS = -1 // requests are sent one by one, and the default allows only 5 a second
+
+	config.Timeout = cmp.Or(config.Timeout, time.Minute) // the API server's own limit, which a proxy before it may lack
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return undelete.API{}, fmt.Errorf("make Kubernetes client: %w", err)
@@ -179,7 +182,7 @@ func (o *objectOptions) api() (undelete.API, error) {
 	if err != nil {
 		return undelete.API{}, fmt.Errorf("ask for the API's resources: %w", err)
 	}
-	return undelete.API{Client: client, Mapper: restmapper.NewDeferredDiscoveryRESTMapper(types)}, nil
+	return undelete.API{Client: client, Mapper: explainingMapper{restmapper.NewDeferredDiscoveryRESTMapper(types), types}}, nil
 }
 
 // metadataAPI returns a client that lists the names of objects of any type.

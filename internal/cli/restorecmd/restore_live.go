@@ -76,7 +76,11 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 func (o *restoreOptions) enough(overview etcd.Overview, found running) error {
 	switch {
 	case found.highest == 0:
-		return errors.New("no member answers")
+		errs := []error{errors.New("no member answers")}
+		for _, m := range overview.Members {
+			errs = append(errs, fmt.Errorf("%s: %s", m.Name, m.Error))
+		}
+		return errors.Join(errs...)
 	case overview.Disagree:
 		return errors.New("its members disagree about the member list")
 	case len(found.members) == 0 && len(o.members) == 0:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -37,7 +38,10 @@ type Agent struct {
 // cached is the resource version that an API server answers from its cache. That also works while etcd has no quorum.
 const cached = "0"
 
-var errNoAgent = errors.New("has no agent")
+var (
+	errNoAgent = errors.New("has no agent")
+	errUnasked = errors.New("can't be asked")
+)
 
 // installed is an agent's pod, or the template of its DaemonSet.
 type installed struct {
@@ -56,9 +60,12 @@ func (s Spec) agentArchive(ctx context.Context) (Candidate, error) {
 		where = fmt.Sprintf("context %q", to.Context)
 	}
 	found, err := to.find(ctx, s.Archive.etcdName())
+	if errors.Is(err, errNoAgent) {
+		return Candidate{}, fmt.Errorf("%s %w", where, err)
+	}
 	if err != nil {
 		to.Log.Info("can't look for the backup agent", "because", err)
-		return Candidate{}, fmt.Errorf("%s can't be asked for its agent: %s", where, etcd.Shorten(err))
+		return Candidate{}, fmt.Errorf("%s %w for its agent: %s", where, errUnasked, etcd.Shorten(err))
 	}
 	if found == nil {
 		return Candidate{}, fmt.Errorf("%s %w for etcd %q in kube-system", where, errNoAgent, s.Archive.etcdName())
@@ -94,9 +101,11 @@ func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) 
 		}
 	}
 	sets, err := to.Apps.DaemonSets(metav1.NamespaceSystem).List(ctx, labeled)
-	if err != nil { // the rights for etcd don't include this
-		to.Log.Info("can't look for the backup agent's DaemonSet", "because", err)
+	switch {
+	case apierrors.IsNotFound(err):
 		return nil, nil
+	case err != nil: // the rights for etcd don't include this
+		return nil, fmt.Errorf("%w with a pod, and %w for its DaemonSets: %s", errNoAgent, errUnasked, etcd.Shorten(err))
 	}
 	for _, set := range sets.Items {
 		if template := set.Spec.Template; fits(template.Spec) {

@@ -30,6 +30,9 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 // none, it returns forgotten.
 func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error) {
 	s.Archive, err = FindArchive(ctx, s)
+	if missing, ok := errors.AsType[*NotFoundError](err); ok && missing.unasked {
+		s.notice("note: it is not known whether an archive reaches further back: %s", missing.Why)
+	}
 	switch {
 	case errors.Is(err, ErrNoLocation):
 		return s, forgotten

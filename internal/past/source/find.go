@@ -34,6 +34,8 @@ type Candidate struct {
 type NotFoundError struct {
 	Why     string
 	NoAgent bool // a cluster has answered, and has none
+
+	unasked bool // a request for the agent has failed
 }
 
 func (e *NotFoundError) Error() string { return ErrNoLocation.Error() + "\n" + e.Why }
@@ -118,7 +120,7 @@ func (s Spec) choose(ctx context.Context) (Candidate, error) {
 		if files := s.Archive.Identities; len(files) > 0 {
 			why += "; there is no location in " + strings.Join(files, ", ")
 		}
-		return Candidate{}, &NotFoundError{Why: why, NoAgent: errors.Is(agentErr, errNoAgent)}
+		return Candidate{}, &NotFoundError{Why: why, NoAgent: errors.Is(agentErr, errNoAgent), unasked: errors.Is(agentErr, errUnasked)}
 	case 1:
 		if s.Agent != nil {
 			s.notice("%v", agentErr)
