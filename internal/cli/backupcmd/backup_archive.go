@@ -105,7 +105,7 @@ func (o *Options) CompleteSchedule() (err error) {
 // runArchive takes one full backup, or follows all changes.
 func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (err error) {
 	if o.DryRun {
-		if _, _, _, err := o.checkArchive(ctx, c.Name, c.Kubernetes); err != nil {
+		if err := o.rehearse(ctx, c, sources); err != nil {
 			return err
 		}
 		return o.outlook(ctx, c, sources)

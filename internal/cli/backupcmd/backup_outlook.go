@@ -2,17 +2,49 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // outlookSample is how long --dry-run watches the changes.
 const outlookSample = 10 * time.Second
+
+// rehearse checks the archive as the backup would, and writes nothing.
+func (o *Options) rehearse(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	id, uid, _, err := o.checkArchive(ctx, c.Name, c.Kubernetes)
+	if err != nil {
+		return err
+	}
+	ca, err := source.ReadCA(o.CAFile)
+	if err != nil {
+		return err
+	}
+	bucket, err := store.OpenBucketWith(ctx, o.Location, false, store.Access{CA: ca})
+	if errors.Is(err, store.ErrNotFound) { // the backup creates the folder
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer bucket.Close() //nolint:errcheck // only read
+	archive, err := store.NewArchive(bucket, id, o.Writer)
+	if err != nil {
+		return cli.BadArchiveName(err)
+	}
+	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid}); err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	return nil
+}
 
 // outlook measures the load and the size of a continuous backup.
 func (o *Options) outlook(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
