@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,10 +15,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/streaming/pkg/httpstream"
-	"k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
@@ -102,27 +100,7 @@ func servePods(t *testing.T, pods ...corev1.Pod) []string {
 	return []string{"--server", server.URL, "--cache-dir", t.TempDir()}
 }
 
-func forwardPorts(w http.ResponseWriter, r *http.Request) {
-	if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
-		return // Handshake has answered
-	}
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(stream httpstream.Stream, replied <-chan struct{}) error {
-		port, err := strconv.Atoi(stream.Headers().Get(corev1.PortHeader))
-		if err != nil || stream.Headers().Get(corev1.StreamType) != corev1.StreamTypeData {
-			return err
-		}
-		target, err := net.DialTCP("tcp", nil, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
-		if err != nil {
-			return err
-		}
-		go func() { <-replied; _, _ = io.Copy(stream, target); _ = stream.Close() }()
-		go func() { _, _ = io.Copy(target, stream); _ = target.Close() }()
-		return nil
-	})
-	if conn != nil {
-		<-conn.CloseChan()
-	}
-}
+var forwardPorts = clitest.ForwardPorts(func(port int) int { return port })
 
 // Only a fault in the node files degrades the backup, and status doesn't fail even then.
 func TestCommandsKnowTheNodeFiles(t *testing.T) {

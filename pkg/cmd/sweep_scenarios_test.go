@@ -1,0 +1,167 @@
+//go:build !race
+
+package cmd
+
+import (
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
+)
+
+type (
+	givens    = []func(*sweep.World)
+	scenarios = []sweep.Scenario
+)
+
+// situations returns what is swept. Those in which something is wrong matter most: only there does a dropped error show.
+func situations() []sweep.Situation {
+	return slices.Concat(backupSituations(), pastSituations(), agentSituations(), memberSituations())
+}
+
+const sweptKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
+
+const plainArchive = " --archive {store} --archive-name prod --no-encryption"
+
+func backupSituations() []sweep.Situation {
+	return []sweep.Situation{
+		{Name: "archive", Given: givens{sweep.ArchivedAccident, sweep.Compacted, sweep.StoppedAgent}, Scenarios: scenarios{
+			{Line: "backups {kube}", Shows: "up to revision 17"},
+			{Line: "verify --deep --archive {store}", Shows: "is complete.*1 to 17.*etcd only"},
+			{Line: "tail --archive {store} --deletes", Shows: "lost"},
+			{Line: "top --archive {store}", Shows: "configmaps"},
+			{Line: "export --archive {store} --latest -f {dir}/new.db", Shows: "revision 17"},
+			{Line: "restore --archive {store} --latest --dry-run --out-dir {dir}/new", Shows: "revision 17"},
+			{Line: "history cm/settings -n default --archive {store} {direct}", Shows: "green → red"},
+			{Line: "undelete cm/lost -n default --dry-run {kube}", Shows: "revision 12"},
+			{Line: "backup {direct}" + plainArchive, Shows: "ok: "},
+		}},
+		{Name: "old backups", Given: givens{sweep.OldBackups}, Scenarios: scenarios{
+			{Line: "prune --archive {store} --keep-last 1 --yes", Shows: "deleted 1 object"},
+		}},
+		{Name: "damaged backups", Given: givens{sweep.OldBackups, sweep.Damaged}, Scenarios: scenarios{
+			{Line: "prune --archive {store} --keep-last 1 --yes", Code: 5, Shows: "damaged", Guard: true},
+		}},
+		{Name: "no index", Given: givens{sweep.ArchivedAccident, sweep.Unindexed}, Scenarios: scenarios{
+			{Line: "index --archive {store}", Shows: "ok: "},
+		}},
+		{Name: "damaged archive", Given: givens{sweep.FullBackup, sweep.Damaged}, Scenarios: scenarios{
+			{Line: "verify --archive {store}", Code: 5, Shows: "damaged", Guard: true},
+			{Line: "export --archive {store} --latest -f {dir}/new.db", Code: 5, Shows: "damaged", Guard: true},
+		}},
+		{Name: "no backup", Scenarios: scenarios{
+			{Line: "backup -f {dir}/new.db {kube}", Shows: "ok: .*this backup has only etcd"},
+			{Line: "health --archive {store} --sample 0 --fail-on warning -o wide {direct}", Code: 3, Shows: "contains nothing"},
+		}},
+		{Name: "backups of another cluster", Given: givens{sweep.Accident, sweep.Snapshot, sweep.FullBackup, sweep.Replaced}, Scenarios: scenarios{
+			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "another cluster", Guard: true},
+			{Line: "backup {direct} --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true},
+			{Line: "backup {direct} -f {dir}/new.db --cluster-uid " + sweep.UID, Code: 1, Shows: "another cluster", Guard: true},
+			{
+				Line: "agent install {kube} --image i --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true,
+				Despite: "namespaces/kube-system ", // the agents compare etcd itself with the archive, before they write
+			},
+			{Line: "undelete cm/lost -n default --from-file {dir}/old.db --dry-run {direct}", Code: 1, Shows: "another cluster", Guard: true},
+		}},
+		{Name: "wiped etcd", Given: givens{sweep.Snapshot, sweep.FullBackup, sweep.Wiped}, Scenarios: scenarios{
+			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "lost|another cluster", Guard: true},
+		}},
+	}
+}
+
+func pastSituations() []sweep.Situation {
+	return []sweep.Situation{
+		{Name: "accident", Given: givens{sweep.Accident, sweep.Snapshot}, Scenarios: scenarios{
+			{Line: "undelete {direct}", Shows: "lost"},
+			{Line: "undelete --since 25m --dry-run {direct}", Shows: "lost"},
+			{Line: "undelete cm/lost -n default --yes {direct} {kube}", Shows: "ok: ", Writes: true},
+			{Line: "revert cm/settings -n default --at 25m --yes {direct} {kube}", Shows: "is again as it was", Writes: true},
+			{Line: "history cm/settings -n default {direct}", Shows: "green → red"},
+			{Line: "diff cm/settings -n default --at 25m {direct} {kube}", Shows: "green"},
+			{Line: "diff --at 25m {direct}", Shows: "lost.*settings"},
+			{Line: "at 25m {direct} -- go version", Shows: "go version"},
+			{Line: "top {direct}", Shows: "configmaps"},
+			{Line: "compact --keep 25m --yes {direct}", Shows: "revision 10", Writes: true},
+			{Line: "restore {dir}/old.db --live --dry-run --out-dir {dir}/new {direct}", Shows: "quota of 2 GiB .the running a"},
+		}},
+		{Name: "restored copy", Given: givens{sweep.Accident, sweep.Copy}, Scenarios: scenarios{
+			{Line: "undelete cm/lost -n default --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force"},
+			{Line: "revert cm/settings -n default --at 10 --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force"},
+		}},
+	}
+}
+
+func agentSituations() []sweep.Situation {
+	const manifest = "agent manifest {kube} --image i --archive-name prod --no-encryption "
+	return []sweep.Situation{
+		{Name: "agent", Given: givens{sweep.Agent}, Scenarios: scenarios{
+			{Line: "agent status --prove {kube}", Shows: "ok: "},
+			{Line: "agent install --every 1h --skip-store-check --copy-credentials --image i --yes {kube}", Shows: "ok: ", Writes: true},
+		}},
+		{Name: "late agent", Given: givens{sweep.LateAgent}, Scenarios: scenarios{
+			{Line: "status --fail-on warning {kube}", Code: 3, Shows: "backup: late"},
+			{Line: "health --check H57 --sample 0 --fail-on warning {kube}", Code: 3, Shows: "the bucket is full"},
+			{Line: "agent uninstall --yes {kube}", Shows: "They are lost.*ok: ", Writes: true},
+		}},
+		{Name: "stopped agent", Given: givens{sweep.StoppedAgent, sweep.SpareNode, sweep.StoreInCluster}, Scenarios: scenarios{
+			{Line: "agent status {kube}", Code: 3, Shows: "stopped: ", Guard: true},
+			{Line: "agent manifest {kube} --image i --archive /mnt --recipient " + sweptKey, Shows: "only on a.*--node-files=false"},
+			{Line: manifest + "--archive s3://b/p --env-from keys", Shows: "left out: spare.*the store runs in this cluster.*--node-files=false"},
+		}},
+	}
+}
+
+func memberSituations() []sweep.Situation {
+	const defrag, add = "defrag --force --settle 0 ", "member add z --peer-urls http://127.0.0.1:1 "
+	return []sweep.Situation{
+		{Name: "one member", Scenarios: scenarios{
+			{Line: "tune --sample 0 {direct}", Shows: "election-timeout=1000"},
+			{Line: defrag + "--yes {direct}", Shows: "ok: ", Writes: true},
+			{Line: add + "--yes {direct}", Shows: "learner", Writes: true},
+		}},
+		{Name: "learner", Given: givens{sweep.Learner}, Scenarios: scenarios{
+			{Line: "member promote b --dry-run {kube}", Shows: "promote learner b"},
+		}},
+		{Name: "three members", Members: 3, Scenarios: scenarios{
+			{
+				Line: "member replace c --dry-run {kube}", Code: 1, Shows: "it is not lost", Guard: true, Overrule: "--force",
+				Despite: "nodes/c |etcd-c/portforward (refused|late|silent)", // a lost node looks the same
+			},
+		}},
+		{Name: "member down", Members: 3, Given: givens{sweep.MemberDown}, Scenarios: scenarios{
+			{Line: "member list {direct}", Shows: `\nc `},
+			{Line: "member remove b --dry-run {kube}", Code: 1, Shows: "quorum", Guard: true},
+			{Line: "member move-leader c --dry-run {direct}", Code: 1, Shows: "c can't lead", Guard: true},
+		}},
+		{Name: "full", Given: givens{sweep.Alarm(pb.AlarmType_NOSPACE)}, Scenarios: scenarios{
+			{Line: "status {direct}", Code: 3, Shows: "read-only", Guard: true},
+			{Line: "alarm list {direct}", Shows: "NOSPACE"},
+			{Line: "alarm disarm --yes {direct}", Shows: "ok: ", Writes: true},
+		}},
+		{Name: "corrupt", Given: givens{sweep.Alarm(pb.AlarmType_CORRUPT)}, Scenarios: scenarios{
+			{Line: "alarm disarm --dry-run {direct}", Code: 1, Shows: "CORRUPT", Guard: true},
+			{Line: defrag + "--dry-run {direct}", Code: 1, Shows: "CORRUPT", Guard: true},
+		}},
+		{Name: "locked", Given: givens{sweep.Locked}, Scenarios: scenarios{
+			{Line: defrag + "--dry-run {direct}", Code: 1, Shows: "tune --apply"},
+			{Line: add + "--yes {direct}", Code: 1, Shows: "tune --apply", Guard: true},
+		}},
+		{Name: "locked by a key", Given: givens{sweep.LockedByKey}, Scenarios: scenarios{
+			{
+				Line: defrag + "--yes {direct}", Code: 1, Shows: "tune --apply", Guard: true, Writes: true,
+				Despite: `lock/" forbidden`, // etcd's roles must not block a repair
+			},
+		}},
+		{Name: "busy", Given: givens{sweep.Busy}, Scenarios: scenarios{
+			{Line: defrag + "--dry-run {direct}", Code: 1, Shows: "defragmented already"},
+		}},
+		{Name: "managed", Given: givens{sweep.Managed}, Scenarios: scenarios{
+			{Line: add + "--dry-run {kube}", Code: 1, Shows: "manages etcd", Guard: true, Overrule: "--override-owner"},
+		}},
+		{Name: "expired certificate", Given: givens{sweep.ExpiredCertificate}, Scenarios: scenarios{
+			{Line: "status {node}", Code: 3, Shows: "server.crt"},
+			{Line: "backup -f {dir}/new.db {node}", Shows: "ok: "},
+		}},
+	}
+}

@@ -1,0 +1,86 @@
+//go:build !race
+
+package cmd
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
+)
+
+const (
+	asksNothing = "it sends no request"
+	needsRoot   = "it runs as root on a node's own /etc/kubernetes; pkg/recover, test/onnode and the drills spoil its files and peers"
+)
+
+// unswept says why a command has no scenario.
+var unswept = map[string]string{
+	"completion install": asksNothing, "keygen": asksNothing, "options": asksNothing, "version": asksNothing,
+	"events-etcd": asksNothing, "recovery": asksNothing, "recovery-by-hand": asksNothing,
+	"": asksNothing, "agent": asksNothing, "alarm": asksNothing, "completion": asksNothing, "member": asksNothing, "snapshot": asksNothing,
+	"snapshot save": "it is backup", "snapshot restore": "it is restore",
+	"agent run": "it has no result, and tries again until it is stopped; test/archive lets its store and its etcd fail",
+	"relay":     "it only passes bytes on",
+	"recover":   needsRoot, "recover serve": needsRoot, "recover status": needsRoot, "recover undo": needsRoot, "rollout": needsRoot,
+}
+
+func TestEveryCommandIsSwept(t *testing.T) {
+	t.Parallel()
+	s, _, _ := clitest.NewSession(nil)
+	root, swept := newRootCommand(s), map[*cobra.Command]bool{}
+	for _, in := range situations() {
+		for _, scenario := range in.Scenarios {
+			c, _, _ := root.Find(strings.Fields(scenario.Line))
+			swept[c] = true
+		}
+	}
+	eachCommand(root, func(c *cobra.Command) {
+		if swept[c] == (unswept[pathOf(c)] != "") {
+			t.Errorf("%s needs either a scenario in situations, or a reason in unswept", c.CommandPath())
+		}
+	})
+}
+
+// Each request of each command fails in turn. Package sweep has the rules.
+func TestSweep(t *testing.T) { runSweep(t, sweep.Quick) }
+
+func runSweep(t *testing.T, depth sweep.Depth) {
+	t.Setenv("KUBECONFIG", os.DevNull)
+	t.Setenv("KUBERNETES_SERVICE_HOST", "")
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	(&sweep.Sweep{Program: sweptProgram, Depth: depth}).Run(t, situations())
+}
+
+func sweptProgram(ctx context.Context, args []string, patient bool) (code int, output string) {
+	var out lockedOutput
+	s := cli.NewSession(genericiooptions.IOStreams{In: strings.NewReader(""), Out: &out, ErrOut: &out}, func(string) string { return "" })
+	root := newRootCommand(s)
+	c, _, _ := root.Find(args)
+	if patient && c.Flags().Lookup("timeout") != nil && (c.Name() != "restore" || slices.Contains(args, "--live")) {
+		args = slices.Insert(args, len(strings.Fields(pathOf(c))), "--timeout=30s")
+	}
+	code = s.Execute(ctx, root, args)
+	return code, out.text.String()
+}
+
+type lockedOutput struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (o *lockedOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
