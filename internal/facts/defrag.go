@@ -81,6 +81,9 @@ func (d Defrag) around(ctx context.Context, m *connect.Member, status *etcd.Stat
 		return around
 	}
 	around.Busy = busyWith(metrics)
+	if _, ofEtcd := metrics.Value("etcd_server_has_leader"); !ofEtcd {
+		around.Unseen = "its metrics are empty, or not etcd's"
+	}
 	if status != nil { // a member that is being defragmented has only its metrics
 		around.Speed, around.SpeedFrom = earlierSpeed(metrics, status.DBSizeInUse)
 	}

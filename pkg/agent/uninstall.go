@@ -94,7 +94,7 @@ func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string,
 
 // awaitEnd waits until an agent has no pod on a node that is ready.
 func (in *Installer) awaitEnd(ctx context.Context, i Installed) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are told to stop, but have not ended within %s", stopLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are told to stop, but are not known to have ended after %s", stopLimit))
 	defer cancel()
 	defer in.sayWaiting(func() string { return "waiting for the agents to upload their last changes" })()
 	for {

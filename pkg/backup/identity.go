@@ -41,6 +41,7 @@ type namespace struct {
 	key, fingerprint string
 	uid              string // empty if the value is encrypted
 	created          int64
+	denied           bool // this user may not read the key
 }
 
 // uidField finds metadata.uid in protobuf, where it is field 5 with 36 bytes, and in JSON.
@@ -160,6 +161,9 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 		// Another etcd is that for events, which has no namespaces, or has those of a hosted cluster.
 		isMain := o.Archive.ID().Etcd == "main"
 		id, err := identifyMember(ctx, source.Client, o.KubeSystemUID, isMain)
+		if isMain && id.system.denied && o.OnNotice != nil && o.Now != nil {
+			o.OnNotice(Notice{Time: o.Now(), Warning: "the namespace kube-system may not be read in etcd, so a new cluster at the same addresses is not noticed"})
+		}
 		switch {
 		case err != nil:
 			failed = append(failed, fmt.Errorf("%s: %w", source.Name, err))
@@ -224,13 +228,13 @@ func findPrefix(ctx context.Context, client *etcd.Client, uid string) (string, e
 	return several.Tenants[0].Prefix, nil
 }
 
-// readNamespace returns zero if the key doesn't exist, or this user may not read it.
+// readNamespace returns no key if it doesn't exist, or this user may not read it.
 func readNamespace(ctx context.Context, client *etcd.Client, prefix string) (namespace, error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, callTimeout))
 	defer cancel()
 	found, err := client.Raw().Get(ctx, prefix+systemKey, clientv3.WithSerializable())
 	if errors.Is(err, rpctypes.ErrPermissionDenied) || err == nil && len(found.Kvs) == 0 {
-		return namespace{}, nil
+		return namespace{denied: err != nil}, nil
 	}
 	if err != nil {
 		return namespace{}, fmt.Errorf("read the namespace kube-system: %w", err)

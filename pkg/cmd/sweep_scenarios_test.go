@@ -25,6 +25,7 @@ const sweptKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p
 const plainArchive = " --archive {store} --archive-name prod --no-encryption"
 
 func backupSituations() []sweep.Situation {
+	const noRole = `kube-system" forbidden` // etcd's IDs are still compared, and a backup that adds is better than none
 	return []sweep.Situation{
 		{Name: "archive", Given: givens{sweep.ArchivedAccident, sweep.Compacted, sweep.StoppedAgent}, Scenarios: scenarios{
 			{Line: "backups {kube}", Shows: "up to revision 17"},
@@ -55,8 +56,8 @@ func backupSituations() []sweep.Situation {
 			{Line: "health --archive {store} --sample 0 --fail-on warning -o wide {direct}", Code: 3, Shows: "contains nothing"},
 		}},
 		{Name: "backups of another cluster", Given: givens{sweep.Accident, sweep.Snapshot, sweep.FullBackup, sweep.Replaced}, Scenarios: scenarios{
-			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "another cluster", Guard: true},
-			{Line: "backup {direct} --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true},
+			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "another cluster", Guard: true, Despite: noRole},
+			{Line: "backup {direct} --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true, Despite: noRole},
 			{Line: "backup {direct} -f {dir}/new.db --cluster-uid " + sweep.UID, Code: 1, Shows: "another cluster", Guard: true},
 			{
 				Line: "agent install {kube} --image i --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true,
@@ -86,7 +87,10 @@ func pastSituations() []sweep.Situation {
 			{Line: "restore {dir}/old.db --live --dry-run --out-dir {dir}/new {direct}", Shows: "quota of 2 GiB .the running a"},
 		}},
 		{Name: "restored copy", Given: givens{sweep.Accident, sweep.Copy}, Scenarios: scenarios{
-			{Line: "undelete cm/lost -n default --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force"},
+			{
+				Line: "undelete cm/lost -n default --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force",
+				Despite: "api GET .*/kube-system silent", // the missing objects may be why the API server is down
+			},
 			{Line: "revert cm/settings -n default --at 10 --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force"},
 		}},
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
@@ -104,10 +105,18 @@ func serverError(call *status.Status) error {
 	return errors.New(call.Message())
 }
 
+// keysLimit ends a read or a transaction whose caller has set no deadline. A member that hangs may still answer pings.
+const keysLimit = 2 * time.Minute
+
 // interceptUnary logs in if necessary, makes the call fail fast, and explains its error.
 func (c *Client) interceptUnary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn,
 	invoke grpc.UnaryInvoker, options ...grpc.CallOption,
 ) error {
+	if _, limited := ctx.Deadline(); !limited && (method == "/etcdserverpb.KV/Range" || method == "/etcdserverpb.KV/Txn") {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, deadline.Scale(ctx, keysLimit))
+		defer cancel()
+	}
 	c.link.timeout.Store(int64(deadline.Timeout(ctx)))
 	mark := c.link.mark()
 	options = append(options, grpc.WaitForReady(false))

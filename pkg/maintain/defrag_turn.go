@@ -43,7 +43,7 @@ func (d *defrag) asPlanned(overview etcd.Overview) error {
 		return err
 	}
 	if !slices.Equal(memberIDs(overview), d.plan.Members) {
-		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", errChanged), planAgain)
+		return withNext(fmt.Errorf("%w: its members have changed since the plan was made, or can't be listed", errChanged), planAgain)
 	}
 	leader, _ := leaderOf(overview)
 	d.report.Leader, d.full = nameOf(leader), isFull(overview)

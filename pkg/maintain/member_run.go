@@ -157,7 +157,7 @@ func (c *memberChange) asPlanned(overview etcd.Overview) error {
 	case !hasQuorum(overview):
 		return withNext(fmt.Errorf("%w: there is no quorum, or too few members can be reached", ErrUnready), seeDown)
 	case !slices.Equal(memberIDs(overview), c.list):
-		return withNext(fmt.Errorf("%w: its members have changed since the plan was made", ErrUnready), planAgain)
+		return withNext(fmt.Errorf("%w: its members have changed since the plan was made, or can't be listed", ErrUnready), planAgain)
 	}
 	leader, ok := leaderOf(overview)
 	switch {

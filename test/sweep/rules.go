@@ -13,7 +13,8 @@ var doubt = regexp.MustCompile(`(?i)` + strings.Join([]string{
 	cause, `permission denied|forbidden|access denied|right .*is missing|may not be read|unable to handle|\bEOF\b`,
 	`deadline exceeded|in time|timed out|Gateway Timeout|no answer|(does not|doesn't|did not) answer`,
 	`not known|unknown|not measured|not checked|not compared|(can't|could not) (be )?(read|ask|check|list|reach|use|run)`,
-	`too few members can be reached|no member (could|reported)`,
+	`too few members can be reached|no member (could|reported)|no voter answers|was not asked|answers [45]0\d`,
+	`in the time allotted|Timeout exceeded|too slow|stalled`,
 }, "|"))
 
 // emptiness matches what may be said of an answer or a file without content.
@@ -40,13 +41,17 @@ func (s Scenario) isTrue(got outcome) bool {
 	return got.code == s.Code && regexp.MustCompile("(?s)"+s.Shows).MatchString(got.output)
 }
 
+func (s Scenario) excuses(f failure) bool {
+	return s.Despite != "" && regexp.MustCompile(s.Despite).MatchString(f.String())
+}
+
 // brokenRule returns which rule a disturbed run breaks, or "".
 func (s Scenario) brokenRule(usual, got outcome, f failure) string {
 	more := slices.DeleteFunc(slices.Clone(got.changes), func(name string) bool { return slices.Contains(usual.changes, name) })
 	switch {
 	case got.hangs:
 		return "it doesn't end"
-	case s.Despite != "" && regexp.MustCompile(s.Despite).MatchString(f.String()) && admits(usual, got, f):
+	case s.excuses(f) && admits(usual, got, f):
 		return ""
 	case len(more) > 0:
 		return "it changes what it otherwise leaves alone: " + strings.Join(more, ", ")

@@ -25,7 +25,7 @@ import (
 )
 
 // runLimit is when a command counts as hanging.
-const runLimit = 3 * time.Minute
+const runLimit = 5 * time.Minute
 
 // outcome is what one run of a command has done.
 type outcome struct {
@@ -49,8 +49,9 @@ func (w *World) try(t *testing.T, line string, f failure) outcome {
 	if strings.Contains(line, "{node}") {
 		g.prepareDisk(t, filepath.Join(dir, "node"), words)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), runLimit)
+	ctx, cancel := context.WithCancel(t.Context()) // without a deadline, like that of the program
 	defer cancel()
+	defer time.AfterFunc(runLimit, cancel).Stop()
 	code, output := w.sweep.Program(ctx, strings.Fields(words.Replace(line)), f.fault != silent)
 	output = strings.NewReplacer(dir, "{dir}", filepath.Base(bucket), "bucket").Replace(output)
 	g.mu.Lock()

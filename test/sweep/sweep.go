@@ -124,7 +124,9 @@ func (s *Sweep) sweep(t *testing.T, c Scenario, try func(*testing.T, string, fai
 		if rule := c.brokenRule(usual, got, f); rule != "" {
 			t.Fatal(rule)
 		}
-		if c.Overrule != "" && got.code != 0 && !strings.Contains(got.output, c.Overrule) && try(t, c.Line+" "+c.Overrule, f).code == 0 {
+		// A command with the flag sends fewer requests, and under load a real wait may hit another one.
+		isComparable := f.skip == 0 && f.fault != silent
+		if c.Overrule != "" && isComparable && got.code != 0 && !strings.Contains(got.output, c.Overrule) && try(t, c.Line+" "+c.Overrule, f).code == 0 {
 			t.Errorf("%s gets past this, and is not named", c.Overrule)
 		}
 	})

@@ -40,7 +40,8 @@ func (o *Options) rehearse(ctx context.Context, c *connect.Cluster, sources []et
 	if err != nil {
 		return cli.BadArchiveName(err)
 	}
-	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid}); err != nil {
+	warn := func(n backup.Notice) { o.NoticeWrapped("warning: %s", n.Warning) }
+	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid, Now: o.Now, OnNotice: warn}); err != nil {
 		return explainBackup(ctx, c, err)
 	}
 	return nil

@@ -16,7 +16,7 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 		return err
 	}
 	again, err := try(running{s})
-	if !again || !s.Etcd.forgot(ctx, m, err) {
+	if !again || !s.forgot(ctx, m, err) {
 		return err
 	}
 	if s, err = s.FallBack(ctx, err); err != nil {
@@ -48,12 +48,15 @@ func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error)
 
 // forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that
 // is intact doesn't count: an archive may have one from weeks ago, which the user doesn't mean.
-func (e *Etcd) forgot(ctx context.Context, m Moment, cause error) bool {
+func (s Spec) forgot(ctx context.Context, m Moment, cause error) bool {
 	switch notDeleted := errors.Is(cause, past.ErrNotDeleted); {
 	case notDeleted && m.IsZero():
 		return true
 	case notDeleted && m.deleted != "":
-		exists, err := intact(ctx, e.Source, m.deleted, 0)
+		exists, err := intact(ctx, s.Etcd.Source, m.deleted, 0)
+		if err != nil {
+			s.notice("note: no archive is read, because it is not known whether the object exists now: %v", err)
+		}
 		return err == nil && !exists
 	}
 	return errors.Is(cause, past.ErrForgotten)
