@@ -58,6 +58,7 @@ func backupSituations() []sweep.Situation {
 		{Name: "backups of another cluster", Given: givens{sweep.Accident, sweep.Snapshot, sweep.FullBackup, sweep.Replaced}, Scenarios: scenarios{
 			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "another cluster", Guard: true, Despite: noRole},
 			{Line: "backup {direct} --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true, Despite: noRole},
+			{Line: "backup {direct} -f {dir}/old.db --overwrite", Code: 1, Shows: "another cluster", Guard: true},
 			{Line: "backup {direct} -f {dir}/new.db --cluster-uid " + sweep.UID, Code: 1, Shows: "another cluster", Guard: true},
 			{
 				Line: "agent install {kube} --image i --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true,
@@ -67,6 +68,7 @@ func backupSituations() []sweep.Situation {
 		}},
 		{Name: "wiped etcd", Given: givens{sweep.Snapshot, sweep.FullBackup, sweep.Wiped}, Scenarios: scenarios{
 			{Line: "backup {direct}" + plainArchive, Code: 1, Shows: "lost|another cluster", Guard: true},
+			{Line: "backup {direct} -f {dir}/old.db --overwrite", Code: 1, Shows: "may have lost its data", Guard: true},
 		}},
 	}
 }
@@ -104,7 +106,7 @@ func agentSituations() []sweep.Situation {
 			{Line: "agent install --every 1h --skip-store-check --copy-credentials --image i --yes {kube}", Shows: "ok: ", Writes: true},
 		}},
 		{Name: "late agent", Given: givens{sweep.LateAgent}, Scenarios: scenarios{
-			{Line: "status --fail-on warning {kube}", Code: 3, Shows: "backup: late"},
+			{Line: "status --fail-on warning {kube}", Code: 3, Shows: "backup: late", Guard: true, Despite: "api GET"}, // there may be no agent
 			{Line: "health --check H57 --sample 0 --fail-on warning {kube}", Code: 3, Shows: "the bucket is full"},
 			{Line: "agent uninstall --yes {kube}", Shows: "They are lost.*ok: ", Writes: true},
 		}},
@@ -130,7 +132,7 @@ func memberSituations() []sweep.Situation {
 		{Name: "three members", Members: 3, Scenarios: scenarios{
 			{
 				Line: "member replace c --dry-run {kube}", Code: 1, Shows: "it is not lost", Guard: true, Overrule: "--force",
-				Despite: "nodes/c |etcd-c/portforward (refused|late|silent)", // a lost node looks the same
+				Despite: "etcd-c/portforward (refused|late|silent)", // a lost node looks the same
 			},
 		}},
 		{Name: "member down", Members: 3, Given: givens{sweep.MemberDown}, Scenarios: scenarios{
@@ -149,6 +151,7 @@ func memberSituations() []sweep.Situation {
 		}},
 		{Name: "locked", Given: givens{sweep.Locked}, Scenarios: scenarios{
 			{Line: defrag + "--dry-run {direct}", Code: 1, Shows: "tune --apply"},
+			{Line: add + "--dry-run {direct}", Code: 1, Shows: "tune --apply"},
 			{Line: add + "--yes {direct}", Code: 1, Shows: "tune --apply", Guard: true},
 		}},
 		{Name: "locked by a key", Given: givens{sweep.LockedByKey}, Scenarios: scenarios{

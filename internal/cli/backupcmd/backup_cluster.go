@@ -84,6 +84,12 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
+	if !id.NoNamespace && id.Fingerprint == "" { // it was not found out; in an etcd with several clusters, it never is
+		if old, _ := series.ClusterUIDs(ctx, o.file); len(slices.Compact(old)) == 1 { // a damaged file may be replaced
+			return cli.WithHint(fmt.Errorf("%s is not replaced, because it is not known whether etcd still has its cluster: kube-system can't be read", o.file),
+				"write to another file: %s", rerun.Set("--file", rerun.File).Without("--overwrite", o.file))
+		}
+	}
 	if !id.NoNamespace {
 		return o.checkSameCluster(ctx, id.KubeSystemUID)
 	}

@@ -294,7 +294,7 @@ func (o *statusOptions) hint(clusters []clusterStatus) {
 func (o *statusOptions) verdict(clusters []clusterStatus) error {
 	for _, c := range clusters {
 		level := c.Verdict.Level
-		if level == etcd.LevelOK && slices.ContainsFunc(c.Backups, func(b agent.Backup) bool { return b.State.Fails() }) {
+		if level == etcd.LevelOK && slices.ContainsFunc(c.Backups, isInDoubt) {
 			level = etcd.LevelWarning
 		}
 		if o.failOn != "never" && (level == etcd.LevelCritical || level == etcd.LevelWarning && o.failOn == string(etcd.LevelWarning)) {
@@ -302,6 +302,12 @@ func (o *statusOptions) verdict(clusters []clusterStatus) error {
 		}
 	}
 	return nil
+}
+
+// isInDoubt reports whether a backup is installed, and fails or can't be asked.
+func isInDoubt(b agent.Backup) bool {
+	silent := func(a agent.Agent) bool { return a.Silent != "" && !a.Single }
+	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
 }
 
 // terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.

@@ -173,7 +173,11 @@ func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source
 	if plan.Empty() {
 		return
 	}
-	if holder, _ := lock.Look(ctx, sources, o.Timeout); holder.Work != 0 && holder.Work != lock.Change { // the run reports an error
+	holder, err := lock.Look(ctx, sources, o.Timeout)
+	if err != nil && len(plan.Refusals) == 0 {
+		plan.Warnings = append(plan.Warnings, command.Textf("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
+	}
+	if holder.Work != 0 && holder.Work != lock.Change {
 		plan.Refusals = append(plan.Refusals, maintain.Refusal{
 			Reason:  fmt.Sprintf("%s (if it was killed, the lock ends in %s)", holder.Work, holder.Left),
 			Instead: command.Textf("wait until it has finished, or stop it; then run this again: %s", rerun.Same()),

@@ -85,6 +85,7 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 			o.how.With = o.newcomer(view)
 		}
 		plan := maintain.PlanReplace(overview, view, o.how)
+		plan.Refusals = append(plan.Refusals, o.refuseUncounted(ctx, view)...)
 		if peers := o.how.With.PeerURLs; !o.join && len(o.peers) == 0 && !slices.Equal(peers, view.Member.PeerURLs) {
 			plan.Warnings = append(plan.Warnings, command.Textf("its manifest has another peer URL than the member list, so the new member gets %s; etcd's certificates on its node must be for that address",
 				strings.Join(peers, ",")))
