@@ -65,8 +65,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd tune --apply --set quota-backend-bytes=8GiB --dry-run": {exit: 2},
 	"kubectl etcd backup -f snapshot.db": {
 		env: certificatesInEnv, without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
-	"kubectl etcd backup --cacert ca.crt --cert client.crt --key client.key": {
-		then: "etcdutl snapshot status etcd-main-*Z.db"},
+	"kubectl etcd backup": {
+		env: certificatesInEnv, then: "etcdutl snapshot status etcd-main-*Z.db"},
 	"kubectl etcd backup -f - --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key | gzip > snapshot.db.gz": {
 		then: "gzip -dc snapshot.db.gz >piped.db && etcdutl snapshot status piped.db"},
 	"kubectl etcd backup -f snapshot.db.age --recipient age1…": {
@@ -118,24 +118,27 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd defrag --compact --dry-run": {says: "delete the history"},
 	"kubectl etcd alarm list":                 {says: "no alarm is active"},
 	"kubectl etcd alarm disarm --dry-run":     {says: "there is no alarm to disarm"},
-	"kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key": {says: "there is no alarm to disarm"},
+	"kubectl etcd alarm disarm --yes": {
+		env: certificatesInEnv, says: "there is no alarm to disarm"},
 	"kubectl etcd completion install": {says: "kubectl_complete-etcd", then: "kubectl_complete-etcd member remo | grep -q ^remove"},
 	// Three members are healthy, none is called node3 or node9, and there is no
 	// terminal to confirm at.
 	"kubectl etcd member list": {says: "3 voters, quorum 2, 3 healthy: can lose 1"},
-	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --dry-run":                                          {says: "add node3 as a learner"},
-	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --cacert ca.crt --cert client.crt --key client.key": {exit: 2, says: "add node3 as a learner"},
-	"kubectl etcd member promote node3 --dry-run":                                                                        {exit: 1},
+	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --dry-run": {says: "add node3 as a learner"},
+	"kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380": {
+		env: certificatesInEnv, exit: 2, says: "add node3 as a learner"},
+	"kubectl etcd member promote node3 --dry-run": {exit: 1},
 	"kubectl etcd member promote node3 --wait 30m": {
 		env: certificatesInEnv, exit: 1},
-	"kubectl etcd member remove node1 --dry-run":                                                {says: "2 voters, quorum 2, 2 healthy: can lose 0"},
-	"kubectl etcd member remove node9 --yes --cacert ca.crt --cert client.crt --key client.key": {exit: 1},
-	"kubectl etcd member move-leader --dry-run":                                                 {says: "move the leadership from"},
+	"kubectl etcd member remove node1 --dry-run": {says: "2 voters, quorum 2, 2 healthy: can lose 0"},
+	"kubectl etcd member remove node9 --yes": {
+		env: certificatesInEnv, exit: 1},
+	"kubectl etcd member move-leader --dry-run": {says: "move the leadership from"},
 	"kubectl etcd member move-leader node1 --yes": {
 		env: certificatesInEnv, says: "ok: "},
-	"kubectl etcd member replace node2 --dry-run":                                                         {exit: 1, says: "node2 answers"},
-	"kubectl etcd member replace node2 --cacert ca.crt --cert client.crt --key client.key":                {exit: 1, says: "node2 answers"},
-	"kubectl etcd member replace node2 --kubeadm-join --cacert ca.crt --cert client.crt --key client.key": {exit: 1, says: "node2 answers"},
+	"kubectl etcd member replace node2 --dry-run": {exit: 1, says: "node2 answers"},
+	"kubectl etcd member replace node2 --kubeadm-join": {
+		env: certificatesInEnv, exit: 1, says: "node2 answers"},
 	"kubectl etcd agent manifest --defrag --schedule \"17 3 * * 0\" --image IMAGE > defrag.yaml": {
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f defrag.yaml"},
 	"kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {

@@ -27,6 +27,7 @@ const installExample = `  # Back up continuously into a bucket, with the keys in
   kubectl etcd agent install --keep-within 7d --keep-daily 30`
 
 const installLong = `Starts the continuous backup on the control plane nodes, and ends when the first backup was read back.
+On kubeadm it includes the CA keys, so the bucket and archive-key.txt give full access to the cluster.
 
 It tries the store, shows its plan, and asks. It creates the private key archive-key.txt, unless that
 file exists or you give --recipient. It copies your keys for the store into a Secret, unless you give
@@ -35,7 +36,7 @@ file exists or you give --recipient. It copies your keys for the store into a Se
 By default, every change is kept for 48 hours, and one full backup per day for 14 days.
 
 On kubeadm's clusters, new agents also store their nodes' /etc/kubernetes, encrypted, so that the
-cluster can be rebuilt. Whoever has the bucket and the key is then an administrator of the cluster.
+cluster can be rebuilt.
 On k3s and RKE2, keep the servers' token yourself. With an external etcd, the agents run beside the
 API servers.
 

@@ -30,7 +30,7 @@ import (
 )
 
 const backupExample = `  # Write a snapshot into this folder, named etcd-<cluster>-<UTC time>.db
-  kubectl etcd backup --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd backup
 
   # Write it to a file of your choice, with the client certificate of a node
   kubectl etcd backup -f snapshot.db --helper

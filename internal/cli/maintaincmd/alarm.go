@@ -36,7 +36,7 @@ const alarmDisarmExample = `  # Can NOSPACE be disarmed? If not, the output says
   kubectl etcd alarm disarm --dry-run
 
   # Disarm it; refused while a database uses 90% of its quota or more
-  kubectl etcd alarm disarm --yes --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd alarm disarm --yes`
 
 const alarmDisarmLong = `Disarms NOSPACE, so that etcd accepts writes again.
 

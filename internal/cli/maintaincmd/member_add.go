@@ -22,7 +22,7 @@ const memberAddExample = `  # Show the plan and the quorum afterwards
   kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --dry-run
 
   # Add the member as a learner, and print how to start it; repeat the command to print that again
-  kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380 --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd member add node3 --peer-urls https://10.0.0.4:2380`
 
 const memberAddLong = `Adds a member as a learner, and prints how to start it on its node.
 

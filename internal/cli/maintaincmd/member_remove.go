@@ -12,7 +12,7 @@ const memberRemoveExample = `  # Show the quorum afterwards
   kubectl etcd member remove node1 --dry-run
 
   # Remove a member that is lost for good
-  kubectl etcd member remove node9 --yes --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd member remove node9 --yes`
 
 const memberRemoveLong = `Removes a member for good. Its etcd stops, and can't rejoin with its old data.
 

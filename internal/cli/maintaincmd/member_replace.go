@@ -20,10 +20,10 @@ const memberReplaceExample = `  # Show the plan
   kubectl etcd member replace node2 --dry-run
 
   # The disk is lost but the node still works: keep name and peer URL
-  kubectl etcd member replace node2 --cacert ca.crt --cert client.crt --key client.key
+  kubectl etcd member replace node2
 
   # The machine is lost: remove the member, then join a new machine with kubeadm
-  kubectl etcd member replace node2 --kubeadm-join --cacert ca.crt --cert client.crt --key client.key`
+  kubectl etcd member replace node2 --kubeadm-join`
 
 const memberReplaceLong = `Replaces a lost member: removes it, adds a new one as a learner, and prints how to start it.
 

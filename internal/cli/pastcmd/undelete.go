@@ -41,17 +41,17 @@ const undeleteExample = `  # What was deleted in the last minutes? No backup is 
   kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt
   kubectl etcd undelete namespace/shop --from-file snapshot.db`
 
-const undeleteLong = `Brings back deleted objects exactly as they were, with their UIDs, everything in them and everything they
+const undeleteLong = `Brings back deleted objects as they were, nearly all with their UIDs, with everything in them and all they
 owned. Without arguments, it lists what was deleted. etcd itself remembers the last 5 to 10 minutes, so
 this needs no backup. What was deleted outside of Kubernetes, such as a disk, does not come back.
+It writes directly to etcd, past admission and the audit log. --yes also ends deletions that are stuck.
 
 If a volume, a claim or a custom resource is stuck in Terminating, its deletion is cancelled. Other
 existing objects are never overwritten. If something stays deleted, the exit code is 1.
 What the API server can't read, such as a Secret whose key was replaced, is not left in etcd.
 If the command is interrupted, run it again to bring back the rest.
 
-The objects are written directly to etcd, so admission controllers and the API server's audit log don't
-see it. With --through-api they are created through the API server instead, with new UIDs.`
+With --through-api, the objects are created through the API server instead, with new UIDs.`
 
 // undeleteOptions are the options of "kubectl etcd undelete".
 type undeleteOptions struct {
