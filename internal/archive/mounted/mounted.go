@@ -92,6 +92,9 @@ func (f Folder) Remember() error {
 			return err
 		}
 	}
+	if before, err := os.ReadFile(f.memory()); err == nil && string(before) == point { // a job that is killed in the write leaves it empty
+		return nil
+	}
 	return os.WriteFile(f.memory(), []byte(point), 0o600)
 }
 

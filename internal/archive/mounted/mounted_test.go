@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -65,5 +66,22 @@ func TestMountPointIsALink(t *testing.T) {
 		if err := f.Check(); (err != nil) != refused {
 			t.Errorf("mounted at %s: %v", point, err)
 		}
+	}
+}
+
+func TestMemoryIsNotWrittenAgain(t *testing.T) {
+	needs.Unix(t, "a table of mounts")
+	f := mounted.Folder{Archive: "/nas/", Scratch: t.TempDir(), Root: fstest.MapFS{"proc/self/mounts": {Data: []byte("nas:/b /nas nfs rw 0 0")}}}
+	err := f.Remember()
+	files, _ := filepath.Glob(filepath.Join(f.Scratch, "*"))
+	if err != nil || len(files) != 1 {
+		t.Fatal(files, err)
+	}
+	old := time.Unix(1e9, 0)
+	if err := errors.Join(os.Chtimes(files[0], old, old), f.Remember()); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(files[0]); err != nil || !info.ModTime().Equal(old) {
+		t.Errorf("it was written again: %v", err)
 	}
 }
