@@ -76,7 +76,7 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 			f.Contents = cmp.Or(o.Survey, &Survey{}).get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, o.Timeout) })
 		})
 		asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
-		asked.Go(func() { f.Cache = o.cache(ctx, f.Working()) })
+		asked.Go(func() { f.Cache = o.cache(bounded, f.Working()) })
 		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
 			asked.Go(func() { f.Links = links(bounded, c, overview) })
 			asked.Go(func() { f.Ports = o.ports(ctx) })

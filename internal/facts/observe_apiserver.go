@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -102,18 +101,16 @@ func (o Observer) cache(ctx context.Context, working []etcd.MemberView) cluster.
 	}
 	found := cluster.Cache{Stored: working[at].Status.Revision}
 	if err == nil {
-		found.Revision, err = cachedRevision(ctx, api.RESTClient(), cachedLists(c), o.Timeout)
+		found.Revision, err = cachedRevision(ctx, api.RESTClient(), cachedLists(c))
 	}
 	if err == nil && found.Revision > found.Stored { // etcd has been written to since
-		found.Stored, err = currentRevision(ctx, memberOf(c, working[at]).Reader, found.Revision, o.Timeout)
+		found.Stored, err = currentRevision(ctx, memberOf(c, working[at]).Reader, found.Revision)
 	}
 	return cluster.Read(found, err)
 }
 
 // cachedRevision returns the latest revision of some lists in the API server's cache. It asks for no object.
-func cachedRevision(ctx context.Context, api rest.Interface, lists []string, timeout time.Duration) (revision int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+func cachedRevision(ctx context.Context, api rest.Interface, lists []string) (revision int64, err error) {
 	for _, answer := range parallel.Map(lists, func(list string) rest.Result {
 		return api.Get().AbsPath(list).Param("resourceVersion", "0").Param("fieldSelector", "metadata.name=kubectl-etcd-none").
 			SetHeader("Accept", "application/json").MaxRetries(0).Do(ctx)
@@ -131,9 +128,7 @@ func cachedRevision(ctx context.Context, api rest.Interface, lists []string, tim
 }
 
 // currentRevision returns a member's revision. If that is below expected, it makes sure that the member is not just lagging.
-func currentRevision(ctx context.Context, member etcd.Reader, expected int64, timeout time.Duration) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
-	defer cancel()
+func currentRevision(ctx context.Context, member etcd.Reader, expected int64) (int64, error) {
 	status, err := member.Status(ctx)
 	if err != nil || status.Revision >= expected {
 		return status.Revision, err

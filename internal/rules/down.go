@@ -37,6 +37,15 @@ func (f facts) orReplace(own etcd.MemberView) command.Text {
 
 // fixForLostData returns how this node's member gets new data: from the others, from a survivor, or from a backup.
 func (f facts) fixForLostData(own etcd.MemberView) command.Text {
+	if !f.mayHaveQuorum() {
+		return f.fixFromKnownData(own)
+	}
+	look := f.lookOn(f.machineOf(those(f.silentOthers(), f.runs)[0]), "see whether the other members work")
+	return command.Textf("%s; if they don't, %s", look, f.fixFromKnownData(own))
+}
+
+// fixFromKnownData is fixForLostData if the members that don't answer are down.
+func (f facts) fixFromKnownData(own etcd.MemberView) command.Text {
 	fromBackup := command.New(command.Nothing, "recover", "FILE", "--on-node")
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
 		return m.Source != f.Own && m.Status != nil && !m.Status.Learner && m.Status.Revision > 1
@@ -44,8 +53,6 @@ func (f facts) fixForLostData(own etcd.MemberView) command.Text {
 	switch {
 	case f.hasQuorum():
 		return advice.ReplaceMember(own)
-	case f.mayHaveQuorum():
-		return f.lookOn(f.machineOf(those(f.silentOthers(), f.runs)[0]), "see whether the other members work")
 	case !f.ownersRecovery().IsZero():
 		return f.ownersRecovery()
 	case !f.recovers():

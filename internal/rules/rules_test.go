@@ -219,6 +219,10 @@ func TestJudge(t *testing.T) {
 			f.onNode().Disk = &nodestate.Disk{Size: 1 << 30}
 			f.Verdict.Level, f.Verdict.State, f.Members[0].Member, f.Members[0].Healthy = warning, etcd.Attention, nil, false
 		}, critical, "is full", "free space"},
+		{"wiped, and the others run unseen", 3, func(f *facts) {
+			f.onNode().Data.Written, f.Members[1].Err, f.Members[2].Err = time.Time{}, etcd.ErrExpired, etcd.ErrExpired
+			f.stop(0, 1, 2)
+		}, critical, "is gone", "on node1: kubectl etcd status --on-node; if they don't, recover"},
 		{"no log", 1, func(f *facts) { f.onNode(); f.stop(0) }, critical, "no log shows why", "journalctl"},
 		{"another CA", 3, func(f *facts) {
 			f.onNode()

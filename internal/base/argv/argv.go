@@ -1,7 +1,7 @@
 // Package argv reads and edits the flags in another program's command line: etcd's, the API server's or that of k3s.
 //
 // A flag has one or two dashes, and is written as "--name=value", "--name value" or just "--name". Other words are
-// ignored, and so is everything after "--".
+// ignored, and so is everything after "--", unless a wrapper such as tini names its program there.
 package argv
 
 import (
@@ -27,9 +27,11 @@ var (
 
 // Parse returns the flags among words.
 func Parse(words []string) (flags Flags) {
-	for i := 0; i < len(words) && words[i] != "--"; i++ {
+	for i := 0; i < len(words); i++ {
 		name, value, joined := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(words[i], "-"), "-"), "=")
 		switch {
+		case words[i] == "--" && i+1 < len(words) && strings.HasPrefix(words[i+1], "-"):
+			return flags
 		case !strings.HasPrefix(words[i], "-") || !flagName.MatchString(name):
 		case joined:
 			flags = append(flags, Flag{name, value, i, i + 1})

@@ -12,7 +12,7 @@ import (
 func TestSpellings(t *testing.T) {
 	for _, value := range []string{"x", "a=b", "-1", "https://a:1,https://b:2"} {
 		for _, spelling := range []string{"--f=", "-f=", "--f ", "-f "} {
-			for _, around := range []string{"%s", "etcd %s --on", "--on %s --ff 2", "--a f %s -- --f=late"} {
+			for _, around := range []string{"%s", "tini -- etcd %s", "etcd %s --on", "--on %s --ff 2", "--a f %s -- --f=late"} {
 				words := strings.Fields(fmt.Sprintf(around, spelling+value))
 				if got := Parse(words).Value("f"); got != value {
 					t.Errorf("%q: the value is %q", words, got)

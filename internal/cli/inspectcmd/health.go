@@ -201,7 +201,7 @@ func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHe
 	survey := sync.OnceValue(func() cluster.Fact[objects.Survey] { return observer.Objects(ctx) })
 	found := health.Collect(ctx, o.sources(c, survey))
 	seen := observer.Observe(ctx, found.Overview, cluster.Causes|cluster.Hashes)
-	if slices.ContainsFunc(o.chosen, func(c health.Check) bool { return c.Category == health.Wiring }) {
+	if o.readsKeys() {
 		seen.Objects = survey()
 	}
 	found.Observation, found.System, found.Overview.Verdict = seen, seen.System, rules.Evaluate(seen).Verdict(seen.Verdict)
@@ -214,6 +214,11 @@ func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHe
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
 		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: found.Overview.Verdict,
 	}
+}
+
+// readsKeys reports whether a chosen check needs every key.
+func (o *healthOptions) readsKeys() bool {
+	return o.deep && slices.ContainsFunc(o.chosen, func(c health.Check) bool { return c.Category == health.Wiring })
 }
 
 // unlistedSilence returns the errors of unresponsive endpoints that are in no member list. No check and no

@@ -30,7 +30,7 @@ func (o *healthOptions) sources(c *connect.Cluster, survey func() cluster.Fact[o
 	s.Snapshots = func(ctx context.Context) health.Fact[native.Set] {
 		return facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
 	}
-	k := &facts.Kubernetes{Cluster: c, Deep: o.deep, Timeout: o.Timeout, Objects: survey}
+	k := &facts.Kubernetes{Cluster: c, Deep: o.readsKeys(), Timeout: o.Timeout, Objects: survey}
 	if c.Node != nil && c.Node.APIServer != nil && c.Name == "main" {
 		s.Kubernetes = func(ctx context.Context) *health.Kubernetes { return k.CollectOnNode(ctx, o.NodeRoot) }
 	}
