@@ -27,7 +27,7 @@ const (
 // unswept says why a command has no scenario.
 var unswept = map[string]string{
 	"completion install": asksNothing, "keygen": asksNothing, "options": asksNothing, "version": asksNothing,
-	"events-etcd": asksNothing, "recovery": asksNothing, "recovery-by-hand": asksNothing,
+	"emergency": asksNothing, "events-etcd": asksNothing, "recovery": asksNothing, "recovery-by-hand": asksNothing,
 	"": asksNothing, "agent": asksNothing, "alarm": asksNothing, "completion": asksNothing, "member": asksNothing, "snapshot": asksNothing,
 	"snapshot save": "it is backup", "snapshot restore": "it is restore",
 	"agent run": "it has no result, and tries again until it is stopped; test/archive lets its store and its etcd fail",

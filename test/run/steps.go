@@ -22,6 +22,7 @@ func packageSteps() []step {
 		}},
 		{name: "drills", about: "a few drills with fixed seeds", calls: []call{
 			{flags: []string{"-tags=drills", "-run=^TestFixedSeeds$"}, packages: []string{"./test/drill"}, cluster: true},
+			{flags: []string{"-tags=drills", "-run=^TestBackups$"}, packages: []string{"./test/drill/backups"}, cluster: true},
 			{flags: []string{"-tags=drills", "-run=^TestAccidents$"}, packages: []string{"./test/drill/accident"}, cluster: true, beside: true},
 		}},
 	}
@@ -59,7 +60,9 @@ func releaseSteps() []step {
 		return step{name: name, about: about, suite: release, calls: calls}
 	}
 	return []step{
-		rare("slow", "the mutants, and the memory of at", only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants"))),
+		rare("slow", "the mutants, the memory of at, and every failure of every request",
+			only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants")),
+			only("^TestSweep(InFull|WithoutAnswers)$", tagged("slow", "./pkg/cmd"))),
 		rare("versions", "every version of etcd",
 			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./internal/tune/rollout"))),
 		rare("stores", "the store's contract on MinIO and SeaweedFS, and a month in a locked bucket",
