@@ -146,13 +146,19 @@ func TestDrillsUseNoPackageOfTheProduct(t *testing.T) {
 	if len(top) == 0 || len(below) == 0 {
 		t.Fatal("the source is not found")
 	}
+	judgesNothing := map[string]bool{
+		"../backups/program_test.go pkg/cmd":             true, // it is the program's main, with a clock that the drill sets
+		"../backups/program_test.go internal/base/clock": true,
+		"../backups/site_test.go pkg/etcd/etcdtest":      true, // it starts etcd
+	}
 	for _, name := range append(top, below...) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, imported := range file.Imports {
-			if path, ours := strings.CutPrefix(imported.Path.Value, module); ours && (file.Name.Name == "judge" || !strings.HasPrefix(path, "test/")) {
+			path, ours := strings.CutPrefix(strings.TrimSuffix(imported.Path.Value, `"`), module)
+			if ours && !judgesNothing[filepath.ToSlash(name)+" "+path] && (file.Name.Name == "judge" || !strings.HasPrefix(path, "test/")) {
 				t.Errorf("%s imports %s", name, imported.Path.Value)
 			}
 		}
