@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 		if err := json.Unmarshal([]byte(text), &on); err != nil {
 			log.Fatal(err)
 		}
-		os.Exit(on.run())
+		os.Exit(on.run()) //nolint:forbidigo // this is the main of the program
 	}
 	m.Run()
 }
@@ -59,7 +59,7 @@ func (m machine) run() int {
 		for s := range signals {
 			if s == syscall.SIGUSR1 {
 				check(syscall.Unmount(m.Point, syscall.MNT_DETACH))
-				fmt.Println(unmounted)
+				_, _ = fmt.Fprintln(os.Stdout, unmounted)
 			} else {
 				check(syscall.Mount(m.Share, m.Point, "", syscall.MS_BIND, ""))
 			}

@@ -125,7 +125,7 @@ func (s *site) checkListed() {
 // restores reports whether a restore succeeds. If so, the data must be right.
 func (s *site) restores(o offer) bool {
 	dir := filepath.Join(s.t.TempDir(), "restored")
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(dir) //nolint:errcheck // it is a temporary folder
 	_, code := s.start(0, append([]string{"restore", "--out-dir", dir, "--identity", s.keyFile}, o.args...)...).end()
 	if code != 0 {
 		return false
