@@ -1,10 +1,13 @@
 package etcd
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
@@ -38,6 +41,21 @@ func ReadMetrics(page io.Reader, at time.Time) (*Metrics, error) {
 		return nil, fmt.Errorf("parse metrics: %w", err)
 	}
 	return &Metrics{At: at, families: families}, nil
+}
+
+// Page is the inverse of [Page.Metrics], for the metrics whose names are wanted. It leaves out their help texts.
+func (m *Metrics) Page(wanted func(name string) bool) (Page, error) {
+	var body bytes.Buffer
+	for _, name := range slices.Sorted(maps.Keys(m.families)) {
+		if !wanted(name) {
+			continue
+		}
+		family := m.families[name]
+		if _, err := expfmt.MetricFamilyToText(&body, &dto.MetricFamily{Name: family.Name, Type: family.Type, Metric: family.Metric}); err != nil {
+			return Page{}, fmt.Errorf("write metrics: %w", err)
+		}
+	}
+	return Page{Status: http.StatusOK, Date: m.date, Answered: m.At, Body: body.Bytes()}, nil
 }
 
 // Value returns the sum of all series of a metric that have the labels, given as name, value, name,

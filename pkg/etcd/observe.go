@@ -163,7 +163,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Name = cmp.Or(v.Name, source.Name)
 	v.Pod, v.Node = source.Pod, source.Node
 	v.Status, v.Certificates = r.reading.status, r.reading.certs
-	v.Source, v.Agreement, v.proxy = source.Name, r.reading.agreement, r.reading.proxy
+	v.Source, v.Agreement, v.Proxy = source.Name, r.reading.agreement, r.reading.proxy
 	v.Quota = cmp.Or(quotaOf(v.Status), r.reading.quota, source.Quota)
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err

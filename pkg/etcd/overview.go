@@ -67,10 +67,11 @@ type MemberView struct {
 	Err error `json:"-"`
 	// Source is the name of the source that was asked, or "".
 	Source string `json:"-"`
+	// Proxy means that the source is a gRPC proxy.
+	Proxy bool `json:"-"`
 	// Whether a linearizable read through the member succeeded or failed. Both are false if
 	// none was tried or it timed out, which says nothing about etcd.
 	passed, failed bool
-	proxy          bool // the source is a gRPC proxy
 
 	waited time.Duration // how long its status was waited for, if that time ran out
 }
@@ -81,7 +82,7 @@ func (v MemberView) Leads() bool {
 }
 
 // IsProxy reports whether the source is a gRPC proxy.
-func (v MemberView) IsProxy() bool { return v.proxy }
+func (v MemberView) IsProxy() bool { return v.Proxy }
 
 // ID returns the member's ID, or 0 if it is unknown.
 func (v MemberView) ID() ID {

@@ -41,6 +41,8 @@ type Sources struct {
 	HandMade func(ctx context.Context) Fact[[]handmade.Edits]
 	// Snapshots lists the snapshots that the distribution takes by itself. It may be nil.
 	Snapshots func(ctx context.Context) Fact[native.Set]
+	// Overview takes the place of [etcd.Observe]. It may be nil.
+	Overview func(ctx context.Context) etcd.Overview
 }
 
 // Source says how to ask one member.
@@ -70,7 +72,12 @@ func Collect(ctx context.Context, s Sources) *Facts {
 	for i, source := range s.Members {
 		asked.Go(func() { members[i] = askMember(ctx, source, s.Timeout, cmp.Or(s.ReadTime, s.Timeout)) })
 	}
-	asked.Go(func() { facts.Overview = etcd.Observe(ctx, overviewSources(s.Members), s.Timeout) })
+	if s.Overview == nil {
+		s.Overview = func(ctx context.Context) etcd.Overview {
+			return etcd.Observe(ctx, overviewSources(s.Members), s.Timeout)
+		}
+	}
+	asked.Go(func() { facts.Overview = s.Overview(ctx) })
 	asked.Go(func() { facts.Archive = s.Archive(ctx) })
 	if s.HandMade != nil {
 		asked.Go(func() { facts.HandMade = s.HandMade(ctx) })
@@ -280,7 +287,7 @@ func (m *Member) settings(source Source) {
 			delete(merged, name)
 		}
 	}
-	m.Settings, m.onlyFlags = Known(merged), !source.Spec.Known()
+	m.Settings, m.OnlyFlags = Known(merged), !source.Spec.Known()
 }
 
 // arrange returns the members in the order of the overview's rows.

@@ -78,7 +78,7 @@ func sourceFor(c Check, s distro.System) string {
 // assumed. An etcd that others can reach has --listen-client-urls, so settings without it are not all.
 func (f *Facts) partial(m Member) bool {
 	s := m.Settings.Value
-	if m.onlyFlags {
+	if m.OnlyFlags {
 		return s["listen-client-urls"] == "" || strings.Contains(s["listen-client-urls"], "https:") && s["cert-file"]+s["auto-tls"] == ""
 	}
 	return s["listen-client-urls"] == "" && s["config-file"] != ""
@@ -90,7 +90,7 @@ func (f *Facts) withAllSettings(o *outcome) []Member {
 		switch {
 		case !f.partial(m):
 			return ""
-		case m.onlyFlags:
+		case m.OnlyFlags:
 			return "its command line doesn't have all settings, and its environment can't be read from here"
 		}
 		return "they are in " + m.Settings.Value["config-file"] + " on its node"
@@ -102,7 +102,7 @@ func (f *Facts) withAllSettings(o *outcome) []Member {
 func (m Member) mayAsk(prefix string) bool {
 	s := m.Settings.Value
 	shown := slices.ContainsFunc(m.View.Certificates, func(c etcd.Certificate) bool { return c.Side == etcd.ClientSide })
-	return m.onlyFlags && s[prefix+"client-cert-auth"]+s[prefix+"trusted-ca-file"] == "" &&
+	return m.OnlyFlags && s[prefix+"client-cert-auth"]+s[prefix+"trusted-ca-file"] == "" &&
 		!strings.HasPrefix(s["cert-file"], "/etc/kubernetes/pki/") && (shown || prefix != "")
 }
 

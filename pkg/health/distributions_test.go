@@ -113,7 +113,7 @@ func TestUnreadSettingsAreNotJudged(t *testing.T) {
 	} {
 		facts := healthy(1)
 		m := &facts.Members[0]
-		m.Settings, m.onlyFlags = Known(map[string]string{}), test.onlyFlags
+		m.Settings, m.OnlyFlags = Known(map[string]string{}), test.onlyFlags
 		for pair := range slices.Chunk(test.settings, 2) {
 			m.Settings.Value[pair[0]] = pair[1]
 		}

@@ -77,8 +77,8 @@ type Member struct {
 	Pending map[string]string
 	// PeerCertificates are the certificates of its peer port.
 	PeerCertificates Fact[[]etcd.Certificate]
-
-	onlyFlags bool // Settings has its command line, but not its environment
+	// OnlyFlags means that Settings has its command line, but not its environment.
+	OnlyFlags bool
 }
 
 // Name returns the name to show: the pod's, or else the member's.
@@ -109,7 +109,7 @@ type Clock struct {
 // Kubernetes has the facts of the API servers and their cluster.
 type Kubernetes struct {
 	Servers []APIServer
-	// OnNode means that these facts are from one node, so they lack the pods and the other API servers.
+	// OnNode means that these facts were read on nodes, so they lack the pods, and the API servers of other nodes.
 	OnNode bool
 	// Serves is the role of this etcd for these API servers: "main", "events", or "" if they
 	// don't use it.

@@ -291,7 +291,7 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 			judgePort(&found, m, "client", clients, isTrue(s["client-cert-auth"]) || s["trusted-ca-file"] != "")
 		}
 		peers := cmp.Or(s["listen-peer-urls"], "http://localhost:2380")
-		if m.onlyFlags && s["listen-peer-urls"] == "" || m.mayAsk("peer-") && !strings.Contains(peers, "http:") {
+		if m.OnlyFlags && s["listen-peer-urls"] == "" || m.mayAsk("peer-") && !strings.Contains(peers, "http:") {
 			o.unknown(m.Name()+", peer port", notOnCommandLine)
 		} else {
 			judgePort(&found, m, "peer", peers, isTrue(s["peer-client-cert-auth"]) || s["peer-trusted-ca-file"] != "")

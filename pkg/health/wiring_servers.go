@@ -209,7 +209,7 @@ func judgeServersAgree(f *Facts, _ Limits, o *outcome) {
 	if len(servers) == 0 {
 		return
 	}
-	if f.Kubernetes.OnNode {
+	if f.Kubernetes.OnNode && len(servers) == 1 {
 		o.unknown("", "only this node's API server is seen")
 		return
 	}

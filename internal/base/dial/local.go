@@ -12,6 +12,8 @@ var (
 	ErrOwnMachine = errors.New("it serves only its own machine")
 	// ErrPagesElsewhere means that a member answers, but not with pages. Those of k3s and RKE2 are on loopback.
 	ErrPagesElsewhere = errors.New("its metrics can't be reached from this machine")
+	// ErrSlowCtl is why a member that is healthy by its own page has no status.
+	ErrSlowCtl = errors.New("etcdctl in its pod is too slow")
 )
 
 // Confined reports whether the URLs of one of members lead to it only on its own machine: they are loopback addresses, and

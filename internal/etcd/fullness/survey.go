@@ -16,9 +16,10 @@ import (
 
 // Contents is the live data of an etcd.
 type Contents struct {
-	Stored     int64 // bytes that the live keys need in a defragmented database
-	Exact      bool  // every key was read; otherwise Stored is an estimate from samples
-	HasHistory bool  // there are revisions that a compaction would delete
+	Stored     int64  // bytes that the live keys need in a defragmented database
+	Exact      bool   // every key was read; otherwise Stored is an estimate from samples
+	HasHistory bool   // there are revisions that a compaction would delete
+	Mostly     string // see Largest
 
 	groups []*group
 }
@@ -41,7 +42,14 @@ func (g *group) add(kv etcd.KeyValue) {
 // Largest describes the resource or prefix that has most of the live data, such as "secrets (412 keys, about 1.4 GiB)".
 // It returns "" if none has a third of it. c may be nil.
 func (c *Contents) Largest() string {
-	if c == nil || len(c.groups) == 0 {
+	if c == nil {
+		return ""
+	}
+	return c.Mostly
+}
+
+func (c *Contents) describeLargest() string {
+	if len(c.groups) == 0 {
 		return ""
 	}
 	g := slices.MaxFunc(c.groups, func(a, b *group) int { return cmp.Compare(a.estimate(), b.estimate()) })
@@ -82,6 +90,7 @@ func Survey(ctx context.Context, read Reader, revision int64) (*Contents, error)
 	for _, g := range c.groups {
 		c.Stored += g.estimate()
 	}
+	c.Mostly = c.describeLargest()
 	return c, nil
 }
 

@@ -87,7 +87,7 @@ func (a *APIServer) Connect(ctx context.Context, timeout time.Duration) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	options := etcd.Options{TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{pair}}}
+	options := etcd.Options{TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: poolOf(roots), Certificates: []tls.Certificate{pair}}}
 	errs := parallel.Map(a.Servers, func(server string) error {
 		client, err := etcd.Open(etcd.Endpoint{Name: server, URL: server}, options)
 		if err != nil {

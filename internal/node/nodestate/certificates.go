@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -38,7 +39,7 @@ type Certificate struct {
 	Present       []string            // those of the two that exist
 	Err           error               // why it can't be loaded with its key
 	Chain         []*x509.Certificate // its own first
-	Authority     *x509.CertPool      // that the other side trusts; nil if it is not known
+	Authority     []*x509.Certificate // that the other side trusts; nil if it is not known
 	Hosts         []string            // at which others reach it
 }
 
@@ -114,10 +115,24 @@ func readPair(certFile, keyFile string) (chain []*x509.Certificate, err error) {
 	return x509.ParseCertificates(slices.Concat(pair.Certificate...))
 }
 
-func readAuthority(name string) *x509.CertPool {
-	pool := x509.NewCertPool()
-	if data, err := readPEM(name); err != nil || !pool.AppendCertsFromPEM(data) {
+// readAuthority returns the certificates in a file, or nil if it can't be read.
+func readAuthority(name string) (all []*x509.Certificate) {
+	data, err := readPEM(name)
+	if err != nil {
 		return nil
+	}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func poolOf(certificates []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range certificates {
+		pool.AddCert(c)
 	}
 	return pool
 }
@@ -134,12 +149,11 @@ func (c Certificate) flaw(now time.Time) flaw {
 	if c.Err != nil {
 		return flaw{text: "can't be loaded: " + strings.TrimPrefix(c.Err.Error(), "tls: ")}
 	}
-	leaf, intermediates := c.Chain[0], x509.NewCertPool()
-	for _, other := range c.Chain[1:] {
-		intermediates.AddCert(other)
-	}
+	leaf, intermediates := c.Chain[0], poolOf(c.Chain[1:])
 	if c.Authority != nil {
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.Authority, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		_, err := leaf.Verify(x509.VerifyOptions{
+			Roots: poolOf(c.Authority), Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		})
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
 			return flaw{text: "is not signed by etcd's CA"}
 		}
