@@ -133,15 +133,20 @@ func (s *s3Server) prepare(ctx context.Context, input any, d dialect) (condition
 	if err != nil || condition == nil || *condition == nil {
 		return false, err
 	}
-	if !d.unconditional {
+	if s.amazon && !d.unconditional {
 		return true, nil
 	}
+	// Other servers may accept the condition and ignore it, as Ceph 16 does in a bucket with versions.
 	// Two writers may both pass this check, but the names of their objects contain their random IDs.
 	_, err = s.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: key})
 	if err == nil {
 		return false, &smithy.GenericAPIError{Code: "PreconditionFailed", Message: "the object exists"}
 	}
-	if status, _ := answerOf(err); status != http.StatusNotFound {
+	status, _ := answerOf(err)
+	if status != 0 && !d.unconditional { // the keys may allow only writing, and a refused write has the better message
+		return true, nil
+	}
+	if status != http.StatusNotFound {
 		return false, err
 	}
 	*condition = nil

@@ -65,6 +65,12 @@ func TestServersThatLackSomething(t *testing.T) {
 	for name, passes := range map[string]func(http.ResponseWriter, *http.Request) bool{
 		"conditional writes with 501": refusing(refusal(501, "NotImplemented"), conditional),
 		"conditional writes with 400": refusing(refusal(400, "NotImplemented"), conditional),
+		"conditional writes, without saying so": func(_ http.ResponseWriter, r *http.Request) bool {
+			if conditional(r) {
+				_ = os.Remove(filepath.Join(server.Dir, r.URL.Path)) // the header is signed, so it must stay
+			}
+			return true
+		},
 		"trailing checksums": refusing(refusal(400, "XAmzContentSHA256Mismatch"), func(r *http.Request) bool {
 			return r.Header.Get("X-Amz-Trailer") != "" || r.Header.Get("X-Amz-Checksum-Algorithm") != ""
 		}),

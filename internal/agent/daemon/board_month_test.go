@@ -133,8 +133,8 @@ func TestMonthInALockedBucket(t *testing.T) {
 		if day == 1 || day == days {
 			t.Logf("day %d: a start %+v, %d notes %+v, a pruning %+v", day, today[0], turns, today[1], today[2])
 		}
-		// A start lists 5 folders of at most 100 names, reads 3 names, and puts and deletes a note.
-		if today[0].requests > 11 || today[0].bytes > 64<<10 {
+		// A start lists 5 folders of at most 100 names, reads 4 names, and puts and deletes a note.
+		if today[0].requests > 12 || today[0].bytes > 64<<10 {
 			t.Errorf("day %d: a start costs %+v", day, today[0])
 		}
 		for i := 1; i < len(today); i++ {

@@ -66,6 +66,9 @@ const (
 	Sudo Set = "sudo"
 	// QEMU has usr/bin/qemu-ARCH-static, which run a program for another processor. It is unpacked like Debian.
 	QEMU Set = "qemu-user"
+	// Ceph has a monitor, an OSD, the S3 gateway and their tools, and RPM has rpm. They are unpacked like Debian; see Libraries.
+	Ceph Set = "ceph"
+	RPM  Set = "rpm"
 	// Helm has bin/helm. It needs micromamba.
 	Helm Set = "kubernetes-helm-4.2.0"
 	// Linter has bin/golangci-lint. It needs micromamba.

@@ -40,6 +40,11 @@ func builder(set Set) (func(ctx context.Context, log io.Writer, dir string) erro
 		return installAzurite, nil
 	case MinIO, SeaweedFS, Helm, Linter:
 		return installConda(set), nil
+	case Ceph:
+		return withLibraries("radosgw", "ceph-mon", "ceph-osd", "ceph-base", "ceph-common",
+			"python3-rados", "python3-ceph-argparse", "python3-prettytable", "python3-wcwidth"), nil
+	case RPM:
+		return withLibraries("rpm", "rpm-common"), nil
 	case QEMU:
 		return unpackQEMU, nil
 	case Debian:
