@@ -1,3 +1,4 @@
+# The level exec.yaml under its earlier name, for those who have applied it.
 # Exec into the etcd pods, which "kubectl etcd status" needs without a certificate. It also allows WRITING to etcd.
 # See docs/access.md for what it gives away, and for how to bind a person instead.
 apiVersion: v1

@@ -32,7 +32,7 @@ func backupTo(t *testing.T, flags ...string) []string {
 // level, which proves that it is minimal.
 func TestRBACLevels(t *testing.T) {
 	for _, level := range []rbacLevel{
-		{"read",
+		{"exec",
 			func(*testing.T) [][]string { return [][]string{{"status"}} },
 			func(t *testing.T) []string { return backupTo(t, certFlags()...) }},
 		{"backup",
