@@ -52,6 +52,28 @@ archives:
         strip_parent: true
         info: {owner: root, group: root, mode: 0644, mtime: "{{ .Env.COMMIT_DATE }}"}
 
+# The program looks beside itself for the other processor's build, which doesn't belong in /usr/bin.
+nfpms:
+  - formats: [deb, rpm]
+    file_name_template: "{{ .ProjectName }}_{{ .Env.VERSION }}_{{ .Os }}_{{ .Arch }}"
+    description: Check, back up, restore and maintain the etcd of a Kubernetes cluster
+    homepage: https://github.com/kubectl-etcd/kubectl-etcd
+    maintainer: The kubectl-etcd project
+    license: Apache-2.0
+    section: admin
+    bindir: /usr/libexec/kubectl-etcd
+    mtime: "{{ .Env.COMMIT_DATE }}"
+    rpm: {buildhost: localhost} # the same commit gives the same bytes
+    contents:
+      - {dst: /usr/libexec/kubectl-etcd, type: dir}
+      - {dst: /usr/share/doc/kubectl-etcd, type: dir}
+      - {dst: /usr/bin/kubectl-etcd, src: ../libexec/kubectl-etcd/kubectl-etcd, type: symlink}
+      - {dst: /usr/bin/kubectl_complete-etcd, src: test/release/kubectl_complete-etcd, file_info: {mode: 0755}}
+      - {dst: /usr/share/doc/kubectl-etcd/copyright, src: LICENSE, file_info: {mode: 0644}}
+      - dst: /usr/libexec/kubectl-etcd/
+        src: 'dist/nodes/linux-{{ if eq .Arch "amd64" }}arm64{{ else }}amd64{{ end }}-kubectl-etcd.gz'
+        file_info: {mode: 0644}
+
 sboms:
   - artifacts: binary
     documents: ["{{ .ProjectName }}_{{ .Env.VERSION }}_{{ .Os }}_{{ .Arch }}.cdx.json"]
@@ -73,22 +95,16 @@ krews:
     homepage: https://github.com/kubectl-etcd/kubectl-etcd
     short_description: Check, back up, restore and maintain etcd
     description: |
-      Checks, backs up, restores and maintains the etcd behind a Kubernetes control
-      plane. All you need is a kubeconfig.
+      Checks, backs up, restores and maintains the etcd behind a self-managed
+      Kubernetes control plane, which it finds through your kubeconfig. It says what
+      is wrong with etcd and how to fix it, and suggests timeouts that fit your
+      network. It stores every change, encrypted, so that you can bring back a
+      deleted object or take the whole cluster back to any moment.
 
-      * status and health say what is wrong, and how to fix it.
-      * undelete brings back a deleted namespace or object, with the same UIDs. For
-        the last minutes it needs no backup.
-      * backup writes a verified snapshot. agent install backs up every change,
-        encrypted, to S3, Google, Azure or a folder.
-      * recover takes a kubeadm cluster back to a snapshot or any backed-up moment,
-        also after quorum or all data is lost.
-      * at runs kubectl against the cluster as it was earlier.
-      * defrag, member and tune free space, replace members and suggest timeouts.
-    caveats: |
       It can't work with EKS, GKE, AKS and other clouds that hide their etcd.
-      Backups and maintenance need a client certificate for etcd, or the right to
-      run a pod on a control plane node.
+    caveats: |
+      Backups need a client certificate for etcd, or the right to run a pod on a
+      control plane node. After lost quorum, you need SSH or a shell on the nodes.
       To enable completion: kubectl etcd completion install
 
 changelog: {disable: true}

@@ -52,20 +52,14 @@ spec:
   shortDescription: Check, back up, restore and maintain etcd
   homepage: https://github.com/kubectl-etcd/kubectl-etcd
   caveats: |
-    It can't work with EKS, GKE, AKS and other clouds that hide their etcd.
-    Backups and maintenance need a client certificate for etcd, or the right to
-    run a pod on a control plane node.
+    Backups need a client certificate for etcd, or the right to run a pod on a
+    control plane node. After lost quorum, you need SSH or a shell on the nodes.
     To enable completion: kubectl etcd completion install
   description: |
-    Checks, backs up, restores and maintains the etcd behind a Kubernetes control
-    plane. All you need is a kubeconfig.
+    Checks, backs up, restores and maintains the etcd behind a self-managed
+    Kubernetes control plane, which it finds through your kubeconfig. It says what
+    is wrong with etcd and how to fix it, and suggests timeouts that fit your
+    network. It stores every change, encrypted, so that you can bring back a
+    deleted object or take the whole cluster back to any moment.
 
-    * status and health say what is wrong, and how to fix it.
-    * undelete brings back a deleted namespace or object, with the same UIDs. For
-      the last minutes it needs no backup.
-    * backup writes a verified snapshot. agent install backs up every change,
-      encrypted, to S3, Google, Azure or a folder.
-    * recover takes a kubeadm cluster back to a snapshot or any backed-up moment,
-      also after quorum or all data is lost.
-    * at runs kubectl against the cluster as it was earlier.
-    * defrag, member and tune free space, replace members and suggest timeouts.
+    It can't work with EKS, GKE, AKS and other clouds that hide their etcd.

@@ -71,4 +71,26 @@ jobs:
           kind=()
           if [[ $VERSION == *-* ]]; then kind=(--prerelease); fi # else v1.2.3-rc.1 would be the latest
           gh release create "$VERSION" "${kind[@]}" --repo "$GITHUB_REPOSITORY" --verify-tag --title "$VERSION" --notes-file dist/notes.md \
-            dist/*.tar.gz dist/*.zip dist/*.tar dist/*.tgz dist/*.cdx.json dist/checksums.txt dist/checksums.txt.sigstore.json dist/krew-manifest.yaml
+            dist/*.tar.gz dist/*.zip dist/*.deb dist/*.rpm dist/*.tar dist/*.tgz dist/*.cdx.json dist/checksums.txt dist/checksums.txt.sigstore.json dist/krew-manifest.yaml
+
+  # This repository is a krew index. It lists a release only when its files can be downloaded.
+  index:
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          ref: ${{ github.event.repository.default_branch }}
+      - name: list the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          VERSION: ${{ github.ref_name }}
+        run: |
+          gh release download "$VERSION" --repo "$GITHUB_REPOSITORY" --pattern krew-manifest.yaml --dir "$RUNNER_TEMP"
+          git config user.name 'github-actions[bot]'
+          git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
+          test/release/index.sh "$RUNNER_TEMP/krew-manifest.yaml"
+          git push

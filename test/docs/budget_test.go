@@ -29,7 +29,7 @@ var budgets = map[string]int{
 	"emergency.md":             850,
 	"events-etcd.md":           550,
 	"first-day.md":             250,
-	"install.md":               800,
+	"install.md":               850,
 	"maintenance-reference.md": 1400,
 	"maintenance.md":           950,
 	"monitoring.md":            1500,

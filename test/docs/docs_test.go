@@ -62,7 +62,7 @@ func TestLinks(t *testing.T) {
 	for _, dir := range []string{".", "charts/kubectl-etcd-agent", "internal", "pkg", "test/promises", "test/release"} {
 		pages = append(pages, filepath.Join("../..", dir, "README.md"))
 	}
-	for _, page := range append(pages, "../../CONTRIBUTING.md", "../../CHANGELOG.md") {
+	for _, page := range append(pages, "../../CONTRIBUTING.md", "../../CHANGELOG.md", "../../SECURITY.md", "../../plugins/README.md") {
 		for _, match := range link.FindAllStringSubmatch(block.ReplaceAllString(read(t, page), ""), -1) {
 			path, name, _ := strings.Cut(match[1], "#")
 			dir := filepath.Dir(page)

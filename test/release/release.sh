@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds into dist what a release consists of: the image for relay and agent, six archives
+# Builds into dist what a release consists of: the image for relay and agent, six archives and four packages
 # with the image's digest compiled in, the Helm chart, SBOMs, checksums, and krew's manifest, validated.
 # It asks no server for anything once the modules are there, and publishes nothing.
 set -euo pipefail

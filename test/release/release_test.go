@@ -186,6 +186,9 @@ func TestChecksums(t *testing.T) {
 		want[name] = sum
 	}
 	names := []string{"kubectl-etcd_" + version + "_image.tar", chartFile}
+	for _, arch := range []string{"amd64", "arm64"} {
+		names = append(names, packageName(arch, "deb"), packageName(arch, "rpm"))
+	}
 	for _, platform := range platforms {
 		base := filepath.Base(archiveOf(platform))
 		names = append(names, base, strings.TrimSuffix(strings.TrimSuffix(base, ".zip"), ".tar.gz")+".cdx.json")

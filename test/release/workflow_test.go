@@ -57,7 +57,8 @@ func TestWorkflow(t *testing.T) {
 			}
 		}
 	}
-	for glob := range strings.FieldsSeq("dist/*.tar.gz dist/*.zip dist/*.tar dist/*.tgz dist/*.cdx.json dist/checksums.txt dist/krew-manifest.yaml dist/notes.md dist/image.txt") {
+	for name := range strings.FieldsSeq("*.tar.gz *.zip *.deb *.rpm *.tar *.tgz *.cdx.json checksums.txt krew-manifest.yaml notes.md image.txt") {
+		glob := "dist/" + name
 		if found, err := filepath.Glob(filepath.Join(root, glob)); err != nil || len(found) == 0 || !strings.Contains(string(content), glob) {
 			t.Errorf("%s: the release has %v, %v, or the workflow does not name it", glob, found, err)
 		}
