@@ -29,10 +29,18 @@ type Fault struct {
 	Code    int
 }
 
+// ExplainedError is an error that was explained earlier, or on another machine.
+type ExplainedError struct{ Fault }
+
+func (e *ExplainedError) Error() string { return e.Message }
+
 // Explain returns the message, the hints and the exit code of an error. path is the command that ran.
 func (s *Session) Explain(err error, path string) Fault {
 	if exit, ok := errors.AsType[ExitWith](err); ok {
 		return Fault{Code: int(exit)}
+	}
+	if explained, ok := errors.AsType[*ExplainedError](err); ok {
+		return explained.Fault
 	}
 	if readerGone(err) {
 		return Fault{Code: ExitError}

@@ -246,6 +246,12 @@ func (t *Target) login() (user, password string, err error) {
 	return user, password, nil
 }
 
+// Secrets returns the password and the token that the user has given. Either may be empty.
+func (t *Target) Secrets() []string {
+	_, password, _ := t.login() // then there is none
+	return []string{password, *t.Kube.BearerToken}
+}
+
 // ConnectOptions turns the flags into what package connect takes.
 func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	o = connect.Options{

@@ -145,6 +145,7 @@ var modeLines = map[string]string{
 	"status --on-node":                          "kubeconfig all-members",
 	"health":                                    "archive-name ca-file trusted-writer",
 	"health --archive a":                        "",
+	"health --replay f":                         "archive record deep sample endpoints on-node context",
 	"defrag":                                    "archive-name ca-file",
 	"defrag --archive a":                        "",
 	"tune":                                      "set unset dry-run force give-up-after ssh",

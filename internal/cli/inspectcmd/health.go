@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,8 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -44,7 +42,10 @@ It changes nothing. What could not be measured is listed with the reason, and ne
 With a client certificate or --relay more can be measured. docs/checks.md explains each check.
 
 Some checks compare two measurements; --sample sets the time between them. --deep also compares the
-hashes of all members and reads every key once.`
+hashes of all members and reads every key once.
+
+--record saves what was observed, also if the cluster is down, without private keys, tokens, passwords
+or stored values. --replay gives the same findings and exit code from that file, and connects to nothing.`
 
 // healthOptions are the options of "kubectl etcd health".
 type healthOptions struct {
@@ -54,7 +55,7 @@ type healthOptions struct {
 	failOn            string
 	sample            time.Duration
 	deep              bool
-	now               func() time.Time
+	record, replay    string
 
 	chosen []health.Check
 	limits health.Limits
@@ -75,7 +76,7 @@ type clusterHealth struct {
 
 // NewHealthCommand builds "kubectl etcd health".
 func NewHealthCommand(s *cli.Session) *cobra.Command {
-	o := &healthOptions{Target: cli.NewTarget(s), now: time.Now}
+	o := &healthOptions{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use: "health [CLUSTER]", Short: "Find problems and how to fix them",
 		Long: healthLong, Example: healthExample, Args: cobra.MaximumNArgs(1),
@@ -89,6 +90,8 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.failOn, "fail-on", string(health.Critical), "exit with code 3 from this `SEVERITY` on: info, warning, critical, never")
 	flags.DurationVar(&o.sample, "sample", 10*time.Second, "`TIME` between the two measurements of counters; 0 to measure once")
 	flags.BoolVar(&o.deep, "deep", false, "compare the members' hashes and read every key, too")
+	flags.StringVar(&o.record, "record", "", "save what was observed in this new `FILE`, for a bug report")
+	flags.StringVar(&o.replay, "replay", "", "check a `FILE` of --record instead of a cluster")
 	o.AddPlace(flags)
 	flags.StringArrayVar(&o.Trusted, "trusted-writer", nil, "count only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
 	o.AddFlags(flags)
@@ -96,7 +99,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func (o *healthOptions) complete(args []string) (err error) {
+func (o *healthOptions) complete(args []string) error {
 	if err := o.Complete(args); err != nil {
 		return err
 	}
@@ -104,10 +107,22 @@ func (o *healthOptions) complete(args []string) (err error) {
 	if o.sample < 0 {
 		return cli.RunThis(cli.Usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
 	}
+	if o.replay != "" && len(args) > 0 {
+		return cli.AgainWithout(cli.Usagef("--replay checks every etcd in its file: leave out %s", args[0]), args[0])
+	}
+	if o.record == "-" {
+		return cli.RunThis(cli.Usagef("--record needs a file, because the findings go to stdout"), rerun.Set("--record", rerun.File))
+	}
+	return o.parseOptions()
+}
+
+// parseOptions parses the flags that say how to judge.
+func (o *healthOptions) parseOptions() (err error) {
 	switch level := health.Level(o.failOn); level {
 	case health.Info, health.Warning, health.Critical:
 		o.level = level
 	case "never":
+		o.level = ""
 	default:
 		return cli.RunThis(cli.Usagef("--fail-on %q is not valid: use info, warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
 	}
@@ -146,23 +161,71 @@ func chooseChecks(only, skip []string) ([]health.Check, error) {
 	return chosen, nil
 }
 
-func (o *healthOptions) run(ctx context.Context) (err error) {
-	o.ReadSettings = true
-	reached, err := o.Connect(ctx)
+func (o *healthOptions) run(ctx context.Context) error {
+	if o.replay != "" {
+		return o.replayFile()
+	}
+	r, err := o.observeAndRecord(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, connect.Close(reached)) }()
+	return o.report(r)
+}
+
+// observe fails only if it is interrupted, or for a mistake in the command line. Any other error is a part of the result.
+func (o *healthOptions) observe(ctx context.Context) (recording.Recording, error) {
+	r := recording.Recording{Program: o.Version, At: time.Now(), Options: recording.Options{Check: o.checks, Skip: o.skip, Set: o.set, FailOn: o.failOn}}
+	clusters, err := o.collect(ctx)
+	r.Clusters, r.Failure = clusters, failure(o.Session, err)
+	if err != nil && (r.Failure.Code == cli.ExitUsage || r.Failure.Message == "") {
+		return r, err
+	}
+	return r, ctx.Err()
+}
+
+func (o *healthOptions) collect(ctx context.Context) ([]recording.Cluster, error) {
+	o.ReadSettings = true
+	reached, err := o.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer connect.Close(reached) //nolint:errcheck // they were only read
+	o.announceSample()
+	return parallel.Map(reached, func(c *connect.Cluster) recording.Cluster { return o.measure(ctx, c) }), nil
+}
+
+func (o *healthOptions) announceSample() {
 	if o.sample > 0 {
 		o.NoticeTTY("measuring twice, %s apart (--sample)", render.Duration(o.sample))
 	}
-	clusters := parallel.Map(reached, func(c *connect.Cluster) clusterHealth { return o.judge(ctx, c) })
-	if err := ctx.Err(); err != nil {
-		return err
+}
+
+func (o *healthOptions) measure(ctx context.Context, c *connect.Cluster) recording.Cluster {
+	m := &facts.Measurement{Sample: o.sample, Keys: o.readsKeys(), Describe: describeBackup, Archive: o.NewestBackup(&o.ArchiveFlags, c, time.Now)}
+	if c.Kubernetes != nil || o.Location != "" {
+		m.Archive = func(ctx context.Context) health.Fact[health.Archive] { return o.Archived(ctx, o.Session, c) }
 	}
-	for i, c := range reached {
-		if err := c.Refused(ctx); err != nil && !clusters[i].answered() {
-			return err
+	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep}
+	found, err := observer.Collect(ctx, m)
+	seen := observed(&o.Target, c, found)
+	seen.Refused = failure(o.Session, err)
+	if found.Overview.Verdict.State == etcd.Unknown {
+		err := c.Obstacle(ctx, o.Timeout)
+		seen.Obstacle, seen.NeedsLogin = failure(o.Session, err), errors.Is(err, etcd.ErrLogin)
+	}
+	return seen
+}
+
+// report judges and prints what was observed, now or earlier. It does no other I/O.
+func (o *healthOptions) report(r recording.Recording) error {
+	if r.Failure != nil {
+		return errorOf(r.Failure)
+	}
+	clusters := make([]clusterHealth, len(r.Clusters))
+	for i, c := range r.Clusters {
+		clusters[i] = o.judge(c)
+		if c.Refused != nil && !clusters[i].answered() {
+			return errorOf(c.Refused)
 		}
 	}
 	byChecks := o.verdict(clusters)
@@ -175,11 +238,9 @@ func (o *healthOptions) run(ctx context.Context) (err error) {
 	if o.level == "" {
 		return nil
 	}
-	for i, c := range reached { // a few checks pass without a login, which must not look like health
-		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 {
-			if err := c.Obstacle(ctx, o.Timeout); err != nil && (byChecks == nil || errors.Is(err, etcd.ErrLogin)) {
-				return err
-			}
+	for i, c := range r.Clusters { // a few checks pass without a login, which must not look like health
+		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 && c.Obstacle != nil && (byChecks == nil || c.NeedsLogin) {
+			return errorOf(c.Obstacle)
 		}
 	}
 	return cmp.Or(byChecks, o.verdict(clusters))
@@ -195,23 +256,16 @@ func (o *healthOptions) withVerdict(c clusterHealth) health.Level {
 	return c.Level
 }
 
-func (o *healthOptions) judge(ctx context.Context, c *connect.Cluster) clusterHealth {
-	facts.AddStoredSettings(ctx, c, o.Timeout)
-	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep}
-	survey := sync.OnceValue(func() cluster.Fact[objects.Survey] { return observer.Objects(ctx) })
-	found := health.Collect(ctx, o.sources(c, survey))
-	seen := observer.Observe(ctx, found.Overview, cluster.Causes|cluster.Hashes)
-	if o.readsKeys() {
-		seen.Objects = survey()
-	}
-	found.Observation, found.System, found.Overview.Verdict = seen, seen.System, rules.Evaluate(seen).Verdict(seen.Verdict)
+func (o *healthOptions) judge(c recording.Cluster) clusterHealth {
+	found, seen, flags := &c.Facts, c.Facts.Observation, hintFlags(o.Session, c)
+	found.Overview.Verdict = rules.Evaluate(seen).Verdict(seen.Verdict)
 	report := health.Judge(found, o.chosen, o.limits)
 	for i, result := range report.Results {
-		report.Results[i].Remedy = result.Remedy.With(o.HintFlagsFor(c.Cluster))
+		report.Results[i].Remedy = result.Remedy.With(flags)
 	}
-	report.Fix = report.Fix.With(o.HintFlagsFor(c.Cluster))
+	report.Fix = report.Fix.With(flags)
 	return clusterHealth{
-		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: c.Transport,
+		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: connect.Transport(c.Way),
 		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: found.Overview.Verdict,
 	}
 }

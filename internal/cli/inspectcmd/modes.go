@@ -15,9 +15,18 @@ func declareStatus(s *cli.Session, c *cobra.Command) {
 }
 
 func declareHealth(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "archive check deep fail-on sample set skip", append(cli.Connecting("", nil),
-		cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name ca-file trusted-writer"},
+	live := cli.Without("replay")
+	s.Declare(c, "check fail-on replay set skip", append(connecting("without --replay", live),
+		cli.Mode{Name: "without --replay", On: live, Uses: "deep sample", Owns: "archive record"},
+		cli.Mode{Name: "with --archive", On: func(l cli.Line) bool { return live(l) && cli.NamesArchive(l) }, Uses: "archive-name ca-file trusted-writer"},
 	)...)
+}
+
+// connecting is [cli.Connecting] for a command that nearly always connects, so only its first mode has the name.
+func connecting(name string, on func(cli.Line) bool) []cli.Mode {
+	modes := cli.Connecting("", on)
+	modes[0].Name = name
+	return modes
 }
 
 func declareTune(s *cli.Session, c *cobra.Command) {

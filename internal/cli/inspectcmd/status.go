@@ -14,7 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
@@ -185,19 +185,12 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 		group.Go(func() error {
 			backups := make(chan []agent.Backup, 1)
 			group.Go(func() error { backups <- facts.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
-			overview, err := c.Observe(ctx, o.Timeout)
-			observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i]}
-			seen := observer.Observe(ctx, overview, cluster.Causes|cluster.Hashes)
-			overview.Verdict = rules.Evaluate(seen).Verdict(overview.Verdict)
-			overview.Verdict.Fix = overview.Verdict.Fix.With(o.HintFlagsFor(c.Cluster))
-			clusters[i] = newClusterStatus(c, overview)
-			clusters[i].Notes = slices.Concat(c.Notes, rules.Unchecked(seen))
-			clusters[i].Backups = <-backups
-			if !slices.ContainsFunc(clusters[i].Backups, func(b agent.Backup) bool { return b.State != agent.None }) {
-				if own := facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout).Value; len(own.Snapshots) > 0 {
-					clusters[i].own, clusters[i].NewestSnapshot = own, &own.Snapshots[0]
-				}
+			found, err := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i]}.Collect(ctx, nil)
+			continuous := <-backups
+			if !hasAgent(continuous) {
+				found.Snapshots = facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
 			}
+			clusters[i] = o.judge(observed(&o.Target, c, found), continuous)
 			return err
 		})
 	}
@@ -208,6 +201,23 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 		return withPodless(clusters, k.Podless), nil
 	}
 	return clusters, nil
+}
+
+func hasAgent(backups []agent.Backup) bool {
+	return slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.None })
+}
+
+func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup) clusterStatus {
+	seen, flags := c.Facts.Observation, hintFlags(o.Session, c)
+	overview := seen.Overview
+	overview.Verdict = rules.Evaluate(seen).Verdict(overview.Verdict)
+	overview.Verdict.Fix = overview.Verdict.Fix.With(flags)
+	status := newClusterStatus(c, overview)
+	status.Notes, status.Backups = slices.Concat(c.Notes, rules.Unchecked(seen)), backups
+	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
+		status.own, status.NewestSnapshot = own, &own.Snapshots[0]
+	}
+	return status
 }
 
 // withPodless adds the etcds that the API servers use and that could not be asked: a missing one as a cluster without
@@ -226,7 +236,7 @@ func withPodless(clusters []clusterStatus, podless []discover.Podless) []cluster
 	return clusters
 }
 
-func newClusterStatus(c *connect.Cluster, overview etcd.Overview) clusterStatus {
+func newClusterStatus(c recording.Cluster, overview etcd.Overview) clusterStatus {
 	var first, last time.Time
 	for _, m := range overview.Members {
 		if m.Status == nil || m.Status.At.IsZero() {
@@ -240,8 +250,8 @@ func newClusterStatus(c *connect.Cluster, overview etcd.Overview) clusterStatus 
 		}
 	}
 	return clusterStatus{
-		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Owner: c.Owner.Kind,
-		Way: c.Transport, Overview: overview, Spread: last.Sub(first), Notes: c.Notes,
+		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Owner: c.Owner,
+		Way: connect.Transport(c.Way), Overview: overview, Spread: last.Sub(first), Notes: c.Notes,
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -31,7 +32,7 @@ func healthyStatus() clusterStatus {
 		o.Members = append(o.Members, clitest.KubeadmMember(i))
 	}
 	r := &connect.Cluster{Cluster: discover.Cluster{Name: "main", Namespace: "kube-system", Distro: "kubeadm", Owner: discover.Owner{Kind: "kubeadm"}}, Transport: connect.PortForward}
-	return newClusterStatus(r, o)
+	return newClusterStatus(observed(&cli.Target{Session: &cli.Session{}}, r, health.Facts{}), o)
 }
 
 // brokenStatus: node1 lags with an alarm, node2 is down, a learner was never started.

@@ -1,0 +1,49 @@
+package inspectcmd
+
+import (
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// observed returns the facts of a cluster with what a view shows around them.
+func observed(t *cli.Target, c *connect.Cluster, found health.Facts) recording.Cluster {
+	flags := t.HintFlagsFor(c.Cluster)
+	return recording.Cluster{
+		Name: c.Name, Namespace: c.Namespace, Distro: c.Distro, Owner: c.Owner.Kind, Way: string(c.Transport), Notes: c.Notes,
+		ClusterFlags: flags.Cluster, ArchiveFlags: flags.Archive, Facts: found,
+	}
+}
+
+// hintFlags returns the flags for the commands in the fixes of a cluster.
+func hintFlags(s *cli.Session, c recording.Cluster) command.Flags {
+	flags := s.HintFlags
+	flags.Cluster, flags.Archive = c.ClusterFlags, c.ArchiveFlags
+	return flags
+}
+
+// failure returns an error of health as the user would see it, or nil.
+func failure(s *cli.Session, err error) *recording.Failure {
+	if err == nil {
+		return nil
+	}
+	return new(recording.Failure(s.Explain(err, cli.CommandName+" health")))
+}
+
+// errorOf is the inverse of failure.
+func errorOf(f *recording.Failure) error { return &cli.ExplainedError{Fault: cli.Fault(*f)} }
+
+// describeBackup returns the state of a continuous backup with its reasons, and the fix.
+func describeBackup(b agent.Backup) (string, command.Text) {
+	parts := append([]string{views.BackupSummary(b)}, b.Reasons...)
+	if rebuild := views.RebuildSummary(b); rebuild != "" {
+		parts = append(parts, "rebuild: "+rebuild)
+	}
+	return strings.Join(parts, "; "), views.BackupFix(b)
+}

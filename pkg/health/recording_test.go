@@ -1,0 +1,33 @@
+package health_test
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// A check that reads what a recording leaves out, or hides, fails here.
+func TestEveryCheckSurvivesARecording(t *testing.T) {
+	t.Parallel()
+	health.EachCase(t, func(name string, check health.Check, facts *health.Facts) {
+		facts.Observation = cmp.Or(facts.Observation, &cluster.Observation{})
+		facts.Observation.Verdict.Level = etcd.LevelOK
+		text, err := recording.Marshal(recording.Recording{Clusters: []recording.Cluster{{Facts: *facts}}})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		read, _, err := recording.Read(bytes.NewReader(text))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if live, replayed := fmt.Sprint(health.Run(check, facts)), fmt.Sprint(health.Run(check, &read.Clusters[0].Facts)); live != replayed {
+			t.Errorf("%s:\nlive:     %s\nreplayed: %s", name, live, replayed)
+		}
+	})
+}
