@@ -1,99 +1,95 @@
-// Package advice words the fixes that several commands give, for each distribution. A step that is worded here can't
-// differ between status, health and recover.
+// Package advice words fixes. A rule chooses an [Action], and the action chooses its words for the distribution and the
+// access of a [Site]. A step that is worded here can't differ between commands.
 package advice
 
 import (
-	"cmp"
-	"strings"
+	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// IfGone is the last advice when nothing of a control plane answers. Only the user knows whether it will come back.
-var IfGone = command.Textf("if all control plane machines are gone or were reset, rebuild on a bare one: %s",
-	command.New(command.Nothing, "recover", "--rebuild", "--ssh", "USER@NODE", "--identity", "FILE", "--latest"))
-
-// ReplaceMember gives a member the data of the others.
-func ReplaceMember(m etcd.MemberView) command.Text {
-	switch {
-	case m.Member == nil:
-		return command.Textf("replace it: %s", command.New(command.Cluster, "member", "replace", "NAME"))
-	case m.Status != nil:
-		return command.Textf("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument(), "--force"))
-	}
-	return command.Textf("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument()))
+// Action is one next step, and the other ways to try if that one fails. The zero value advises nothing.
+type Action struct {
+	ways func(Site) []command.Text
 }
 
-// AddMember adds a member. It has placeholders if the name or the peer URLs are not known.
-func AddMember(name string, peers []string) command.Text {
-	if name == "" || strings.HasPrefix(name, "-") || len(peers) == 0 {
-		name, peers = "NAME", []string{"https://ADDRESS:2380"}
+// IsZero reports whether a is the zero value.
+func (a Action) IsZero() bool { return a.ways == nil }
+
+// Ways returns the next step, followed by its alternatives.
+func (a Action) Ways(s Site) []command.Text {
+	if a.IsZero() {
+		return nil
 	}
-	return command.Textf("add it to the cluster: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", strings.Join(peers, ",")))
+	return a.ways(s)
 }
 
-// StopMember stops etcd on a machine. machine may go on with the reason.
-func StopMember(s distro.System, machine string) command.Text {
-	switch {
-	case s.ID == distro.RKE2:
-		return command.Textf("stop etcd on %s (this kills all pods of that node, and removes its pod network): %s", machine, s.Halt())
-	case s.Known():
-		return command.Textf("stop etcd on %s: %s", machine, s.Halt())
-	}
-	// The steps of member add and member replace expect the manifest there.
-	return command.Textf("stop etcd on %s: mkdir -p /etc/kubernetes/manifests.held && mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/manifests.held/",
-		machine)
+// Text returns the next step alone.
+func (a Action) Text(s Site) command.Text { return append(a.Ways(s), command.Text{})[0] }
+
+// Or returns a with other as a further alternative.
+func (a Action) Or(other Action) Action {
+	return Action{func(s Site) []command.Text { return slices.Concat(a.Ways(s), other.Ways(s)) }}
 }
 
-// RestartStaticPod restarts kubeadm's etcd.
-const RestartStaticPod = "cd /etc/kubernetes && mv manifests/etcd.yaml . && sleep 30 && mv etcd.yaml manifests/"
-
-// RestartMember restarts etcd on a machine, with the settings that it has.
-func RestartMember(s distro.System, machine string) command.Text {
-	switch {
-	case s.ID == distro.RKE2: // a restart of the service leaves an unchanged pod running
-		return command.Textf("restart etcd on %s: %s", machine, command.Join([]string{"pkill", "-f", "^etcd --config-file=" + s.Data() + "/config"}))
-	case s.Known():
-		return command.Textf("restart etcd on %s: %s", machine, s.Restart())
-	}
-	return command.Textf("restart etcd on %s; with kubeadm, on its node: %s", machine, RestartStaticPod)
+// Then returns the action of two steps in a row. It has the alternatives of the second.
+func (a Action) Then(next Action) Action {
+	return bySite(func(s Site) Action { return next.after("%s; then ", a.Text(s)) })
 }
 
-// EmptyCaches restarts everything that remembers objects from an earlier etcd.
-func EmptyCaches(s distro.System) command.Text {
-	restart := "pkill -x 'kube-apiserver|kube-controller|kube-scheduler'" // the kernel keeps 15 bytes of a name
-	if s.Podless() && !s.Plain() {
-		restart = s.Restart()
-	}
-	return command.Textf("restart the API server and its controllers, on each control plane node: %s; then restart the kubelets and your operators", restart)
+// Condition is something that only the user knows.
+type Condition struct{ words string }
+
+// The conditions.
+var (
+	OutOfDate      = Condition{"if that data is out of date"}
+	OthersDontWork = Condition{"if they don't"}
+	TakenBack      = Condition{"if the others were taken back on purpose"}
+)
+
+// If returns a, for the case that c holds.
+func (a Action) If(c Condition) Action { return a.after("%s, ", c.words) }
+
+// Unless returns a, which is wrong if c holds. Unlike an alternative, other is then a part of the next step.
+func (a Action) Unless(c Condition, other Action) Action {
+	return Action{func(s Site) []command.Text {
+		usual, instead := a.Ways(s), other.If(c).Ways(s)
+		if len(usual) == 0 || len(instead) == 0 {
+			return slices.Concat(usual, instead)
+		}
+		return slices.Concat([]command.Text{command.Textf("%s; %s", usual[0], instead[0])}, usual[1:], instead[1:])
+	}}
 }
 
-// ReadLog shows the end of etcd's log, on its machine.
-func ReadLog(s distro.System) command.Text {
-	return command.Textf("read etcd's log: %s", cmp.Or(s.Log(), "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log"))
+// Worded returns the action for a step that needs no site, such as the fix in a verdict of package etcd.
+func Worded(text command.Text) Action {
+	if text.IsZero() {
+		return Action{}
+	}
+	return Action{func(Site) []command.Text { return []command.Text{text} }}
 }
 
-// WatchLoad shows whether a machine waits for its disk or for its processors.
-func WatchLoad(s distro.System, machine string) command.Text {
-	if s.ID == distro.Talos {
-		return command.Textf("see whether the disk or the processor is busy on %s: talosctl -n NODE dashboard", machine)
+// WithFlags is [command.Text.With] for several ways.
+func WithFlags(ways []command.Text, flags command.Flags) (complete []command.Text) {
+	for _, way := range ways {
+		complete = append(complete, way.With(flags))
 	}
-	return command.Textf("see whether it waits for the disk (columns b and wa) or the processor (r and st), on %s: vmstat 1 5", machine)
+	return complete
 }
 
-// Shrink comes before a lower quota, if the database would not fit into that.
-var Shrink = command.Textf("keep the quota until the database is smaller; see what fills it: %s", command.New(command.Cluster, "top"))
+func say(format string, values ...any) Action { return Worded(command.Textf(format, values...)) }
 
-// RemakeCertificate returns the command that replaces a certificate of kubeadm. files are those of it that exist.
-//
-// A renewal would keep its addresses, and kubeadm makes only one that is missing. The old files are kept, because
-// kubeadm can't sign with an external CA.
-func RemakeCertificate(name string, files ...string) string {
-	var steps []string
-	for _, file := range files {
-		steps = append(steps, command.Join([]string{"mv", file, file + ".old"}))
-	}
-	return strings.Join(append(steps, command.Join([]string{"kubeadm", "init", "phase", "certs", name})), " && ")
+// bySite returns an action that depends on the distribution or the access.
+func bySite(choose func(Site) Action) Action {
+	return Action{func(s Site) []command.Text { return choose(s).Ways(s) }}
+}
+
+// after puts some words before each way of a.
+func (a Action) after(format string, values ...any) Action {
+	return Action{func(s Site) (ways []command.Text) {
+		for _, way := range a.Ways(s) {
+			ways = append(ways, command.Textf("%s%s", command.Textf(format, values...), way))
+		}
+		return ways
+	}}
 }

@@ -1,5 +1,5 @@
-// Package distro has the files and commands of the distributions that don't run etcd the way kubeadm does. Every
-// message that names one of them takes it from here. It imports only helpers, so every layer may use it.
+// Package distro has the files and commands of each distribution. Every message that names one of them takes it from
+// here. It imports only helpers, so every layer may use it.
 package distro
 
 import (
@@ -17,6 +17,8 @@ type ID string
 
 // The distributions that have a row.
 const (
+	Unknown   ID = "" // it gets kubeadm's files and commands, marked as such
+	Kubeadm   ID = "kubeadm"
 	K3s       ID = "k3s"
 	RKE2      ID = "rke2"
 	Kubespray ID = "kubespray"
@@ -25,12 +27,11 @@ const (
 	K0s       ID = "k0s"
 )
 
-// System is how a distribution runs etcd on one machine. The zero value stands for kubeadm and for all others without
-// a row. A field that is empty has the distribution's default.
+// System is how a distribution runs etcd on one machine. A field that is empty has the distribution's default.
 type System struct {
 	ID      ID
 	Unit    string // the service that runs etcd, such as "etcd" or "k3s.service"
-	File    string // the file from which the service takes etcd's settings
+	File    string // the file from which the service or the static pod takes etcd's settings
 	DataDir string // etcd's own data directory
 	YAML    bool   // File is etcd's --config-file, whatever its name
 	Manager Owner  `json:",omitzero"` // what makes the servers of k3s or RKE2: see ManagerOf
@@ -54,8 +55,8 @@ func (s System) ForEvents() System {
 	return s
 }
 
-// Known reports whether s has a row. If not, its commands are empty.
-func (s System) Known() bool { return s.ID != "" }
+// Known reports whether s is known to run etcd in a way of its own, and not from manifests that the user edits.
+func (s System) Known() bool { return !rows[s.ID].manifests }
 
 // Rancher reports whether s is k3s or RKE2, which share their code for etcd.
 func (s System) Rancher() bool { return s.ID == K3s || s.ID == RKE2 }
@@ -117,7 +118,7 @@ func (s System) Home() string {
 // Stop returns the command that stops the service.
 func (s System) Stop() string { return s.control("stop") }
 
-// Start returns the command that starts the service.
+// Start returns the command that starts the service, or "" if the kubelet does that by itself.
 func (s System) Start() string { return s.control("start") }
 
 // Launch is Start for a member that may have to wait for others, as systemctl then would.
@@ -134,7 +135,7 @@ func (s System) Restart() string { return s.control("restart") }
 func (s System) control(verb string) string {
 	switch {
 	case !s.Known():
-		return ""
+		return s.moveManifest(verb)
 	case s.ID == Talos: // its API neither stops nor starts etcd
 		return "talosctl -n NODE reboot"
 	case s.Supervisor != Systemd:
@@ -150,11 +151,9 @@ func (s System) systemctl(words ...string) string {
 // Log returns the command that shows the end of etcd's log.
 func (s System) Log() string {
 	switch {
-	case !s.Known():
-		return ""
 	case s.ID == Talos:
 		return "talosctl -n NODE logs etcd --tail 50"
-	case s.ID == RKE2:
+	case !s.Podless():
 		return "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log"
 	}
 	return "journalctl -u " + command.Quote(s.Service()) + " -n 50"

@@ -27,6 +27,9 @@ func TestEveryRowHasItsOwnWords(t *testing.T) {
 	foreign := regexp.MustCompile(`kubeadm|/etc/kubernetes|crictl|%!|''`)
 	for id := range rows {
 		s := System{ID: id}
+		if !s.Known() {
+			continue
+		}
 		change := Change{Old: &machines[1], New: &machines[1], Through: machines[0], Ours: "ours", List: "list"}
 		for _, text := range []string{
 			s.Place(), s.APIPlace(), s.Set("a", "1"), s.Renew(), s.Upgrade(), s.Log(), s.WholeLog(), s.APILog(), s.RaiseFileLimit(9), s.Start(),
@@ -206,5 +209,18 @@ func TestStepsFitNewerReleases(t *testing.T) {
 		if !strings.Contains(test.text, test.want) {
 			t.Errorf("no %s in %s", test.want, test.text)
 		}
+	}
+}
+
+func TestKubeadmNamesTheManifestOfItsEtcd(t *testing.T) {
+	for s, want := range map[System]string{Of("kubeadm").ForStaticPod("etcd"): "/etcd.yaml", Of("kubeadm").ForStaticPod("etcd-events"): "/etcd-events.yaml"} {
+		for _, text := range []string{s.Place(), s.Set("a", "1"), s.Halt(), s.Restart(), s.RaiseFileLimit(9)} {
+			if !strings.Contains(text, want) || strings.Contains(text, "(kubeadm)") {
+				t.Errorf("want %s: %s", want, text)
+			}
+		}
+	}
+	if got := Of("other").Place(); !strings.HasSuffix(got, "(kubeadm)") {
+		t.Errorf("a guess is not marked: %s", got)
 	}
 }

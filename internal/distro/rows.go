@@ -9,9 +9,12 @@ type row struct {
 	unit, data, file    string
 	heartbeat, election time.Duration // 0 if it keeps etcd's
 	owner               Owner
+	manifests           bool // the kubelet restarts etcd when file changes
 }
 
 var rows = map[ID]row{
+	Unknown: {manifests: true, file: manifestDir + "etcd.yaml"},
+	Kubeadm: {manifests: true, file: manifestDir + "etcd.yaml", data: "/var/lib/etcd", owner: Owner{Kind: "kubeadm"}},
 	K3s: {unit: "k3s", data: "/var/lib/rancher/k3s/server/db/etcd", file: "/etc/rancher/k3s/config.yaml", heartbeat: 500 * time.Millisecond, election: 5 * time.Second, owner: Owner{
 		Kind: "k3s", Managed: true,
 		Advice:  "join or delete server nodes: k3s adds and removes members with them",

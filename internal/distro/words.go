@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
-// The phrases of this file are parts of a fix. They mean nothing for a system without a row.
+// The phrases of this file are parts of a fix.
 
 // Config returns the file that has etcd's settings, or "" if that is not known.
 func (s System) Config() string { return cmp.Or(s.File, rows[s.ID].file) }
@@ -18,6 +18,8 @@ func (s System) Config() string { return cmp.Or(s.File, rows[s.ID].file) }
 // Place returns where etcd's flags are set, to follow "in" or "from".
 func (s System) Place() string {
 	switch {
+	case !s.Known():
+		return s.Config() + s.Guess()
 	case s.Rancher():
 		return "etcd-arg in " + s.Config()
 	case s.ID == Kubespray:
@@ -30,14 +32,14 @@ func (s System) Place() string {
 	return cmp.Or(s.File, "the settings of etcd's service ("+s.systemctl("cat")+")")
 }
 
-// Spell returns FLAG or FLAG=VALUE as Place has it. A system without a row has flags.
+// Spell returns FLAG or FLAG=VALUE as Place has it.
 func (s System) Spell(setting string) string {
 	flag, value, _ := strings.Cut(setting, "=")
 	key, ofPeers := strings.CutPrefix(flag, "peer-")
 	switch {
 	case s.Known() && !s.Plain():
 		return setting
-	case s.Config() == "" || s.inUnit():
+	case !s.Known() || s.Config() == "" || s.inUnit():
 		return "--" + setting
 	case !s.inYAML():
 		return Setting{Flag: flag}.name() + setting[len(flag):]
@@ -63,10 +65,20 @@ func (s System) Set(flag, value string) string {
 	setting := Setting{flag, value}
 	change := fmt.Sprintf("set %s=%s in %s", flag, value, s.Place())
 	switch {
+	case !s.Known():
+		change = fmt.Sprintf("set --%s=%s in %s", flag, value, s.Place())
 	case s.ID == Kubespray:
 		change = fmt.Sprintf("set %s in %s, and %s in kubespray's inventory", setting.variable(), s.Config(), cmp.Or(inventoryNames[flag], "in etcd_extra_vars"))
 	case s.ID == External && s.File != "":
 		change = fmt.Sprintf("set %s in %s", s.lines([]Setting{setting})[0], s.File)
+	}
+	return s.Apply(change)
+}
+
+// Apply adds to a change of Place the restart that it needs, if any.
+func (s System) Apply(change string) string {
+	if !s.Known() {
+		return change
 	}
 	return change + "; " + s.ThenRestart()
 }
@@ -85,6 +97,8 @@ func (s System) reload() string {
 // APIPlace returns where the API servers' flags are set, to follow "in" or "from".
 func (s System) APIPlace() string {
 	switch {
+	case !s.Known():
+		return manifestDir + "kube-apiserver.yaml" + s.Guess()
 	case s.Rancher():
 		return "kube-apiserver-arg in " + s.Config()
 	case s.ID == Kubespray:
@@ -97,12 +111,12 @@ func (s System) APIPlace() string {
 	return "the API server's manifest or service"
 }
 
-// WholeLog returns the command that prints all of etcd's log. Except for Talos and RKE2, it runs on the member's machine.
+// WholeLog returns the command that prints all of etcd's log. Except for Talos and pods, it runs on the member's machine.
 func (s System) WholeLog() string {
 	switch s.ID {
 	case Talos:
 		return "talosctl -n NODE logs etcd"
-	case RKE2:
+	case Unknown, Kubeadm, RKE2:
 		return "kubectl logs -n kube-system -l component=etcd --tail=-1"
 	}
 	return "journalctl -u " + command.Quote(s.Service())
@@ -127,6 +141,8 @@ func playbook(args ...string) string {
 // Renew says how to renew etcd's certificates.
 func (s System) Renew() string {
 	switch s.ID {
+	case Unknown, Kubeadm:
+		return "renew it; on a kubeadm node: kubeadm certs renew all"
 	case K3s, RKE2: // k3s pkg/daemons/config, CertificateRenewDays
 		return s.Name() + " renews a certificate that ends soon when it starts; restart one server after the other: " + s.Restart()
 	case Kubespray: // roles/etcd_defaults, force_etcd_cert_refresh
@@ -140,6 +156,8 @@ func (s System) Renew() string {
 // Upgrade says how to get a newer etcd.
 func (s System) Upgrade() string {
 	switch s.ID {
+	case Unknown, Kubeadm:
+		return "with kubeadm, start with: kubeadm upgrade plan"
 	case Kubespray:
 		return "upgrade kubespray or set etcd_version, and run: " + playbook("cluster.yml", "--tags=etcd")
 	case External:
@@ -163,7 +181,10 @@ func (s System) Encrypt() string {
 
 // RaiseFileLimit says how to allow etcd more open files.
 func (s System) RaiseFileLimit(files int64) string {
-	if s.ID == Talos {
+	switch s.ID {
+	case Unknown, Kubeadm: // a pod has the limit of its container runtime
+		return System{ID: External, Unit: "containerd"}.RaiseFileLimit(files) + "; then restart etcd: " + s.Restart()
+	case Talos:
 		return "find the clients that keep so many connections open: talosctl -n NODE netstat"
 	}
 	return fmt.Sprintf("add LimitNOFILE=%d under [Service]: ", files) + s.systemctl("edit") + " && " + s.Restart()
@@ -193,6 +214,8 @@ func (s System) Certificates() Files {
 		return Files{path.Join(dir, ca), path.Join(dir, cert), path.Join(dir, key), path.Join(dir, server)}
 	}
 	switch s.ID {
+	case Unknown, Kubeadm:
+		return in("/etc/kubernetes/pki/etcd", "ca.crt", "healthcheck-client.crt", "healthcheck-client.key", "server.crt")
 	case K3s, RKE2:
 		return in(s.Home()+"/server/tls/etcd", "server-ca.crt", "client.crt", "client.key", "server-client.crt")
 	case Kubespray:

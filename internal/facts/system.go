@@ -15,9 +15,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// SystemOf returns how a discovered cluster runs etcd. It is zero for a distribution without a row, such as kubeadm.
+// SystemOf returns how a discovered cluster runs etcd.
 func SystemOf(c discover.Cluster) distro.System {
 	s := distro.Of(c.Distro)
+	if len(c.Pods) > 0 {
+		s = s.ForStaticPod(c.Pods[0].Manifest)
+	}
 	if !s.Known() {
 		return s
 	}

@@ -3,13 +3,11 @@ package rules
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -17,7 +15,7 @@ import (
 type cause struct {
 	text     string
 	headline string // replaces a summary that the facts contradict
-	fix      command.Text
+	fix      advice.Action
 	explains []string // as in Finding
 }
 
@@ -75,7 +73,7 @@ var memberChecks = []string{"H02", "H10", "H12", "H14", "H15", "H17", "H48"}
 // explained returns etcd's own verdict, with its causes and a fix that fits the access.
 func (f facts) explained() []Finding {
 	v := f.Verdict
-	found := Finding{State: v.State, Level: v.Level, Text: v.Summary, Fix: v.Fix, also: v.Reasons}
+	found := Finding{State: v.State, Level: v.Level, Text: v.Summary, action: advice.Worded(v.Fix), also: v.Reasons}
 	if _, apart := f.split(); apart || f.Empty.Value {
 		return []Finding{found}
 	}
@@ -93,7 +91,7 @@ func (f facts) explained() []Finding {
 			found.Causes = slices.Insert(found.Causes, 0, c.text)
 		}
 		if !c.fix.IsZero() {
-			found.Fix, found.explains = c.fix, c.explains
+			found.action, found.explains = c.fix, c.explains
 		}
 		found.Text = cmp.Or(c.headline, found.Text)
 	}
@@ -110,20 +108,19 @@ func (f facts) byState() (c cause) {
 		c.text, c.fix = f.fixForOwn(own)
 		c.explains = memberChecks
 	case allSilent && f.Node == nil && !f.Kubernetes && !f.System.Known() && !slices.ContainsFunc(f.Members, badCertificate):
-		c.fix = command.Textf("start etcd, or correct --endpoints; or %s; %s", v.Fix, advice.IfGone)
+		c.fix = advice.ReachAny()
 	case v.State == etcd.Down, allSilent && f.System.Known() && len(f.Members) > 0:
 		c.fix, c.explains = f.regainQuorum(), []string{"H02", "H10"}
 	case v.State == etcd.Degraded:
 		c.text, c.fix = f.bringBack()
-	case v.Topic == topic.Certificate && f.System.Known():
-		c.fix = command.Textf("%s", f.System.Renew())
 	case v.Topic == topic.Certificate:
+		c.fix = advice.Renew()
 	case v.Topic == topic.LargeQuota && slices.ContainsFunc(f.Members, NeedsLargeQuota):
-		c.fix = advice.Shrink
-	case v.Topic == topic.LargeQuota && f.System.Known():
-		c.fix = command.Textf("on its machine, %s", f.System.Set("quota-backend-bytes", strconv.FormatInt(quota.Largest, 10)))
+		c.fix = advice.Shrink()
+	case v.Topic == topic.LargeQuota:
+		c.fix = advice.LowerQuota()
 	case full != fullness.None && (v.State == etcd.ReadOnly || v.State == etcd.AtRisk && v.Level == etcd.LevelWarning):
-		c.text, c.fix = fullness.Explain(full, f.Overview, f.Contents, f.System, TuneFlags(f.Observation)...)
+		c.text, c.fix = fullness.Explain(full, f.Overview, f.Contents, TuneFlags(f.Observation)...)
 		c.explains = []string{"H21"}
 	}
 	return c

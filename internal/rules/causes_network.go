@@ -2,14 +2,12 @@ package rules
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -71,11 +69,7 @@ func (f facts) closedPeerPort() (cause, bool) {
 		return cause{}, false
 	}
 	peer := f.Ports[closed[0].Source].Peer
-	host, port, _ := net.SplitHostPort(peer.Address) // it was dialled
-	fix := command.Textf("open port %s between the nodes, in each firewall; this tests it: %s", port, command.Join([]string{"nc", "-zv", host, port}))
-	if peer.Reach == cluster.Refused {
-		fix = command.Textf("%s; if there is no firewall, see where etcd listens, on %s: ss -ltnp", fix, f.machineOf(closed[0]))
-	}
+	fix := advice.OpenPeerPort(f.machineOf(closed[0]), peer.Address, peer.Reach == cluster.Refused)
 	text := fmt.Sprintf("etcd runs on %s, but this node can't reach the peer port there (%s: %s)", f.machinesOf(closed), peer.Address, peer.Reach)
 	return memberCause(text, fix), true
 }
@@ -109,11 +103,9 @@ func (f facts) hidden() (cause, bool) {
 	}) {
 		return cause{}, false
 	}
-	c := memberCause("", command.Textf("check the way from here to its client port; if it is only slow, raise --timeout"))
+	c := memberCause("", advice.ReachMember(f.machineOf(silent[0])))
 	if client := f.Ports[silent[0].Source].Client; client.Closed() {
-		c.fix = command.Textf("open its client port %s in the firewall, and check that its listen-client-urls have that address", client.Address)
-	} else if f.onNodes() {
-		c.fix = f.lookOn(f.machineOf(silent[0]), "see its state")
+		c.fix = advice.OpenClientPort(client.Address)
 	}
 	c.headline = "etcd on " + f.machinesOf(silent) + " works with the other members, but can't be asked from here"
 	return c, true
@@ -152,5 +144,5 @@ func (f facts) stalled() (cause, bool) {
 	})
 	where := f.machinesOf(stuck)
 	return memberCause("etcd on "+where+" has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded",
-		command.Textf("%s; if neither is busy, raise --timeout", advice.WatchLoad(f.System, where))), len(stuck) > 0
+		advice.WatchLoad(where)), len(stuck) > 0
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -21,7 +20,7 @@ func fails(m etcd.MemberView) bool {
 	return !m.Healthy && !m.NotAsked && !slices.Contains(m.Alarms, "CORRUPT")
 }
 
-func memberCause(text string, fix command.Text) cause {
+func memberCause(text string, fix advice.Action) cause {
 	return cause{text: text, fix: fix, explains: memberChecks}
 }
 
@@ -51,7 +50,7 @@ func (f facts) unlisted() (cause, bool) {
 
 func (f facts) brokenNode() (cause, bool) {
 	fault, found := f.ownFault()
-	return memberCause(fault.Cause, fault.Fix), found && !fault.Fix.IsZero() && fault.Kind != nodestate.MovedData
+	return memberCause(fault.Cause, advice.Worded(fault.Fix)), found && !fault.Fix.IsZero() && fault.Kind != nodestate.MovedData
 }
 
 // otherAuthority doesn't fit if any other member is trusted, or if this node's is not: then our own CA file is the wrong one.
@@ -64,30 +63,29 @@ func (f facts) otherAuthority() (cause, bool) {
 		return cause{}, false
 	}
 	fault := f.Node.OtherAuthority(others[at].Name)
-	return memberCause(fault.Cause, fault.Fix), true
+	return memberCause(fault.Cause, advice.Worded(fault.Fix)), true
 }
 
 func (f facts) refusedCertificate() (cause, bool) {
 	own, down := f.ownDown()
-	return memberCause("", command.Textf("create a new certificate for etcd on this node, signed by the CA of its clients; "+
-		"or give this command the right --cacert, --cert and --key")), down && badCertificate(own)
+	return memberCause("", advice.MatchCertificates()), down && badCertificate(own)
 }
 
 // neverStarted keeps etcd's own fix. Such a member has no data yet, so it has lost none.
 func (f facts) neverStarted() (cause, bool) {
 	own, down := f.ownDown()
-	return cause{fix: f.Verdict.Fix}, down && own.Member != nil && own.Member.Name == ""
+	return cause{fix: advice.Worded(f.Verdict.Fix)}, down && own.Member != nil && own.Member.Name == ""
 }
 
 func (f facts) lostData() (cause, bool) {
 	own, _ := f.own()
 	switch fault, found := f.ownFault(); {
 	case fault.Kind == nodestate.MovedData:
-		return memberCause(fault.Cause, command.Textf("%s; if that data is out of date, %s", fault.Fix, f.fixForLostData(own))), true
+		return memberCause(fault.Cause, advice.Worded(fault.Fix).Unless(advice.OutOfDate, f.fixForLostData(own))), true
 	case !found || !fault.Fix.IsZero():
 		return cause{}, false
 	case fault.Kind == nodestate.Other:
-		return memberCause(fault.Cause, command.Textf("correct that on this node; or %s", f.orReplace(own))), true
+		return memberCause(fault.Cause, advice.Correct("this node").Or(f.orReplace(own))), true
 	default:
 		return memberCause(fault.Cause, f.fixForLostData(own)), true
 	}
@@ -99,25 +97,19 @@ func (f facts) awaitsOthers(own etcd.MemberView) bool {
 }
 
 // fixForOwn returns what can be seen of this node's member, and what to try, if no cause is known.
-func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix command.Text) {
-	const mute = "etcd's process on this node runs, but does not answer"
-	pid, s, last := f.Node.Process.PID, f.System, f.orReplace(own)
+func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
+	pid, last := f.Node.Process.PID, f.orReplace(own)
 	switch {
 	case f.awaitsOthers(own):
 		return "", f.regainQuorum()
 	case own.Status != nil && own.Status.Leader != 0: // its read was only slow
-		return "", command.Text{}
+		return "", advice.Action{}
 	case own.Status != nil && f.reachesPeers():
-		return "", command.Textf("the peer ports of the others are open, so %s; or %s", advice.ReadLog(s), last)
+		return "", advice.LookPastPorts().Or(last)
 	case own.Status != nil:
-		return "", command.Textf("open port 2380 between this node and the others; or %s", last)
-	case pid != 0 && s.Podless():
-		return mute, command.Textf("wait a minute if it has just started; or read its log: %s; or restart it: %s; or %s", s.Log(), s.Restart(), last)
+		return "", advice.ConnectPeers().Or(last)
 	case pid != 0:
-		return mute, command.Textf("wait a minute if it has just started; or restart etcd on this node: kill -KILL %d; or %s", pid, last)
-	case s.Known():
-		return "etcd does not run on this node", command.Textf("start it: %s; if that fails, read why: %s; or %s", s.Launch(), s.Log(), last)
+		return "etcd's process on this node runs, but does not answer", advice.Revive(pid).Or(last)
 	}
-	return "etcd does not run on this node, and no log shows why",
-		command.Textf("read why the kubelet doesn't start it: journalctl -u kubelet -n 50; or %s", last)
+	return "etcd does not run on this node, and no log shows why", advice.StartHere().Or(last)
 }

@@ -1,15 +1,12 @@
 package rules
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -23,7 +20,7 @@ func (f facts) emptiness() []Finding {
 		found = f.startedAnew()
 	default:
 		found = newFinding(etcd.Attention, etcd.LevelWarning, "it is not known whether the cluster's objects are in etcd: "+f.Empty.Reason,
-			command.Textf("use a certificate or user that may read all keys; if etcd is only slow, raise --timeout"))
+			advice.AllowReading())
 	}
 	found.blocking = true
 	return []Finding{found}
@@ -32,28 +29,25 @@ func (f facts) emptiness() []Finding {
 // startedAnew is the finding for an etcd that has started anew. It answers like a healthy one.
 func (f facts) startedAnew() Finding {
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "etcd runs, but the cluster's objects are not in it",
-		f.lookOn(f.machineOf(f.Members[0]), "see where its data is"))
+		advice.LookOn(f.machineOf(f.Members[0]), "see where its data is"))
 	if f.Node == nil {
 		return found
 	}
-	restore := command.Textf("restore a backup, on this node: %s", command.New(command.Nothing, "recover", "FILE", "--on-node"))
 	switch pod := &f.Node.Pods[0]; {
 	case onNoVolume(pod):
 		found.Text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
-		found.Fix = command.Textf("change --data-dir and its volume in %s back to %s", f.Node.Manifest, cmp.Or(f.Node.Elsewhere.Dir, "where the data is"))
+		found.action = advice.PointAtData("this node", f.Node.Elsewhere.Dir)
 	case f.Node.Elsewhere.Dir != "":
 		moved := f.Node.Moved()
 		found.Text = "etcd is empty: " + moved.Cause
-		found.Fix = command.Textf("%s; if that data is out of date, %s", moved.Fix, restore)
+		found.action = advice.Worded(moved.Fix).Unless(advice.OutOfDate, advice.RestoreBackup())
 	case f.ownDataIsAhead():
 		found.Text = "etcd has started anew, without the cluster's objects; this node still has its data"
-		found.Fix = f.recoverFromNodes("this node")
+		found.action = advice.Recover("this node")
 	default: // a manifest names only the members that had joined before, so there may be more
-		found.Fix = command.Textf("look for the data, as root on each other control plane node: %s; if no node has it, %s", statusOnNode, restore)
+		found.action = advice.FindData()
 	}
-	if f.System.ID == distro.K3s {
-		found.Fix = command.Textf("%s; or, if you want this new cluster, on each server: touch %s", found.Fix, command.Quote(f.System.Manifests()))
-	}
+	found.action = found.action.Or(advice.AcceptNewCluster())
 	return found
 }
 
@@ -114,7 +108,7 @@ func (f facts) differentData() []Finding {
 	if len(groups[0]) < f.Verdict.Quorum {
 		odd.Agreement, text = etcd.Disputed, etcd.Disputed.Err().Error()
 	}
-	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, odd.Repair())
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, advice.Worded(odd.Repair()))
 	found.blocking, found.explains = true, []string{"H20", "H40", "H48"}
 	return []Finding{found}
 }
@@ -128,7 +122,7 @@ func (f facts) leftoverAlarm() (cause, bool) {
 	})
 	return cause{
 		headline: "the alarm CORRUPT still stops etcd, although all voters have the same data now",
-		fix:      command.Textf("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--disarm-corrupt")),
+		fix:      advice.DisarmCorrupt(),
 		explains: []string{"H02", "H20", "H48"},
 	}, f.Verdict.Topic == topic.Corrupt && disproved
 }
@@ -140,7 +134,7 @@ func (f facts) staleCache() []Finding {
 		return nil
 	}
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "the API server is ahead of etcd, so it shows objects that are gone and misses changes",
-		advice.EmptyCaches(f.System))
+		advice.EmptyCaches())
 	found.Causes = []string{fmt.Sprintf("etcd has gone back, as after a restore: it is at revision %d, and the API server at %d", cache.Stored, cache.Revision)}
 	return []Finding{found}
 }

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -42,7 +42,7 @@ func TestFixesAreTheDistributions(t *testing.T) {
 			}
 			test.change(f)
 			v := f.judge()
-			if text := strings.Join(append(v.Reasons, v.Summary, v.Fix.String()), "\n"); foreign.MatchString(text) || !strings.Contains(v.Fix.String(), test.fix) {
+			if text := strings.Join(append(v.Reasons, v.Summary, allWays(v)), "\n"); foreign.MatchString(text) || !strings.Contains(v.Fix.String(), test.fix) {
 				t.Errorf("%s, %s: want %q in\n%s", id, name, test.fix, text)
 			}
 		}
@@ -55,8 +55,8 @@ func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
 		f.onNode().Distro = string(id)
 		f.Kubeadm, f.System = false, distro.System{ID: id}
 		f.stop(0, 1)
-		for _, fix := range []command.Text{f.orReplace(f.Members[0]), f.fixForLostData(f.Members[0])} {
-			if strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
+		for _, action := range []advice.Action{f.orReplace(f.Members[0]), f.fixForLostData(f.Members[0])} {
+			if fix := action.Text(SiteOf(f.Observation)); strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
 				t.Errorf("%s: %s", id, fix)
 			}
 		}
@@ -96,7 +96,7 @@ func troublesWithoutNodes(id distro.ID) map[string]string {
 			f.Members[i].Name, f.Members[i].Node = fmt.Sprint("etcd", i), ""
 		}
 		change(f)
-		fixes[name] = f.judge().Fix.String()
+		fixes[name] = allWays(f.judge())
 	}
 	return fixes
 }

@@ -1,16 +1,13 @@
 package rules
 
 import (
-	"cmp"
 	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -22,71 +19,38 @@ func (f facts) silentOthers() []etcd.MemberView {
 }
 
 // orReplace returns the last resort for this node's member, whose data may be good.
-func (f facts) orReplace(own etcd.MemberView) command.Text {
+func (f facts) orReplace(own etcd.MemberView) advice.Action {
 	if f.hasQuorum() {
 		return advice.ReplaceMember(own)
 	}
-	if own := f.ownersRecovery(); !own.IsZero() {
-		return own
-	}
-	if !f.recovers() {
-		return byHand
-	}
-	return f.recoverFromNodes("this node")
+	return advice.Recover("this node")
 }
 
 // fixForLostData returns how this node's member gets new data: from the others, from a survivor, or from a backup.
-func (f facts) fixForLostData(own etcd.MemberView) command.Text {
+func (f facts) fixForLostData(own etcd.MemberView) advice.Action {
 	if !f.mayHaveQuorum() {
 		return f.fixFromKnownData(own)
 	}
-	look := f.lookOn(f.machineOf(those(f.silentOthers(), f.runs)[0]), "see whether the other members work")
-	return command.Textf("%s; if they don't, %s", look, f.fixFromKnownData(own))
+	look := advice.LookOn(f.machineOf(those(f.silentOthers(), f.runs)[0]), "see whether the other members work")
+	return look.Unless(advice.OthersDontWork, f.fixFromKnownData(own))
 }
 
 // fixFromKnownData is fixForLostData if the members that don't answer are down.
-func (f facts) fixFromKnownData(own etcd.MemberView) command.Text {
-	fromBackup := command.New(command.Nothing, "recover", "FILE", "--on-node")
+func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
 		return m.Source != f.Own && m.Status != nil && !m.Status.Learner && m.Status.Revision > 1
 	})
 	switch {
 	case f.hasQuorum():
 		return advice.ReplaceMember(own)
-	case !f.ownersRecovery().IsZero():
-		return f.ownersRecovery()
-	case !f.recovers():
-		return byHand
 	case at >= 0:
-		return f.recoverFromNodes(f.machineOf(f.Members[at]))
+		return advice.Recover(f.machineOf(f.Members[at]))
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
-		name := cmp.Or(f.Node.MemberName, "NAME")
-		return command.Textf("if there are other members, replace this one, as root on another control plane node: %s; otherwise restore a backup, on this node: %s",
-			command.New(command.Nothing, "member", "replace", name, "--on-node"), fromBackup)
+		return advice.ReplaceOrRestore(f.Node.MemberName)
 	case len(f.silentOthers()) == 0:
-		return command.Textf("restore a backup, on this node: %s", fromBackup)
+		return advice.RestoreBackup()
 	}
-	return command.Textf("%s; if no node has its data, restore a backup on this node: %s", f.recoverFromNodes("a control plane node that still has its data"), fromBackup)
-}
-
-var byHand = command.Textf("restore the cluster: %s", command.New(command.Nothing, "help", "recovery"))
-
-// recoverFromNodes returns the commands that start again from the newest data on the nodes. survivor has such data.
-func (f facts) recoverFromNodes(survivor string) command.Text {
-	if own := f.ownersRecovery(); !own.IsZero() {
-		return own
-	}
-	hosts := f.sshHosts()
-	if hosts == "" || len(f.Members) == 1 && f.Node != nil {
-		return recoverOn(survivor)
-	}
-	return command.Textf("recover from the data that is left: %s; or, without SSH, on %s: %s", command.New(command.Nothing, "recover", "--ssh", hosts), survivor, fromThisNode)
-}
-
-var fromThisNode = command.New(command.Nothing, "recover", "--on-node", "--from-this-node")
-
-func recoverOn(survivor string) command.Text {
-	return command.Textf("recover from the data that is left, on %s: %s", survivor, fromThisNode)
+	return advice.RecoverFromAny()
 }
 
 // sshHosts returns the value of --ssh for all members' nodes, or "" if their peer URLs don't look like kubeadm's.
@@ -131,53 +95,38 @@ func (f facts) storedPeer(name string) string {
 	return ""
 }
 
-// onNodes reports whether the members run on nodes where status --on-node works.
-func (f facts) onNodes() bool {
-	return f.recovers() || f.Node == nil && !f.Kubernetes && f.sshHosts() != ""
-}
-
 // regainQuorum returns the fix for a lost quorum, or nothing if that of package etcd is as good.
-func (f facts) regainQuorum() command.Text {
+func (f facts) regainQuorum() advice.Action {
 	down := f.silentOthers()
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && !m.Status.Learner })
 	if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.NotAsked }) {
-		return command.Text{}
+		return advice.Action{}
 	}
 	if len(down) == 0 && f.onNodes() && f.Node == nil {
-		return command.Textf("open port 2380 between the nodes; or %s", f.lookOn("each control plane node", "see what keeps them apart"))
+		return advice.ConnectPeers()
 	}
 	if len(down) == 0 || !f.onNodes() {
-		return command.Text{}
+		return advice.Action{}
 	}
 	survivor := "this node"
 	if f.Node == nil && at >= 0 {
 		survivor = f.machineOf(f.Members[at])
-	} else if f.Node == nil && f.System.Known() {
+	} else if f.Node == nil {
 		survivor = "a machine that still has its data"
 	}
-	return command.Textf("%s; or %s", f.startOrLook(down...), f.recoverFromNodes(survivor))
+	return f.startOrLook(down...).Or(advice.Recover(survivor))
 }
 
 // startOrLook returns the first things to try for members on other nodes. It doesn't say to start one that runs.
-func (f facts) startOrLook(down ...etcd.MemberView) command.Text {
+func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	if at := slices.IndexFunc(down, badCertificate); at >= 0 {
-		return f.lookOn(f.machineOf(down[at]), "check the certificates")
+		return advice.CheckCertificates(f.machineOf(down[at]))
 	}
 	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) })
-	where := f.machinesOf(stopped)
-	start := command.Textf("start etcd on %s", where)
-	switch {
-	case len(stopped) == 0:
-		return command.Textf("%s; or %s", f.lookOn(f.machinesOf(down), "see why etcd runs without answering"), advice.ReadLog(f.System))
-	case f.System.ID == distro.Talos: // it has no shell
-		return command.Textf("see why etcd is down on %s: %s", where, f.System.Log())
-	case f.System.Known():
-		start = command.Textf("%s: %s", start, f.System.Launch())
+	if len(stopped) == 0 {
+		return advice.LookOn(f.machinesOf(down), "see why etcd runs without answering").Or(advice.ReadLog())
 	}
-	if slices.ContainsFunc(stopped, f.givesNoSign) {
-		start = command.Textf("%s; if it runs, open its client and peer ports between the nodes", start)
-	}
-	return command.Textf("%s; or see why it is down, as root on %s: %s", start, where, statusOnNode)
+	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
 }
 
 // mayHaveQuorum reports whether enough other members run for a quorum, although we can't ask them. A recovery would undo their writes.
@@ -191,7 +140,7 @@ func badCertificate(m etcd.MemberView) bool {
 }
 
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
-func (f facts) bringBack() (cause string, fix command.Text) {
+func (f facts) bringBack() (cause string, fix advice.Action) {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked })
 	if at < 0 || f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) {
 		return "", fix
@@ -202,23 +151,24 @@ func (f facts) bringBack() (cause string, fix command.Text) {
 	case m.Hidden(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0:
 		return "", fix
 	case m.Member == nil && pod == nil:
-		return m.Name + " is the address of no member", command.Textf("leave it out of --endpoints; or %s", advice.AddMember("", nil))
+		return m.Name + " is the address of no member", advice.LeaveOutEndpoint()
 	case m.Member == nil && (f.Kubeadm || f.System.Rancher() && pod.Node != ""):
-		return m.Name + " is not in the member list",
-			command.Textf("%s; if the node is gone for good: kubectl delete node %s", advice.AddMember(pod.Node, pod.PeerURLs), command.Quote(pod.Node))
-	case m.Member == nil || !f.onNodes():
+		return m.Name + " is not in the member list", advice.AddNode(pod.Node, pod.PeerURLs)
+	case m.Member == nil && m.Status == nil:
+		return "", f.startOrLook(m)
+	case m.Member == nil, m.Status != nil && !f.onNodes():
 		return "", fix
 	case m.Status != nil:
-		return "", command.Textf("%s; or %s", f.lookOn(f.machineOf(m), "see why"), advice.ReplaceMember(m))
+		return "", advice.LookOn(f.machineOf(m), "see why").Or(advice.ReplaceMember(m))
 	case exit == nil:
-		return "", command.Textf("%s; or %s", f.startOrLook(m), advice.ReplaceMember(m))
+		return "", f.startOrLook(m).Or(advice.ReplaceMember(m))
 	}
-	fault := exit.Fault(f.machineOf(m), kubeadmManifest)
+	fault := exit.Fault(f.machineOf(m), f.System.Config())
 	switch {
 	case fault.Kind == nodestate.Other:
-		fault.Fix = command.Textf("correct that on %s; or %s", f.machineOf(m), advice.ReplaceMember(m))
+		return fault.Cause, advice.Correct(f.machineOf(m)).Or(advice.ReplaceMember(m))
 	case fault.Fix.IsZero():
-		fault.Fix = advice.ReplaceMember(m)
+		return fault.Cause, advice.ReplaceMember(m)
 	}
-	return fault.Cause, fault.Fix
+	return fault.Cause, advice.Worded(fault.Fix)
 }

@@ -3,6 +3,7 @@ package rules
 import (
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -14,16 +15,44 @@ type Finding struct {
 	Text   string
 	Causes []string
 	Fix    command.Text
+	// Alternatives are what to try if Fix is not possible, or doesn't help.
+	Alternatives []command.Text
 
-	also     []string // lesser problems that the same rule has found
-	explains []string // the checks of health that see only its symptoms
-	blocking bool     // the operation of its rule must wait
-	waits    bool     // another finding has to be fixed first
+	action   advice.Action // what its rule advises; Evaluate words it
+	also     []string      // lesser problems that the same rule has found
+	explains []string      // the checks of health that see only its symptoms
+	blocking bool          // the operation of its rule must wait
+	waits    bool          // another finding has to be fixed first
 	rule     rule
 }
 
-func newFinding(state etcd.State, level etcd.Level, text string, fix command.Text) Finding {
-	return Finding{State: state, Level: level, Text: text, Fix: fix}
+func newFinding(state etcd.State, level etcd.Level, text string, fix advice.Action) Finding {
+	return Finding{State: state, Level: level, Text: text, action: fix}
+}
+
+// ways returns the fix and its alternatives.
+func (f Finding) ways() []command.Text {
+	return slices.DeleteFunc(append([]command.Text{f.Fix}, f.Alternatives...), command.Text.IsZero)
+}
+
+// offer makes the first of ways the fix.
+func (f *Finding) offer(ways []command.Text) {
+	f.Fix, f.Alternatives = command.Text{}, nil
+	if len(ways) > 0 {
+		f.Fix, f.Alternatives = ways[0], ways[1:]
+	}
+}
+
+// avoid drops the ways that another rule blocks. If the fix is among them, that rule's takes its place.
+func (f *Finding) avoid(all Findings) {
+	others := slices.DeleteFunc(slices.Clone(all), func(other Finding) bool { return other.rule.id == f.rule.id })
+	if first, blocked := others.Obstacle(f.Fix); blocked {
+		f.offer(first.ways())
+	}
+	f.Alternatives = slices.DeleteFunc(f.Alternatives, func(way command.Text) bool {
+		_, blocked := others.Obstacle(way)
+		return blocked
+	})
 }
 
 // Rule returns the ID of the rule that has found it.
@@ -60,6 +89,7 @@ type Findings []Finding
 func (all Findings) Verdict(v etcd.Verdict) etcd.Verdict {
 	first := all[0]
 	v.Level, v.State, v.Summary, v.Fix, v.Reasons = first.Level, first.State, first.Text, first.Fix, slices.Concat(first.Causes, first.also)
+	v.Alternatives = first.Alternatives
 	if first.rule.id == split { // the other rules have taken the members for one cluster
 		return v
 	}

@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -32,12 +30,12 @@ func (f facts) nodeFindings() (all []Finding) {
 			continue
 		}
 		explained = explained || fault.Kind == nodestate.Certificates
-		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, fault.Fix))
+		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, advice.Worded(fault.Fix)))
 	}
 	if api := f.Node.APIServer; api != nil && api.Refused != nil && own.Healthy && !explained {
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical,
 			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
-			command.Textf("set --etcd-servers=%s in %s, and check its other flags for etcd", f.Node.URL, api.Manifest)))
+			advice.PointAPIServer(api.Manifest, f.Node.URL)))
 	}
 	return all
 }
@@ -52,16 +50,15 @@ func (f facts) learners() (all []Finding) {
 			continue
 		}
 		caughtUp := *m.Lag <= m.Status.RaftIndex/9 // etcd promotes from 90% of the leader's index on
-		promote := command.New(command.Cluster, "member", "promote", m.Argument())
 		switch {
 		case caughtUp:
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is still a learner: it has no vote, and serves no API server",
-				command.Textf("promote it: %s", promote)))
+				advice.Promote(m)))
 		case f.Running[m.Source].Value > catchUpTime:
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that does not catch up", advice.ReplaceMember(m)))
 		case f.Verdict.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that is catching up",
-				command.Textf("wait for it, and promote it: %s", promote)))
+				advice.AwaitLearner(m)))
 		}
 	}
 	for i := range all {
@@ -72,23 +69,17 @@ func (f facts) learners() (all []Finding) {
 
 // unsafeRestarts finds members whose next start loses their data, or the other members.
 func (f facts) unsafeRestarts() (all []Finding) {
-	manifest := "its manifest"
-	if f.Node != nil {
-		manifest = f.Node.Manifest
-	} else if f.Kubeadm {
-		manifest = kubeadmManifest
-	}
 	for _, m := range f.Members {
 		pod := f.Pods[m.Source]
 		static := pod != nil && pod.Manifest != ""
 		if on, _ := strconv.ParseBool(f.Flags[m.Source].Value["force-new-cluster"]); on {
-			all = append(all, f.forcedAnew(f.machineOf(m), "its manifest or service"))
+			all = append(all, f.forcedAnew(f.machineOf(m)))
 		}
 		if (static || pod != nil && f.System.Plain()) && forcesNewCluster(pod) {
-			all = append(all, f.forcedAnew(f.machineOf(m), manifest))
+			all = append(all, f.forcedAnew(f.machineOf(m)))
 		}
 		if static && f.Kubeadm && onNoVolume(pod) && !f.Empty.Value {
-			all = append(all, f.withoutVolume(m, manifest))
+			all = append(all, f.withoutVolume(m))
 		}
 	}
 	for i := range all {
@@ -119,7 +110,7 @@ func (f facts) placement() (all []Finding) {
 		if f.Node != nil && f.Node.Live && m.Healthy && (differ(m.Member.ClientURLs, pod.ClientURLs) || name != "" && !strings.Contains(name, "$") && name != m.Member.Name) {
 			all = append(all, newFinding(etcd.Attention, etcd.LevelWarning,
 				fmt.Sprintf("this node's etcd runs as %s at %s, which is not what its manifest says", m.Member.Name, strings.Join(m.Member.ClientURLs, ",")),
-				command.Textf("make the kubelet read the manifest again, on this node: systemctl restart kubelet")))
+				advice.RereadManifest()))
 		}
 	}
 	return all
@@ -136,24 +127,23 @@ func (f facts) movedService(m etcd.MemberView, peers []string) Finding {
 	found := f.misplaced(m, peers)
 	if f.System.Rancher() { // which brings no etcdctl
 		found.Level, found.Text = etcd.LevelCritical, found.Text+", so "+f.System.Name()+" starts no API server there"
-		found.Fix = command.Textf("%s; or give this node its old address again, and restart it: %s", found.Fix, f.System.Restart())
+		found.action = found.action.Or(advice.ReturnToAddress())
 	}
 	return found
 }
 
 // withoutVolume is the finding for a member whose data is in its container. Only one that runs has data there to save.
-func (f facts) withoutVolume(m etcd.MemberView, manifest string) Finding {
-	node, where := nodeOf(m), "where the data is"
+func (f facts) withoutVolume(m etcd.MemberView) Finding {
+	node, where := nodeOf(m), ""
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "the data directory of "+node+" is on no volume, so each restart loses its data",
-		command.Textf("back it up: %s; then mount a hostPath volume at --data-dir in %s on %s", command.New(command.Cluster, "backup", "-f", "FILE"), manifest, node))
+		advice.MountVolume(node))
 	if m.Status != nil {
 		return found
 	}
 	if f.Node != nil {
-		where = cmp.Or(f.Node.Elsewhere.Dir, where)
+		where = f.Node.Elsewhere.Dir
 	}
-	found.Fix = command.Textf("change --data-dir and its volume in %s on %s back to %s; if that data is out of date, %s",
-		manifest, node, where, advice.ReplaceMember(m))
+	found.action = advice.PointAtData(node, where).Unless(advice.OutOfDate, advice.ReplaceMember(m))
 	return found
 }
 
@@ -166,9 +156,7 @@ func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
 		return all
 	}
 	found := f.misplaced(m, peers)
-	if f.Node == nil && f.onNodes() && f.System.ID != distro.Talos {
-		found.Fix = f.lookOn(f.machineOf(m), "get the command that corrects it")
-	}
+	found.action = advice.FromMachine(f.machineOf(m), found.action)
 	return append(all, found)
 }
 
@@ -186,21 +174,17 @@ func listedAtLoopback(m etcd.MemberView) bool {
 }
 
 func (f facts) misplaced(m etcd.MemberView, peers []string) Finding {
-	update := slices.Concat(f.Etcdctl, []string{"member", "update", m.Member.ID.String(), "--peer-urls=" + strings.Join(peers, ",")})
 	return newFinding(etcd.AtRisk, etcd.LevelWarning, fmt.Sprintf("the member list has %s at %s, but its flags say %s", m.Name, m.Member.PeerURLs[0], peers[0]),
-		command.Textf("correct the member list: %s", command.Join(update)))
+		advice.UpdatePeerURLs(f.Etcdctl, m.Member.ID, peers))
 }
 
-func (f facts) forcedAnew(node, manifest string) Finding {
+func (f facts) forcedAnew(node string) Finding {
 	level := etcd.LevelWarning
-	if f.System.Known() {
-		manifest = f.System.Place()
-	}
 	if f.Verdict.Voters > 1 {
 		level = etcd.LevelCritical
 	}
 	return newFinding(etcd.AtRisk, level, "etcd on "+node+" has --force-new-cluster, so each restart drops all other members",
-		command.Textf("set --force-new-cluster=false in %s on %s", manifest, node))
+		advice.StopForcing(node))
 }
 
 func forcesNewCluster(pod *discover.Pod) bool {
@@ -245,11 +229,11 @@ func (f facts) outsiders() (all []Finding) {
 		return nil
 	}
 	for _, n := range f.Outsiders() {
-		add := advice.AddMember(n.Name, []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")})
+		peers := []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")}
 		if n.RunsEtcd {
-			fix := command.Textf("%s; then, on this node, %s", advice.StopMember(f.System, n.Name+", whose own writes this cluster lacks"), add)
+			fix := advice.Rejoin(n.Name, "this node", advice.AddMember(n.Name, peers))
 			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself
-				fix = f.keepOne()
+				fix = advice.KeepOne()
 			}
 			all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical, "control plane node "+n.Name+" runs an etcd that is not in this cluster", fix))
 			continue
@@ -258,13 +242,12 @@ func (f facts) outsiders() (all []Finding) {
 		if n.Late {
 			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
 		}
-		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text,
-			command.Textf("%s; if the node is gone for good: kubectl delete node %s", add, command.Quote(n.Name))))
+		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text, advice.AddNode(n.Name, peers)))
 	}
 	for _, n := range f.ControlPlane.Value {
 		if n.Refused.Value != "" {
 			all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on "+n.Name+" can't use etcd: "+n.Refused.Value,
-				f.lookOn(n.Name, "check the certificates")))
+				advice.CheckCertificates(n.Name)))
 		}
 	}
 	return all

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -79,9 +78,11 @@ type facts struct{ *cluster.Observation }
 func Evaluate(o *cluster.Observation) Findings { return evaluate(facts{o}, allRules()) }
 
 func evaluate(f facts, rules []rule) (all Findings) {
+	site := SiteOf(f.Observation)
 	for _, r := range rules {
 		for _, found := range r.check(f) {
 			found.rule = r
+			found.offer(found.action.Ways(site))
 			all = append(all, found)
 		}
 	}
@@ -92,10 +93,8 @@ func evaluate(f facts, rules []rule) (all Findings) {
 		all[i].waits = f.mustWait(found, all)
 	}
 	slices.SortStableFunc(all, byUrgency)
-	for i, found := range all {
-		if first, blocked := all.Obstacle(found.Fix); blocked && first.rule.id != found.rule.id {
-			all[i].Fix = first.Fix
-		}
+	for i := range all {
+		all[i].avoid(all)
 	}
 	return all
 }
@@ -122,21 +121,6 @@ func byUrgency(a, b Finding) int {
 	)
 }
 
-// TuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
-func TuneFlags(o *cluster.Observation) []string {
-	f := facts{o}
-	switch hosts := f.sshHosts(); {
-	case f.Managed, f.System.Known():
-	case f.Node != nil && f.Kubeadm:
-		return []string{"--on-node"}
-	case f.Kubernetes && f.Kubeadm:
-		return []string{"--ssh", "root@{node}"}
-	case f.Node == nil && !f.Kubernetes && hosts != "":
-		return []string{"--ssh", hosts}
-	}
-	return nil
-}
-
 // own returns the member of the node that this runs on.
 func (f facts) own() (etcd.MemberView, bool) {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own })
@@ -150,7 +134,3 @@ func (f facts) hasQuorum() bool { return f.Verdict.HasQuorum != nil && *f.Verdic
 
 // nodeOf returns the name of a member's node. kubeadm names a member after it.
 func nodeOf(m etcd.MemberView) string { return cmp.Or(m.Node, m.Name) }
-
-const kubeadmManifest = "/etc/kubernetes/manifests/etcd.yaml"
-
-var statusOnNode = command.New(command.Nothing, "status", "--on-node")

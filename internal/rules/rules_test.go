@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
@@ -20,6 +21,7 @@ import (
 // kubeadm returns the facts of n healthy members, as a kubeconfig shows them.
 func kubeadm(n int) *facts {
 	f := &facts{&cluster.Observation{Kubeadm: true, Kubernetes: true, Pods: map[string]*discover.Pod{}, Etcdctl: []string{"etcdctl"}}}
+	f.System.ID = distro.Kubeadm
 	f.Verdict = etcd.Verdict{Level: etcd.LevelOK, State: etcd.Healthy, Summary: "fine", Voters: n, Healthy: n, Quorum: n/2 + 1, HasQuorum: new(true)}
 	for i := range n {
 		name, peers := fmt.Sprint("node", i), []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}
@@ -38,6 +40,15 @@ func kubeadm(n int) *facts {
 
 func (f *facts) judge() etcd.Verdict { return Evaluate(f.Observation).Verdict(f.Verdict) }
 
+// allWays returns the fix with its alternatives.
+func allWays(v etcd.Verdict) string {
+	text := v.Fix.String()
+	for _, way := range v.Alternatives {
+		text += "; or " + way.String()
+	}
+	return text
+}
+
 // of returns a fact that is known of one member.
 func of[T any](source string, value T) map[string]cluster.Fact[T] {
 	return map[string]cluster.Fact[T]{source: cluster.Known(value)}
@@ -47,7 +58,7 @@ func of[T any](source string, value T) map[string]cluster.Fact[T] {
 func (f *facts) onNode() *nodestate.State {
 	f.Kubernetes, f.Own = false, "node0"
 	f.Node = &nodestate.State{Live: true, Data: nodestate.Data{Dir: "/var/lib/etcd", Written: time.Unix(1, 0), Database: &snapshot.DataDir{Revision: 50}}}
-	f.Node.Pods, f.Node.Manifest, f.Node.MemberName, f.Node.Distro = []discover.Pod{*f.Pods["node0"]}, kubeadmManifest, "node0", "kubeadm"
+	f.Node.Pods, f.Node.Manifest, f.Node.MemberName, f.Node.Distro = []discover.Pod{*f.Pods["node0"]}, f.System.Config(), "node0", "kubeadm"
 	return f.Node
 }
 
@@ -153,7 +164,7 @@ func TestJudge(t *testing.T) {
 		{"a wiped majority has started anew", 3, func(f *facts) {
 			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 900}
-		}, critical, "node0+node2 is a cluster of its own at revision 50; node1 has later data", "left, on node1: kubectl etcd recover --on-node --from-this-node; or, if the others were taken back on purpose, stop etcd on node1"},
+		}, critical, "node0+node2 is a cluster of its own at revision 50; node1 has later data", "left, on node1: kubectl etcd recover --on-node --from-this-node; if the others were taken back on purpose, stop etcd on node1"},
 		{"a member that was left out of a recovery", 3, func(f *facts) {
 			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 40}
@@ -208,7 +219,7 @@ func TestJudge(t *testing.T) {
 			critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
 		{"the only one is damaged", 1, func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, critical, "damaged", "recover FILE --on-node"},
 		{"the survivor", 3, func(f *facts) { f.onNode(); f.stop(1, 2) },
-			critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or, without SSH, on this node"},
+			critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or recover without SSH, on this node"},
 		{"it waits for the others", 3, func(f *facts) { f.onNode().Process.PID = 7; f.stop(0, 1, 2) }, critical, "", "start etcd on node1 and node2"},
 		{"nothing answers, by endpoints", 3, func(f *facts) { f.Kubeadm, f.Kubernetes, f.Pods = false, false, nil; f.stop(0, 1, 2) },
 			critical, "", "gone or were reset, rebuild on a bare one: kubectl etcd recover --rebuild --ssh"},
@@ -234,7 +245,7 @@ func TestJudge(t *testing.T) {
 			f := kubeadm(test.members)
 			test.change(f)
 			v := f.judge()
-			says, fix := strings.Join(append(v.Reasons, v.Summary), "\n"), v.Fix.String()
+			says, fix := strings.Join(append(v.Reasons, v.Summary), "\n"), allWays(v)
 			if v.Level != test.level || !strings.Contains(says, test.says) || !strings.Contains(fix, test.fix) || (fix == "") != (test.fix == "") {
 				t.Errorf("%s: %s\nFix: %s\nwant %s, %q and %q", v.Level, says, fix, test.level, test.says, test.fix)
 			}

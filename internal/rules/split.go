@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -48,21 +47,16 @@ func (f facts) leftBehind() (Finding, bool) {
 	survivor, working := f.Members[at], slices.DeleteFunc(slices.Clone(f.Members), func(m etcd.MemberView) bool { return !m.Healthy })
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical,
 		fmt.Sprintf("%s is a cluster of its own at revision %d; %s has later data, up to revision %d, but no quorum",
-			nodesOf(working), served, nodeOf(survivor), survivor.Status.Revision), byHand)
+			nodesOf(working), served, nodeOf(survivor), survivor.Status.Revision), advice.Recover(f.machineOf(survivor)))
 	found.blocking = true
-	switch {
-	case f.onNodes() && len(working) == 1:
-		found.Fix = f.recoverFromNodes(f.machineOf(survivor))
-	case !f.ownersRecovery().IsZero():
-		found.Fix = f.ownersRecovery()
-	case f.onNodes(): // with --ssh, recover takes a majority for the cluster
-		found.Fix = recoverOn(f.machineOf(survivor))
+	if len(working) > 1 { // with --ssh, recover takes a majority for the cluster
+		found.action = advice.RecoverOn(f.machineOf(survivor))
 	}
 	if len(working) > 1 && !f.Empty.Value {
-		found.Fix = command.Textf("%s; or, if the others were taken back on purpose, %s", found.Fix, f.rejoin(survivor, working[0]))
+		found.action = found.action.Unless(advice.TakenBack, f.rejoin(survivor, working[0]))
 	}
 	if f.Empty.Value && f.Node != nil && f.Node.Elsewhere.Dir != "" {
-		found.Fix = command.Textf("%s; or %s", f.Node.Moved().Fix, found.Fix)
+		found.action = advice.Worded(f.Node.Moved().Fix).Or(found.action)
 	}
 	return found, true
 }
@@ -107,13 +101,11 @@ func (f facts) split() (Finding, bool) {
 	main, stray := groups[0], groups[len(groups)-1][0]
 	switch {
 	case len(main) > len(groups[1]) && main[0].Status.Leader != 0:
-		found.Fix = f.rejoin(stray, main[0])
+		found.action = f.rejoin(stray, main[0])
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty.Value:
-		found.Fix = f.Node.Moved().Fix
-	case f.onNodes():
-		found.Fix = f.keepOne()
+		found.action = advice.Worded(f.Node.Moved().Fix)
 	default:
-		found.Fix = command.Textf("name only the members of one cluster; if these should be one, %s", byHand)
+		found.action = advice.KeepOne()
 	}
 	return found, true
 }
@@ -127,36 +119,18 @@ func nodesOf(members []etcd.MemberView) string {
 	return strings.Join(nodes, "+")
 }
 
-// keepOne is the fix for separate clusters, of which none is more likely than another to have the right data.
-func (f facts) keepOne() command.Text {
-	if own := f.ownersRecovery(); !own.IsZero() {
-		return command.Textf("choose the cluster whose data you keep, and back it up; the others lose their own writes; then %s", own)
-	}
-	return command.Textf("back up the data that you want to keep, as root on that control plane node: %s; then restore it for all nodes, which lose their own writes, there: %s",
-		command.New(command.Nothing, "backup", "--on-node", "-f", "FILE"), command.New(command.Nothing, "recover", "FILE", "--on-node"))
-}
-
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
-func (f facts) rejoin(stray, main etcd.MemberView) command.Text {
-	back := command.New(command.Cluster, "member", "replace", "NAME")
-	if stray.Member != nil {
-		back = command.New(command.Cluster, "member", "replace", stray.Argument())
-	}
+func (f facts) rejoin(stray, main etcd.MemberView) advice.Action {
 	listed := stray.Status.ClusterID == main.Status.ClusterID || slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Status == nil && m.Name == stray.Name })
-	next := command.Textf("replace it: %s", back)
+	stopped := stray
+	stopped.Status = nil
+	next := advice.ReplaceMember(stopped)
 	if pod := f.Pods[stray.Source]; !listed && pod != nil {
 		next = advice.AddMember(nodeOf(stray), pod.PeerURLs)
 	} else if !listed && stray.Member != nil {
 		next = advice.AddMember(stray.Name, stray.Member.PeerURLs)
 	}
-	if !f.onNodes() {
-		return command.Textf("stop etcd on %s, and keep its data, which may have writes that the others lack; then %s", nodeOf(stray), next)
-	}
-	where := ""
-	if f.Node != nil {
-		where = ", on " + f.machineOf(main) + ","
-	}
-	return command.Textf("%s; then%s %s", advice.StopMember(f.System, f.machineOf(stray)+", whose own writes the others lack"), where, next)
+	return advice.Rejoin(f.machineOf(stray), f.machineOf(main), next)
 }
 
 func (f facts) forcesNewCluster() bool { return f.Node != nil && forcesNewCluster(&f.Node.Pods[0]) }

@@ -138,7 +138,7 @@ func (w world) observe(t *testing.T) *facts {
 }
 
 func words(v etcd.Verdict) string {
-	return strings.Join(slices.Concat([]string{v.Summary}, v.Reasons, []string{"Fix: " + v.Fix.String()}), "\n")
+	return strings.Join(slices.Concat([]string{v.Summary}, v.Reasons, []string{"Fix: " + allWays(v)}), "\n")
 }
 
 // trouble is a way in which a machine fails. named is in a verdict that has found it, and claimed only in one that is sure.
@@ -264,7 +264,7 @@ func TestFindingsAgree(t *testing.T) {
 			f.Members[0].Quota, f.ControlPlane.Value = 100<<20, append(f.ControlPlane.Value, cluster.ControlNode{Name: "outside"})
 			test.change(f)
 			all, backward := Evaluate(f.Observation), allRules()
-			if len(all.Blocking(test.blocks)) == 0 || slices.ContainsFunc(all, func(one Finding) bool { return strings.Contains(one.Fix.String(), test.forbidden) }) {
+			if len(all.Blocking(test.blocks)) == 0 || slices.ContainsFunc(all, func(one Finding) bool { return strings.Contains(fmt.Sprint(one.ways()), test.forbidden) }) {
 				t.Errorf("%s, %+v: %+v", name, trouble.node, all)
 			}
 			slices.Reverse(backward)

@@ -33,12 +33,12 @@ func TestPrintedFixWorks(t *testing.T) {
 			test.cause(c)
 			var fixes []string
 			for _, line := range []string{"status", "health --sample 0 --check H02,H20"} {
-				_, out, errOut := upkeep(t.Context(), line, reach)
+				_, out, errOut := upkeep(t.Context(), line+" -o wide", reach)
 				if !strings.Contains(out, test.headline) || strings.Count(out, "Fix: ") != 1 {
 					t.Fatalf("%s:\n%s%s", line, out, errOut)
 				}
 				_, fix, _ := strings.Cut(out, "Fix: ")
-				fix, _, _ = strings.Cut(fix, "\n")
+				fix, _, _ = strings.Cut(strings.ReplaceAll(fix, "\nOr: ", "; "), "\n")
 				fixes = append(fixes, fix)
 			}
 			if fixes[0] != fixes[1] {

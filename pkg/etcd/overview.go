@@ -160,6 +160,8 @@ type Verdict struct {
 	// HasQuorum says whether a linearizable read succeeded. It is nil if that is unknown: if no
 	// voter could be reached, or if only our own timeouts speak against a quorum.
 	HasQuorum *bool `json:"hasQuorum,omitempty"`
+	// Alternatives are what to try, in this order, if Fix is not possible or doesn't help.
+	Alternatives []command.Text `json:"alternatives,omitempty"`
 	// Topic is what Summary is about.
 	Topic topic.Topic `json:"-"`
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -17,10 +18,11 @@ type Check struct {
 	ID       string
 	Title    string // for example "quorum margin"
 	Category Category
-	Measures string       // what is measured, for the documentation
-	Limits   []string     // names of the limits that it uses
-	Source   string       // where the rule comes from; "ours" if upstream has no number for it
-	Remedy   command.Text // the fix, unless the check finds a more specific one
+	Measures string        // what is measured, for the documentation
+	Limits   []string      // names of the limits that it uses
+	Source   string        // where the rule comes from; "ours" if upstream has no number for it
+	Remedy   command.Text  // the fix, unless the check finds a more specific one
+	action   advice.Action // what Remedy is made from, if it depends on the distribution or the access
 	judge    func(*Facts, Limits, *outcome)
 }
 
@@ -28,11 +30,30 @@ type Check struct {
 func Checks() []Check {
 	checks := slices.Concat(shapeChecks(), raftChecks(), spaceChecks(), latencyChecks(), integrityChecks(), wiringChecks())
 	slices.SortFunc(checks, func(a, b Check) int { return strings.Compare(a.ID, b.ID) })
+	for i, c := range checks {
+		checks[i].Remedy = c.remedyAt(advice.Site{Access: advice.Kubeconfig, Main: true})
+	}
 	return checks
 }
 
+func (c Check) remedyAt(site advice.Site) command.Text {
+	if c.action.IsZero() {
+		return c.Remedy
+	}
+	return c.action.Text(site)
+}
+
+// observed returns what the rules of status judge. Other programs can't fill Observation, so it is then made from the facts.
+func (f *Facts) observed() *cluster.Observation {
+	if f.Observation != nil && len(f.Observation.Members) > 0 {
+		return f.Observation
+	}
+	through := f.throughKubernetes()
+	return &cluster.Observation{Overview: f.Overview, System: f.System, Kubernetes: through, Kubeadm: through && f.Kubernetes.Serves == mainEtcd}
+}
+
 func (c Check) run(facts *Facts, limits Limits) Result {
-	o := outcome{level: Unmeasured, system: facts.System}
+	o := outcome{level: Unmeasured, site: rules.SiteOf(facts.observed())}
 	c.judge(facts, limits, &o)
 	o.weighDoubts(facts, c.ID)
 	result := Result{
@@ -42,7 +63,7 @@ func (c Check) run(facts *Facts, limits Limits) Result {
 	if o.level.AtLeast(Info) {
 		result.Remedy = o.remedy
 		if o.remedy.IsZero() && o.level != Info {
-			result.Remedy = remedyFor(c, facts.System)
+			result.Remedy = c.remedyAt(o.site)
 		}
 	}
 	if o.level == Unmeasured && result.Summary == "" {
@@ -61,8 +82,7 @@ type outcome struct {
 	doubted    []string // the members that were passed to doubt
 	remedy     command.Text
 	leads      bool // the last finding became the summary
-	fixed      bool // the last fix became the remedy
-	system     distro.System
+	site       advice.Site
 }
 
 // ok, info, warn and critical add a finding, in one sentence.
@@ -140,25 +160,8 @@ func (o *outcome) weighDoubts(f *Facts, id string) {
 	}
 }
 
-// restartEtcd restarts etcd on a kubeadm node, where the kubelet starts whatever is in its manifest
-// directory.
-const restartEtcd = advice.RestartStaticPod
-
-// stopEtcd stops etcd in the same way.
-const stopEtcd = "mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"
-
-// applySetting returns the command that gives all members of kubeadm's etcd a setting, such as snapshot-count=10000.
-func applySetting(setting string) command.Command {
-	return command.New(command.Kubernetes, "tune", "--apply", "--set", setting)
-}
-
 // throughKubernetes reports whether etcd was found through an API server, which shows all pods.
 func (f *Facts) throughKubernetes() bool { return f.Kubernetes != nil && !f.Kubernetes.OnNode }
-
-// canApply reports whether applySetting leads to this etcd: it changes only the main one of the kubeconfig's cluster.
-func (f *Facts) canApply() bool {
-	return f.throughKubernetes() && f.Kubernetes.Serves == mainEtcd && !f.System.Known()
-}
 
 // checks returns a command that runs other checks. Remedies use it if those checks show the
 // cause.
@@ -168,19 +171,22 @@ func checks(ids string) command.Command {
 
 // fix sets the fix for this finding, if it is more specific than the catalogue's remedy.
 func (o *outcome) fix(format string, args ...any) {
-	o.remedy, o.fixed = command.Textf(format, args...), true
+	o.remedy = command.Textf(format, args...)
 }
 
-// ownFix replaces the last fix, which is kubeadm's, if the distribution has files and commands of its own.
-func (o *outcome) ownFix(format string, args ...any) {
-	if o.fixed && o.system.Known() {
-		o.fix(format, args...)
+// advise is fix for a step that depends on the distribution or the access.
+func (o *outcome) advise(action advice.Action) { o.remedy = action.Text(o.site) }
+
+// adviseSummary is like advise, but does nothing if the last finding did not become the summary.
+func (o *outcome) adviseSummary(action advice.Action) {
+	if o.leads {
+		o.advise(action)
 	}
 }
 
 // fixSummary is like fix, but does nothing if the last finding did not become the summary.
 func (o *outcome) fixSummary(format string, args ...any) {
-	if o.fixed = false; o.leads {
+	if o.leads {
 		o.fix(format, args...)
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -31,40 +29,6 @@ func (f *Facts) inapplicable(c Check) string {
 func countsCalls(m Member) bool { return m.value("grpc_server_handled_total").Known() }
 
 func isStray(m Member) bool { return m.View.Member == nil && m.View.Status != nil }
-
-// remedyFor returns the fix of a check that has found no more specific one.
-func remedyFor(c Check, s distro.System) command.Text {
-	if !s.Known() {
-		return c.Remedy
-	}
-	own := map[string]command.Text{
-		"H07": advice.RestartMember(s, oddMember+upgradeFirst),
-		"H08": advice.StopMember(s, oddMember),
-		"H09": command.Textf("give each member a name of its own, in %s", s.Place()),
-		"H20": command.Textf("look for its cause in etcd's log: %s; then disarm it: etcdctl alarm disarm", s.WholeLog()),
-		"H25": command.Textf("on one machine after the other, %s; use less than these 8 GiB if a machine has less memory", s.Set("quota-backend-bytes", "8589934592")),
-		"H26": command.Textf("compact now: %s; if it happens again, look for errors in the log of the API servers: %s | grep -i compact", command.New(command.Cluster, "compact", "--keep", "5m"), s.APILog()),
-		"H32": command.Textf("see which requests are slow: %s | grep 'apply request took too long'", s.WholeLog()),
-		"H38": command.Textf("give its machine more memory; for open files, %s", s.RaiseFileLimit(1<<20)),
-		"H41": command.Textf("finish the upgrade of the older members: %s", s.Upgrade()),
-		"H42": command.Textf("get the newest patch of a supported version of etcd: %s", s.Upgrade()),
-		"H43": command.Textf("remove this flag from %s; %s", s.Place(), s.ThenRestart()),
-		"H44": command.Textf("set the same value on all members, in %s; %s", s.Place(), s.ThenRestart()),
-		"H45": command.Textf("%s", s.Renew()),
-		"H46": command.Textf("in %s, use https URLs, and set %s and %s", s.Place(), s.Spell("client-cert-auth=true"), s.Spell("peer-client-cert-auth=true")),
-		"H50": command.Textf("in --etcd-servers of that API server, use only client URLs of members; it is in %s", s.APIPlace()),
-		"H51": command.Textf("in %s, write it like this, with the address of each member of that etcd, and with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379", s.APIPlace()),
-		"H52": command.Textf("give all API servers the same flags, in %s", s.APIPlace()),
-		"H54": command.Textf("look for the cause in the API server's log: %s", s.APILog()),
-	}
-	if how := s.Encrypt(); how != "" {
-		own["H53"] = command.Textf("%s; then write each Secret again: "+rewriteSecrets, how)
-	}
-	if remedy, ok := own[c.ID]; ok {
-		return remedy
-	}
-	return c.Remedy
-}
 
 // sourceFor leaves out the sources that are about kubeadm, if it doesn't run this etcd.
 func sourceFor(c Check, s distro.System) string {

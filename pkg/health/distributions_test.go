@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -48,7 +49,7 @@ func TestFixesAreTheDistributions(t *testing.T) {
 	}
 	for _, id := range systems {
 		for _, c := range Checks() {
-			if remedy := remedyFor(c, distro.System{ID: id}).String(); c.ID != "H59" && foreign.MatchString(remedy) {
+			if remedy := c.remedyAt(advice.Site{System: distro.System{ID: id}}).String(); c.ID != "H59" && foreign.MatchString(remedy) {
 				t.Errorf("%s, %s: %s", id, c.ID, remedy)
 			}
 		}

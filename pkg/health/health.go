@@ -83,6 +83,8 @@ type Report struct {
 	State   etcd.State   `json:"state"`
 	Summary string       `json:"summary"`
 	Fix     command.Text `json:"fix,omitzero"`
+	// Alternatives are what to try, in this order, if Fix is not possible or doesn't help.
+	Alternatives []command.Text `json:"alternatives,omitempty"`
 	// Results has the result of every check that was run, the worst first, then sorted by ID.
 	Results []Result      `json:"results"`
 	Counts  map[Level]int `json:"counts"`
@@ -160,13 +162,13 @@ func (r *Report) leadOn(deep bool, system distro.System) {
 
 // conclude sets the verdict to that of status, or to the worst result if that is worse.
 func (r *Report) conclude(v etcd.Verdict) {
-	r.State, r.Summary, r.Fix = v.State, v.Summary, v.Fix
+	r.State, r.Summary, r.Fix, r.Alternatives = v.State, v.Summary, v.Fix, v.Alternatives
 	seen := map[etcd.Level]Level{etcd.LevelOK: OK, etcd.LevelWarning: Warning, etcd.LevelCritical: Critical}[v.Level]
 	if len(r.Results) == 0 || !r.Level.AtLeast(Warning) || seen.AtLeast(r.Level) {
 		return
 	}
 	worst := r.Results[0]
-	r.State, r.Summary, r.Fix = etcd.Attention, worst.Summary, worst.Remedy
+	r.State, r.Summary, r.Fix, r.Alternatives = etcd.Attention, worst.Summary, worst.Remedy, nil
 	if worst.Level == Critical {
 		r.State = etcd.AtRisk
 	}

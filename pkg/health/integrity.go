@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -26,37 +27,37 @@ func integrityChecks() []Check {
 			ID: "H41", Title: "one version", Category: Integrity, judge: judgeVersions, Limits: []string{"mixed-versions"},
 			Measures: "version and storage version of each member, and how long the youngest of their pods, or processes, runs",
 			Source:   "etcd upgrade guides (one minor at a time); how long is ours",
-			Remedy:   command.Textf("finish the upgrade of the older members; with kubeadm, on each of their nodes: kubeadm upgrade node"),
+			action:   advice.FinishUpgrade(),
 		},
 		{
 			ID: "H42", Title: "safe versions", Category: Integrity, judge: judgeFaults,
 			Measures: "the version of each member against known faults",
 			Source:   "etcd blog (3.5 data inconsistency, zombie members 3.5.26); etcd's upgrade guide for 3.7 (3.6.11); " + kubeClusters,
-			Remedy:   command.Textf("upgrade etcd to the newest patch of a supported version, one member at a time; with kubeadm, start with: kubeadm upgrade plan"),
+			action:   advice.Upgrade(),
 		},
 		{
 			ID: "H43", Title: "flags", Category: Integrity, judge: judgeFlags,
 			Measures: "settings that this or the next minor refuses, and those that endanger the data",
 			Source:   "etcd 3.7 release notes (--experimental-* is gone); server/v3 embed, deprecated for 3.8",
-			Remedy:   command.Textf("remove this flag from /etc/kubernetes/manifests/etcd.yaml (kubeadm), and from extraArgs: kubectl edit configmap kubeadm-config -n kube-system"),
+			action:   advice.RemoveSetting("that member", "FLAG"),
 		},
 		{
 			ID: "H44", Title: "same settings", Category: Integrity, judge: judgeDrift,
 			Measures: "settings of the members that have to be the same, and those of the pod's spec against its process",
 			Source:   "etcd tuning guide (heartbeat and election timeout the same for all members)",
-			Remedy:   command.Textf("set the same value on all members; with kubeadm: %s", applySetting("FLAG=VALUE")),
+			action:   advice.AgreeOn("FLAG"),
 		},
 		{
 			ID: "H45", Title: "certificates", Category: Integrity, judge: judgeExpiry, Limits: []string{"cert-expiry", "cert-expiry-critical"},
 			Measures: "the expiry dates of your client certificate, and of the certificates on the client and peer ports",
 			Source:   "ours",
-			Remedy:   command.Textf("renew it; on its node, with kubeadm: kubeadm certs renew all; then restart etcd: %s", restartEtcd),
+			action:   advice.RenewOne("all", false),
 		},
 		{
 			ID: "H46", Title: "who may connect", Category: Integrity, judge: judgeAccess,
 			Measures: "TLS and client certificates of the client and the peer port, and where metrics are served",
 			Source:   "CIS Kubernetes benchmark, etcd; " + kubeClusters,
-			Remedy:   command.Textf("in /etc/kubernetes/manifests/etcd.yaml (kubeadm), use https URLs, and set --client-cert-auth=true and --peer-client-cert-auth=true"),
+			action:   advice.Protect("that member", advice.PlainClients),
 		},
 		{
 			ID: "H47", Title: "clocks", Category: Integrity, judge: judgeClocks, Limits: []string{"clock-skew", "clock-skew-critical"},
@@ -91,9 +92,13 @@ type finding struct {
 	level Level
 	text  string
 	of    []string // names of the members
+
+	setting  string          // for H43: FLAG or FLAG=VALUE
+	exposure advice.Exposure // for H46
 }
 
-func (fs *findings) add(level Level, member, format string, args ...any) {
+// add returns the finding, which is valid until the next call.
+func (fs *findings) add(level Level, member, format string, args ...any) *finding {
 	text := fmt.Sprintf(format, args...)
 	i := slices.IndexFunc(*fs, func(f finding) bool { return f.level == level && f.text == text })
 	if i < 0 {
@@ -101,6 +106,7 @@ func (fs *findings) add(level Level, member, format string, args ...any) {
 		*fs = append(*fs, finding{level: level, text: text})
 	}
 	(*fs)[i].of = append((*fs)[i].of, member)
+	return &(*fs)[i]
 }
 
 // first returns the first finding with this level. There must be one.
@@ -250,16 +256,8 @@ func judgeExpiry(f *Facts, limits Limits, o *outcome) {
 			o.ok("%s", text)
 			continue
 		}
-		switch {
-		case !o.remedy.IsZero(): // an earlier certificate has set the remedy
-		case f.System.Known() && c.Side == etcd.ClientSide:
-			o.fix("%s; if you use a copy of the client certificate, copy it again", f.System.Renew())
-		case f.System.Known():
-			o.fix("%s", f.System.Renew())
-		case c.Side == etcd.ClientSide:
-			o.fix("on a control plane node, run: kubeadm certs renew %s; if you use a copy, copy /etc/kubernetes/pki/etcd/healthcheck-client.crt and .key again", c.renew)
-		default:
-			o.fix("on its node, run: kubeadm certs renew %s; then restart etcd: %s", c.renew, restartEtcd)
+		if o.remedy.IsZero() { // an earlier certificate may have set it
+			o.advise(advice.RenewOne(c.renew, c.Side == etcd.ClientSide))
 		}
 	}
 }

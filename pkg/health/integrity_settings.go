@@ -9,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -33,20 +32,18 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 				judgeRemoved(&found, m, flag, minor, o)
 			}
 			if level, text := dangerous(flag, m.Settings.Value[flag]); text != "" {
-				found.add(level, m.Name(), "--%s=%s: %s", flag, m.Settings.Value[flag], text)
+				found.add(level, m.Name(), "--%s=%s: %s", flag, m.Settings.Value[flag], text).setting = flag + "=" + m.Settings.Value[flag]
 			}
 		}
 	}
 	found.addTo(o)
 	if o.level.AtLeast(Warning) {
 		worst := found.first(o.level)
-		flag, _, _ := strings.Cut(worst.text, ": ")
-		o.fix("on the node of %s, remove %s from /etc/kubernetes/manifests/etcd.yaml (kubeadm); then remove it from etcd.local.extraArgs, so that no upgrade brings it back: kubectl edit configmap kubeadm-config -n kube-system",
-			strings.Join(worst.of, ", "), flag)
-		o.ownFix("for %s, remove %s from %s; %s", strings.Join(worst.of, ", "), f.System.Spell(strings.TrimPrefix(flag, "--")), f.System.Place(), f.System.ThenRestart())
-		if name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "="); f.canUnset(name, newest) {
-			o.fix("remove it from all members; with kubeadm: %s", command.New(command.Kubernetes, "tune", "--apply", "--unset", name))
+		remove := advice.UnsetEverywhere(strings.Join(worst.of, ", "), worst.setting)
+		if flag, _, _ := strings.Cut(worst.setting, "="); !f.canUnset(flag, newest) {
+			remove = remove.ByHand()
 		}
+		o.advise(remove)
 	}
 	if len(found) == 0 {
 		showSnapshotCount(members, o)
@@ -62,7 +59,7 @@ func judgeFlags(f *Facts, _ Limits, o *outcome) {
 // canUnset reports whether tune --apply can remove a flag. It restarts the members, so all must answer. If etcd 3.7 runs
 // with an experimental setting, that is not on its command line.
 func (f *Facts) canUnset(flag string, minor int64) bool {
-	return f.canApply() && flag != "force-new-cluster" && (minor < 7 || !strings.HasPrefix(flag, "experimental-")) &&
+	return flag != "force-new-cluster" && (minor < 7 || !strings.HasPrefix(flag, "experimental-")) &&
 		!slices.ContainsFunc(f.Members, func(m Member) bool { return m.silent() != "" })
 }
 
@@ -101,15 +98,15 @@ func judgeRemoved(found *findings, m Member, flag string, minor int64, o *outcom
 	}
 	switch {
 	case minor >= refusedBy && m.silent() == "":
-		found.add(Warning, m.Name(), "--%s: 3.%d ignores it, and what it enabled is off", flag, refusedBy)
+		found.add(Warning, m.Name(), "--%s: 3.%d ignores it, and what it enabled is off", flag, refusedBy).setting = flag
 	case minor >= refusedBy:
-		found.add(Critical, m.Name(), "--%s: 3.%d does not start with it", flag, refusedBy)
+		found.add(Critical, m.Name(), "--%s: 3.%d does not start with it", flag, refusedBy).setting = flag
 	case refusedBy == 8:
 		o.shows("%s: --%s has to go before the upgrade to 3.8", m.Name(), flag)
 	case minor+1 == refusedBy:
-		found.add(Warning, m.Name(), "--%s: 3.%d, the next minor, does not start with it", flag, refusedBy)
+		found.add(Warning, m.Name(), "--%s: 3.%d, the next minor, does not start with it", flag, refusedBy).setting = flag
 	default:
-		found.add(Info, m.Name(), "--%s: 3.%d does not start with it", flag, refusedBy)
+		found.add(Info, m.Name(), "--%s: 3.%d does not start with it", flag, refusedBy).setting = flag
 	}
 }
 
@@ -214,8 +211,7 @@ func judgeDrift(f *Facts, _ Limits, o *outcome) {
 	for _, m := range members {
 		for _, flag := range sortedKeys(m.Pending) {
 			o.info("restart pending: %s, --%s: %s (its spec ≠ its process)", m.Name(), flag, m.Pending[flag])
-			o.fix("its new settings don't apply yet: restart it; with kubeadm, on its node: %s", restartEtcd)
-			o.ownFix("its new settings don't apply yet: restart it, on its machine: %s", f.System.Restart())
+			o.advise(advice.ApplyPending())
 		}
 	}
 	if members = f.withAllSettings(o); len(members) == 1 && len(f.Members) > 1 {
@@ -223,14 +219,15 @@ func judgeDrift(f *Facts, _ Limits, o *outcome) {
 		return
 	}
 	for _, a := range agreements() {
-		judgeAgreement(a, members, newest, f.canApply(), o)
+		judgeAgreement(a, members, newest, o)
 	}
 	if len(members) > 0 {
 		o.ok("%s run with the same settings", etcd.Count(len(members), "member"))
 	}
 }
 
-func judgeAgreement(a agreement, members []Member, newest int64, canApply bool, o *outcome) {
+func judgeAgreement(a agreement, members []Member, newest int64, o *outcome) {
+	canApply := true
 	values := map[string][]string{}
 	for _, m := range members {
 		minor := newest
@@ -261,20 +258,14 @@ func judgeAgreement(a agreement, members []Member, newest int64, canApply bool, 
 		parts = append(parts, fmt.Sprintf("%q of %s", value, strings.Join(values[value], ", ")))
 	}
 	o.say(a.level, "--%s differs: %s", a.flag, strings.Join(parts, "; "))
-	switch odd := outvoted(values); {
-	case o.system.Known() && (odd == "" || common == ""):
-		o.fixSummary("choose one of these values, and give all members the same %s, one after the other, in %s; %s", o.system.Spell(a.flag), o.system.Place(), o.system.ThenRestart())
-	case o.system.Known():
-		o.fixSummary("give %s the value of the others: %s", odd, o.system.Set(a.flag, common))
-	case odd == "" && canApply:
-		o.fixSummary("choose one of these values, and set --%s to it on all members; with kubeadm: %s", a.flag, applySetting("FLAG=VALUE"))
-	case odd == "":
-		o.fixSummary("choose one of these values, and set --%s to the same value on all members, one after the other, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", a.flag)
-	case canApply && common != "" && a.flag != "auth-token": // --set needs a value, and the paths in a token's have lost their capitals
-		o.fixSummary("give %s the value of the others; with kubeadm: %s", odd, applySetting(a.flag+"="+common))
-	default:
-		o.fixSummary("on the node of %s, set --%s=%s like the others, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", odd, a.flag, common)
+	fix := advice.AgreeOn(a.flag)
+	if odd := outvoted(values); odd != "" {
+		fix = advice.MatchOthers(odd, a.flag, common)
 	}
+	if !canApply {
+		fix = fix.ByHand()
+	}
+	o.adviseSummary(fix)
 }
 
 const notOnCommandLine = "its command line doesn't have these settings, and its environment can't be read from here"
@@ -288,58 +279,50 @@ func judgeAccess(f *Facts, _ Limits, o *outcome) {
 		if m.mayAsk("") && !strings.Contains(clients, "http:") {
 			o.unknown(m.Name()+", client port", notOnCommandLine)
 		} else {
-			judgePort(&found, m, "client", clients, isTrue(s["client-cert-auth"]) || s["trusted-ca-file"] != "")
+			judgePort(&found, m, clientPort, clients, isTrue(s["client-cert-auth"]) || s["trusted-ca-file"] != "")
 		}
 		peers := cmp.Or(s["listen-peer-urls"], "http://localhost:2380")
 		if m.OnlyFlags && s["listen-peer-urls"] == "" || m.mayAsk("peer-") && !strings.Contains(peers, "http:") {
 			o.unknown(m.Name()+", peer port", notOnCommandLine)
 		} else {
-			judgePort(&found, m, "peer", peers, isTrue(s["peer-client-cert-auth"]) || s["peer-trusted-ca-file"] != "")
+			judgePort(&found, m, peerPort, peers, isTrue(s["peer-client-cert-auth"]) || s["peer-trusted-ca-file"] != "")
 		}
-		for _, port := range []struct{ name, prefix string }{{"client", ""}, {"peer", "peer-"}} {
+		for _, port := range []listener{clientPort, peerPort} {
 			if value := s[port.prefix+"client-cert-auth"]; value != "" && !isTrue(value) && s[port.prefix+"trusted-ca-file"] != "" {
-				found.add(Warning, m.Name(), "the %s port has --%sclient-cert-auth=%s, so only its trusted CA makes it ask for a certificate", port.name, port.prefix, value)
+				found.add(Warning, m.Name(), "the %s port has --%sclient-cert-auth=%s, so only its trusted CA makes it ask for a certificate",
+					port.name, port.prefix, value).exposure = port.open
 			}
 		}
 		for _, u := range parseURLs(s["listen-metrics-urls"]) {
 			if u.Scheme == "http" && slices.Contains([]string{"", "0.0.0.0", "::"}, u.Hostname()) {
-				found.add(Warning, m.Name(), "everyone who reaches the node can read etcd's metrics, at %s", u)
+				found.add(Warning, m.Name(), "everyone who reaches the node can read etcd's metrics, at %s", u).exposure = advice.PublicMetrics
 			}
 		}
 	}
 	found.addTo(o)
 	if len(found) > 0 {
 		worst := found.first(o.level)
-		o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), %s", strings.Join(worst.of, ", "), closePort(distro.System{}, worst.text, "/etc/kubernetes/pki/etcd/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt"))
-		ca := cmp.Or(f.System.Certificates().CA, "CA-FILE")
-		o.ownFix("for %s, in %s, %s%s", strings.Join(worst.of, ", "), f.System.Place(),
-			closePort(f.System, worst.text, ca, strings.Replace(ca, "server-ca", "peer-ca", 1)), f.System.NotTwice())
+		o.advise(advice.Protect(strings.Join(worst.of, ", "), worst.exposure))
 	}
 	if len(members) > 0 && !slices.ContainsFunc(o.unmeasured, func(why string) bool { return strings.HasSuffix(why, notOnCommandLine) }) {
 		o.ok("clients and peers must show a certificate")
 	}
 }
 
-// closePort returns the change of flags that fixes a finding of judgeAccess.
-func closePort(s distro.System, finding, clientCA, peerCA string) string {
-	client := "set " + s.Spell("client-cert-auth=true") + " and " + s.Spell("trusted-ca-file="+command.Quote(clientCA))
-	peer := "set " + s.Spell("peer-client-cert-auth=true") + " and " + s.Spell("peer-trusted-ca-file="+command.Quote(peerCA))
-	switch {
-	case strings.HasPrefix(finding, "the client port has no TLS"):
-		return "change http:// to https:// in " + s.Spell("listen-client-urls") + ", " + s.Spell("advertise-client-urls") + " and any " + s.Spell("listen-client-http-urls") + ", and " + client + "; its clients then need https:// and a certificate"
-	case strings.HasPrefix(finding, "the client port"):
-		return client
-	case strings.HasPrefix(finding, "the peer port has no TLS"):
-		return "change http:// to https:// in " + s.Spell("listen-peer-urls") + ", and " + peer + "; then announce the new URL: etcdctl member update ID --peer-urls=https://ADDRESS:2380"
-	case strings.HasPrefix(finding, "the peer port"):
-		return peer
-	}
-	return "set " + s.Spell("listen-metrics-urls=http://127.0.0.1:2381")
+// listener is a port of etcd, with the prefix of its flags, and what it lacks without TLS or without a demand for certificates.
+type listener struct {
+	name, prefix string
+	plain, open  advice.Exposure
 }
+
+var (
+	clientPort = listener{"client", "", advice.PlainClients, advice.AnyClient}
+	peerPort   = listener{"peer", "peer-", advice.PlainPeers, advice.AnyPeer}
+)
 
 // judgePort judges the URLs of the client or the peer port. asks is true if etcd requires a
 // certificate, which it also does if a trusted CA is set (client/pkg/v3 transport, TLSInfo).
-func judgePort(found *findings, m Member, port, urls string, asks bool) {
+func judgePort(found *findings, m Member, port listener, urls string, asks bool) {
 	secure := false
 	for _, u := range parseURLs(urls) {
 		switch {
@@ -347,13 +330,15 @@ func judgePort(found *findings, m Member, port, urls string, asks bool) {
 			secure = true
 		case u.Scheme != "http": // a Unix socket
 		case onLoopback(u.Hostname()):
-			found.add(Warning, m.Name(), "the %s port has no TLS on the loopback, where every process of the node reaches it", port)
+			found.add(Warning, m.Name(), "the %s port has no TLS on the loopback, where every process of the node reaches it",
+				port.name).exposure = port.plain
 		default:
-			found.add(Critical, m.Name(), "the %s port has no TLS: anyone who reaches it can read and change everything", port)
+			found.add(Critical, m.Name(), "the %s port has no TLS: anyone who reaches it can read and change everything", port.name).exposure = port.plain
 		}
 	}
 	if secure && !asks {
-		found.add(Critical, m.Name(), "the %s port asks for no certificate: anyone who reaches it can read and change everything", port)
+		found.add(Critical, m.Name(), "the %s port asks for no certificate: anyone who reaches it can read and change everything",
+			port.name).exposure = port.open
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -29,7 +30,7 @@ func latencyChecks() []Check {
 			ID: "H32", Title: "applying", Category: Latency, judge: judgeApplying, Limits: []string{"apply-p99", "slow-applies"},
 			Measures: "p99 of etcd_server_apply_duration_seconds, and the growth of etcd_server_slow_apply_total (100ms and more, large reads too; the limit is per second)",
 			Source:   faq + " (normally below 50ms); how many may be slow is ours",
-			Remedy:   command.Textf("see which requests are slow: kubectl logs -n kube-system -l component=etcd --tail=-1 | grep 'apply request took too long'"),
+			action:   advice.FindSlowRequests(),
 		},
 		{
 			ID: "H33", Title: "reads", Category: Latency, judge: judgeReads, Limits: []string{"linearizable-read"},
@@ -65,7 +66,7 @@ func latencyChecks() []Check {
 			ID: "H38", Title: "files and memory", Category: Latency, judge: judgeProcess, Limits: []string{"open-files", "memory-limit"},
 			Measures: "process_open_fds against process_max_fds, process_resident_memory_bytes against the pod's memory limit",
 			Source:   "server/v3 etcdserver monitorFileDescriptor (80%); the memory is ours",
-			Remedy:   command.Textf("raise the memory limit in /etc/kubernetes/manifests/etcd.yaml (kubeadm); for open files, raise LimitNOFILE of the container runtime"),
+			Remedy:   command.Textf("give that member more memory; for open files, raise LimitNOFILE of its service or its container runtime"),
 		},
 		{
 			ID: "H39", Title: "etcd as the API server sees it", Category: Latency, judge: judgeServerView, Limits: []string{"apiserver-p99", "apiserver-errors"},

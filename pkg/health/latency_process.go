@@ -1,6 +1,7 @@
 package health
 
 import (
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -23,12 +24,7 @@ func judgeFiles(m metered, limits Limits, o *outcome) {
 	o.shows("%s: %.0f of %.0f files open", m.Name(), open, most)
 	if open/most >= limits.at("open-files") {
 		o.warn("%s has %.0f%% of its files open", m.Name(), 100*open/most)
-		o.fix("on the node of %s, add LimitNOFILE=%.0f under [Service]: systemctl edit containerd && systemctl restart containerd; then restart etcd: %s", m.Name(), max(2*most, 1<<20), restartEtcd)
-		if o.system.Podless() { // a pod has the limit of its container runtime
-			o.fix("on the machine of %s, %s", m.Name(), o.system.RaiseFileLimit(int64(max(2*most, 1<<20))))
-		} else {
-			o.ownFix("on the node of %s, %s; etcd's pod gets it when it is created anew", m.Name(), o.system.RaiseFileLimit(int64(max(2*most, 1<<20))))
-		}
+		o.advise(advice.RaiseFileLimit(m.Name(), int64(max(2*most, 1<<20))))
 	}
 	o.ok("%s", withinLimits)
 }
@@ -60,8 +56,7 @@ func fixMemory(m Member, o *outcome) {
 		o.fix("it has no memory limit, so its node needs more memory; see what else uses it: kubectl describe node %s", command.Quote(m.Pod.Node))
 		return
 	}
-	o.fix("raise the memory limit: on the node of %s, set resources.limits.memory to %dMi in /etc/kubernetes/manifests/etcd.yaml (kubeadm)", m.Name(), 2*m.Pod.MemoryLimit>>20)
-	o.ownFix("raise the memory limit: on the node of %s, set etcd-memory=%dMi in control-plane-resource-limits of %s; %s", m.Name(), 2*m.Pod.MemoryLimit>>20, o.system.Config(), o.system.ThenRestart())
+	o.advise(advice.RaiseMemoryLimit(m.Name(), 2*m.Pod.MemoryLimit>>20))
 }
 
 func judgeServerView(f *Facts, limits Limits, o *outcome) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -60,19 +59,19 @@ func shapeChecks() []Check {
 			ID: "H07", Title: "member lists agree", Category: Shape, judge: judgeLists,
 			Measures: "the serializable member list of each member",
 			Source:   "etcd-diagnosis, membership; etcd blog on zombie members (3.5.26)",
-			Remedy:   advice.RestartMember(distro.System{}, oddMember+upgradeFirst),
+			action:   advice.RestartMember(oddMember + upgradeFirst),
 		},
 		{
 			ID: "H08", Title: "one cluster, one leader", Category: Shape, judge: judgeSplit,
 			Measures: "cluster id of each answer, and the leaders named at one term",
 			Source:   "etcd-diagnosis; Gardener's MultipleClusterIDsDetected",
-			Remedy:   command.Textf("stop etcd on the member that differs from the others; with kubeadm, on its node: %s", stopEtcd),
+			action:   advice.StopMember(oddMember),
 		},
 		{
 			ID: "H09", Title: "member names", Category: Shape, judge: judgeNames,
 			Measures: "names in the member list",
 			Source:   "server/v3 embed, Validate; etcd #13757",
-			Remedy:   command.Textf("on each node, set --name to the name of that node, in /etc/kubernetes/manifests/etcd.yaml (kubeadm)"),
+			action:   advice.RenameMembers(),
 		},
 	}
 }
@@ -158,11 +157,10 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 			notAsked++
 		} else if !m.View.Healthy && m.silent() == "" {
 			o.shows("%s: %s", m.Name(), cmp.Or(m.View.Error, strings.Join(m.View.Alarms, ", ")))
-			o.fix("%s runs; on its machine, %s", m.Name(), advice.ReadLog(f.System))
+			o.fix("%s runs; on its machine, %s", m.Name(), advice.ReadLog().Text(o.site))
 		} else if !m.View.Healthy {
 			o.shows("%s: %s", m.Name(), m.View.Error)
-			o.fix("%s", m.unlessHidden(command.Textf("start %s; if it is lost, replace it: %s", m.Name(), command.New(command.Cluster, "member", "replace", m.View.Argument()))))
-			o.ownFix("%s", m.unlessHidden(command.Textf("start %s, on its machine: %s; if it is lost, replace it: %s", m.Name(), f.System.Launch(), command.New(command.Cluster, "member", "replace", m.View.Argument()))))
+			o.fix("%s", m.unlessHidden(advice.StartUnlessLost(m.View).Text(o.site)))
 		}
 	}
 	switch margin := v.Healthy - v.Quorum; {
@@ -254,7 +252,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	}
 	o.warn("%s", text)
 	if ready.Known() && !ready.Value {
-		o.fix("it does not catch up, so it can't be promoted; %s", advice.ReplaceMember(m.View))
+		o.fix("it does not catch up, so it can't be promoted; %s", advice.ReplaceMember(m.View).Text(o.site))
 		return
 	}
 	o.fix("promote it to a full member: %s", command.New(command.Cluster, "member", "promote", m.View.Argument()))

@@ -55,7 +55,7 @@ func judgeStray(m Member, o *outcome) {
 		return
 	}
 	what := "pod "
-	if o.system.Podless() {
+	if o.site.System.Podless() {
 		what = ""
 	}
 	o.critical("%s%s runs member %s, which is not in the member list", what, m.Name(), m.View.Status.MemberID)
@@ -94,7 +94,7 @@ func judgeLists(f *Facts, _ Limits, o *outcome) {
 	}
 	o.critical("the members do not list the same members")
 	if odd := outvoted(lists); odd != "" {
-		o.fix("%s", advice.RestartMember(f.System, odd+upgradeFirst))
+		o.advise(advice.RestartMember(odd + upgradeFirst))
 	}
 	for _, list := range sortedKeys(lists) {
 		o.shows("%s: %s", strings.Join(lists[list], ", "), list)
@@ -134,16 +134,14 @@ func judgeSplit(f *Facts, _ Limits, o *outcome) {
 	if len(clusters) > 1 {
 		o.critical("the members belong to %d clusters", len(clusters))
 		if odd := outvoted(clusters); odd != "" {
-			o.fix("stop etcd on %s, which belongs to another cluster; with kubeadm, on its node: %s", odd, stopEtcd)
-			o.ownFix("%s", advice.StopMember(f.System, odd+", which belongs to another cluster"))
+			o.advise(advice.StopMember(odd + ", which belongs to another cluster"))
 		}
 		showEach(o, "cluster", clusters)
 	}
 	if len(leaders) > 1 {
 		o.critical("%d members claim to be the leader at term %d", len(leaders), term)
 		if odd := outvoted(leaders); odd != "" {
-			o.fixSummary("stop etcd on %s, which follows another leader; with kubeadm, on its node: %s", odd, stopEtcd)
-			o.ownFix("%s", advice.StopMember(f.System, odd+", which follows another leader"))
+			o.adviseSummary(advice.StopMember(odd + ", which follows another leader"))
 		}
 		showEach(o, "leader", leaders)
 	}

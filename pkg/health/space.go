@@ -26,9 +26,7 @@ func spaceChecks() []Check {
 			ID: "H20", Title: "alarms", Category: Space, judge: judgeAlarms,
 			Measures: "the active alarms of each member and of the whole cluster, as any member reports them",
 			Source:   spaceQuota + "; data corruption",
-			Remedy: command.Textf("NOSPACE needs room, and CORRUPT a repaired member, so see their fix: %s; "+
-				"for another alarm, look for its cause in etcd's log: kubectl logs -n kube-system -l component=etcd --tail=-1; then disarm it: etcdctl alarm disarm",
-				command.New(command.Cluster, "status")),
+			action:   advice.ExplainAlarm(),
 		},
 		{
 			ID: "H21", Title: "database and quota", Category: Space, judge: judgeQuotaUse,
@@ -60,14 +58,14 @@ func spaceChecks() []Check {
 			ID: "H25", Title: "quota", Category: Space, judge: judgeQuota, Limits: []string{"quota-size"},
 			Measures: "the quota, compared with 8 GiB and with the node's memory",
 			Source:   "etcd FAQ, system requirements; " + maxQuotaText,
-			Remedy:   command.Textf("set --quota-backend-bytes to 8 GiB, or less if a node has less memory; with kubeadm: %s", applySetting("quota-backend-bytes=8GiB")),
+			action:   advice.LowerQuota(),
 		},
 		{
 			ID: "H26", Title: "compaction", Category: Space, judge: judgeCompaction,
 			Limits:   []string{"compaction-age", "compaction-age-critical"},
 			Measures: "etcd_debugging_mvcc_db_compaction_last of each member",
 			Source:   "kube-apiserver etcd3/compact.go (every 5 minutes); the limits are ours",
-			Remedy:   command.Textf("compact now: %s; if it happens again, look for errors in the log of the API servers: kubectl logs -n kube-system -l component=kube-apiserver --tail=-1 | grep -i compact", command.New(command.Cluster, "compact", "--keep", "5m")),
+			action:   advice.CompactNow(),
 		},
 	}
 }
@@ -313,10 +311,7 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 		}
 	}
 	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return rules.NeedsLargeQuota(m.View) }) {
-		o.fix("%s", advice.Shrink)
-	}
-	if o.level.AtLeast(Warning) && o.remedy.IsZero() && !f.canApply() && !f.System.Known() {
-		o.fix("set --quota-backend-bytes=8589934592 (8 GiB) in /etc/kubernetes/manifests/etcd.yaml (kubeadm), on one node after the other; use less if a node has less memory")
+		o.advise(advice.Shrink())
 	}
 	if len(quotas) > 0 {
 		o.ok("quotas fit")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 )
 
 // kubeCompacts is the default of kube-apiserver's --etcd-compaction-interval.
@@ -146,8 +148,7 @@ func judgeUncompacted(f *Facts, members []reading[idleness], limit time.Duration
 	}
 	if f.forKubernetes() {
 		o.warn("nothing compacts: the API servers are set not to (--etcd-compaction-interval=0), and etcd has no auto-compaction")
-		o.fix("remove --etcd-compaction-interval=0 from /etc/kubernetes/manifests/kube-apiserver.yaml (kubeadm) on each control plane node")
-		o.ownFix("remove etcd-compaction-interval=0 from %s, on each control plane node", f.System.APIPlace())
+		o.advise(advice.EditAPIServer("on each control plane node, remove --etcd-compaction-interval=0"))
 		return
 	}
 	if f.Kubernetes == nil {

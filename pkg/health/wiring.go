@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -14,31 +15,31 @@ func wiringChecks() []Check {
 			ID: "H50", Title: "API servers' etcd", Category: Wiring, judge: judgeEtcdServers,
 			Measures: "--etcd-servers of each API server (for an etcd of its own: the override) against the members' client URLs, their learners and their nodes",
 			Source:   "kubeadm (each API server has its node's member); client/v3 resolver (round_robin over all URLs)",
-			Remedy:   command.Textf("in --etcd-servers of that API server, use only client URLs of members; with kubeadm, in /etc/kubernetes/manifests/kube-apiserver.yaml"),
+			action:   advice.EditAPIServer("use only client URLs of members as --etcd-servers of that API server"),
 		},
 		{
 			ID: "H51", Title: "etcd for single resources", Category: Wiring, judge: judgeOverrides, Limits: []string{"events-share", "events-nodes"},
 			Measures: "--etcd-servers-overrides as kube-apiserver reads it; whether each etcd has pods; events among all keys, and nodes",
 			Source:   "kube-apiserver --help (servers are separated by semicolons); kubernetes #18819 (50 nodes); kubespray #2385 (the same disk gains nothing)",
-			Remedy:   command.Textf("in /etc/kubernetes/manifests/kube-apiserver.yaml, write it like this, with the address of each member of that etcd, and with commas between resources only: --etcd-servers-overrides=/events#https://ADDRESS:2379;https://ADDRESS:2379"),
+			action:   advice.ExplainOverrides(),
 		},
 		{
 			ID: "H52", Title: "API servers agree", Category: Wiring, judge: judgeServersAgree,
 			Measures: "each API server's etcd, overrides, prefix, encryption file and compaction interval; the content of a file is not compared",
 			Source:   "kube-apiserver --help: one Kubernetes has one storage",
-			Remedy:   command.Textf("give all API servers the same flags: correct /etc/kubernetes/manifests/kube-apiserver.yaml on the node that differs"),
+			action:   advice.EditAPIServer("give all API servers the same flags"),
 		},
 		{
 			ID: "H53", Title: "encryption at rest", Category: Wiring, judge: judgeEncryptionAndUpgrade,
 			Measures: "the first bytes of sampled Secrets in etcd, --encryption-provider-config, and whether kubeadm-config has that flag and its mount",
 			Source:   "kubernetes.io, Encrypting Confidential Data at Rest",
-			Remedy:   command.Textf("give every API server the same --encryption-provider-config, by the steps in https://kubernetes.io/docs/tasks/administer-cluster/encrypt-data/ (keep a copy of the key); then write each Secret again: " + rewriteSecrets),
+			action:   advice.EncryptSecrets(),
 		},
 		{
 			ID: "H54", Title: "keys by resource", Category: Wiring, judge: judgeCounts, Limits: []string{"events-share"},
 			Measures: "keys of each resource, from the API server's metrics or counted in etcd",
 			Source:   "kube-apiserver metric apiserver_resource_objects (-1: the count failed); the share is ours",
-			Remedy:   command.Textf("look for the cause in the API server's log: kubectl logs -n kube-system -l component=kube-apiserver"),
+			action:   advice.ReadAPILog(),
 		},
 		{
 			ID: "H55", Title: "large objects", Category: Wiring, judge: judgeLarge, Limits: []string{"object-size", "object-size-critical"},
@@ -69,7 +70,7 @@ func wiringChecks() []Check {
 			ID: "H59", Title: "changes by hand", Category: Wiring, judge: judgeHandMade,
 			Measures: "the flags and hostPath mounts of kubeadm's four static pods, against kubeadm's own and those in kubeadm-config",
 			Source:   "kubernetes.io, Reconfiguring a kubeadm cluster (an upgrade writes each manifest anew); kubeadm #2867",
-			Remedy:   command.Textf("copy them from the manifests to extraArgs and extraVolumes: " + editKubeadmConfig),
+			Remedy:   command.Textf("copy them from the manifests to extraArgs and extraVolumes: " + advice.EditKubeadmConfig),
 		},
 		{
 			ID: "H60", Title: "readable objects", Category: Wiring, judge: judgeReadable,
@@ -79,8 +80,6 @@ func wiringChecks() []Check {
 		},
 	}
 }
-
-const rewriteSecrets = "kubectl get secrets -A -o json | kubectl replace -f -"
 
 func wiringLimits() []Limit {
 	const hour = 3600

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -47,18 +48,17 @@ func judgeSample(e Encryption, servers []APIServer, o *outcome) {
 	switch {
 	case e.Plain < e.Sampled && len(servers) > 0 && !slices.ContainsFunc(servers, func(s APIServer) bool { return !isPlain(s) }):
 		o.critical("%d of %d Secrets can't be read: they are encrypted, and no API server has --encryption-provider-config", e.Sampled-e.Plain, e.Sampled)
-		o.fix("give each API server that flag and its mount again; after kubeadm upgrade, the old manifest is in /etc/kubernetes/tmp")
-		o.ownFix("give each API server its old keys again: %s", cmp.Or(o.system.Encrypt(), "set that flag in "+o.system.APIPlace()))
+		o.advise(advice.ReturnEncryptionKeys())
 	case e.Plain == e.Sampled:
 		o.warn("Secrets are stored unencrypted: all %d that were looked at", e.Sampled)
 	case e.Plain > 0:
 		o.warn("%d of %d Secrets are stored unencrypted, the others are encrypted", e.Plain, e.Sampled)
 		if !slices.ContainsFunc(servers, isPlain) {
-			o.fix("write all Secrets again: " + rewriteSecrets)
+			o.fix("write all Secrets again: " + advice.RewriteSecrets)
 		}
 	case len(e.By) > 1:
 		o.info("Secrets are encrypted with %d keys: keep the old ones until all Secrets are written again", len(e.By))
-		o.fix("write all Secrets again: " + rewriteSecrets)
+		o.fix("write all Secrets again: " + advice.RewriteSecrets)
 	default:
 		o.ok("all %d Secrets that were looked at are encrypted", e.Sampled)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -36,8 +37,7 @@ func (f *Facts) judgePlaces(server APIServer, places []place, o *outcome) bool {
 			o.unknown(server.name()+", "+p.url, p.why)
 		case p.member == nil:
 			o.critical("%s is given %s, and no member of this etcd is there", server.name(), p.url)
-			o.fixSummary("remove %s from --etcd-servers of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml%s; nothing to do if it is a proxy of yours", p.url, server.name(), f.replacement(places))
-			o.ownFix("remove %s from --etcd-servers of %s, in %s%s; nothing to do if it is a proxy of yours", p.url, server.name(), f.System.APIPlace(), f.replacement(places))
+			o.adviseSummary(advice.DropServer(server.name(), p.url, f.replacement(places)))
 		case p.member.View.Member.Learner:
 			o.critical("%s is given %s, which is learner %s: a learner refuses its requests", server.name(), p.url, p.member.Name())
 			o.fixSummary("promote it: %s; if it must stay a learner, remove %s from --etcd-servers of %s", command.New(command.Cluster, "member", "promote", p.member.View.Argument()), p.url, server.name())
@@ -51,15 +51,15 @@ func (f *Facts) judgePlaces(server APIServer, places []place, o *outcome) bool {
 
 // replacement names the voters' URLs if none of an API server's own URLs leads to a member, because it needs
 // at least one.
-func (f *Facts) replacement(places []place) string {
+func (f *Facts) replacement(places []place) []string {
 	var urls []string
 	for _, m := range f.voters() {
 		urls = append(urls, m.View.Member.ClientURLs...)
 	}
-	if countMembers(places) > 0 || len(urls) == 0 {
-		return ""
+	if countMembers(places) > 0 {
+		return nil
 	}
-	return ", and write " + strings.Join(urls, ",") + " instead"
+	return urls
 }
 
 // showReach adds evidence on what the choice of URLs means. All choices are valid.
@@ -133,8 +133,7 @@ func judgeSpelling(server APIServer, o *outcome) {
 	}
 	o.critical("%s can't start with --etcd-servers-overrides=%s: %s", server.name(), value, problem)
 	if right != "" {
-		o.fix("on the node of %s, in /etc/kubernetes/manifests/kube-apiserver.yaml, write: --etcd-servers-overrides=%s", server.name(), right)
-		o.ownFix("for %s, in %s, write: --etcd-servers-overrides=%s", server.name(), o.system.APIPlace(), right)
+		o.advise(advice.WriteOverrides(server.name(), right))
 	}
 }
 
@@ -239,8 +238,7 @@ func demandOne(o *outcome, what string, groups map[string][]string) {
 	if len(groups) > 1 {
 		o.critical("the API servers differ in %s", what)
 		if odd := outvoted(groups); odd != "" {
-			o.fixSummary("%s, in /etc/kubernetes/manifests/kube-apiserver.yaml", matchOthers(odd, what, groups))
-			o.ownFix("%s, in %s", matchOthers(odd, what, groups), o.system.APIPlace())
+			o.adviseSummary(advice.EditAPIServer(matchOthers(odd, what, groups)))
 		}
 		showEach(o, what, groups)
 	}

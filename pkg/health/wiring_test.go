@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -326,13 +327,15 @@ func encryptionCases() []checkCase {
 	return []checkCase{
 		{id: "H53", name: "all", change: resize(3), level: OK, says: "all 40 Secrets"},
 		{id: "H53", name: "by KMS", change: sampled(Encryption{Sampled: 9, By: map[string]int{"kms:v2:vault": 9}}), level: OK, says: "a restore needs the KMS key"},
-		{id: "H53", name: "with two keys", level: Info, says: "with 2 keys", fix: rewriteSecrets,
+		{id: "H53", name: "with two keys", level: Info, says: "with 2 keys",
+			fix:    advice.RewriteSecrets,
 			change: sampled(Encryption{Sampled: 9, By: map[string]int{"aescbc:v1:key1": 4, "aescbc:v1:key2": 5}})},
 		{id: "H53", name: "plain", level: Warning, says: "all 9 that were looked at", fix: "--encryption-provider-config", change: func(f *Facts) {
 			sampled(Encryption{Sampled: 9, Plain: 9})(f)
 			unsetFlag(f, "encryption-provider-config")
 		}},
-		{id: "H53", name: "mixed", change: sampled(Encryption{Sampled: 9, Plain: 2, By: map[string]int{"aescbc:v1:key1": 7}}), level: Warning, says: "2 of 9", fix: rewriteSecrets},
+		{id: "H53", name: "mixed", change: sampled(Encryption{Sampled: 9, Plain: 2, By: map[string]int{"aescbc:v1:key1": 7}}), level: Warning, says: "2 of 9",
+			fix: advice.RewriteSecrets},
 		{id: "H53", name: "mixed, since one API server does not encrypt", level: Warning, says: "2 of 9", fix: "every API server the same", change: func(f *Facts) {
 			sampled(Encryption{Sampled: 9, Plain: 2, By: map[string]int{"aescbc:v1:key1": 7}})(f)
 			setFlag(f, 1, "encryption-provider-config", "")

@@ -4,11 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
-
-const editKubeadmConfig = "kubectl edit configmap kubeadm-config -n kube-system"
 
 func judgeHandMade(f *Facts, _ Limits, o *outcome) {
 	switch {
@@ -49,7 +48,7 @@ func judgeHandMade(f *Facts, _ Limits, o *outcome) {
 	found.addTo(o)
 	if places != nil {
 		o.shows("if they come from kubeadm's patches, they stay as long as each upgrade gets --patches")
-		o.fix("copy what you need from the manifests to %s: "+editKubeadmConfig, strings.Join(places, ", "))
+		o.fix("copy what you need from the manifests to %s: "+advice.EditKubeadmConfig, strings.Join(places, ", "))
 	}
 	if compared > 0 {
 		o.ok("kubeadm-config has all flags and mounts of %s", etcd.Count(compared, "pod"))
@@ -92,6 +91,7 @@ func judgeDroppedEncryption(f *Facts, o *outcome) {
 	}
 	if nodes != nil {
 		o.warn("after the next kubeadm upgrade, no encrypted Secret can be read: kubeadm-config lacks the encryption config that kube-apiserver has on %s", strings.Join(nodes, ", "))
-		o.fix("copy --encryption-provider-config from the manifest to apiServer.extraArgs, and its mount to apiServer.extraVolumes: " + editKubeadmConfig)
+		o.fix("copy --encryption-provider-config from the manifest to apiServer.extraArgs, and its mount to apiServer.extraVolumes: " +
+			advice.EditKubeadmConfig)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -183,8 +184,7 @@ func judgePriority(m Member, o *outcome) {
 		return
 	}
 	o.warn("%s has priority class %s: it may give way to other pods", m.Name(), cmp.Or(m.Pod.PriorityClass, "none"))
-	o.fix("on the node of %s, in /etc/kubernetes/manifests/etcd.yaml (kubeadm), set spec.priorityClassName: system-node-critical", m.Name())
-	o.ownFix("%s gives its pod a priority: on the node of %s, let it write the pod anew: %s", o.system.Name(), m.Name(), o.system.Restart())
+	o.advise(advice.RaisePriority(m.Name()))
 }
 
 func judgeEnd(m Member, at time.Time, window time.Duration, o *outcome) {

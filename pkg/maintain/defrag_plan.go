@@ -210,11 +210,7 @@ func (p *planner) judge(step DefragStep) {
 	view, _ := find(p.facts.Overview, step.ID)
 	around := p.facts.Around[step.ID]
 	if before(view.Status.Version, 5, 6) {
-		how := "with kubeadm, start with: kubeadm upgrade plan"
-		if p.facts.System.Known() {
-			how = p.facts.System.Upgrade()
-		}
-		p.refuse(command.Textf("upgrade etcd on this member first, to 3.5.6 or later; %s", how),
+		p.refuse(command.Textf("upgrade etcd on this member first, to 3.5.6 or later; %s", p.facts.System.Upgrade()),
 			"%s runs etcd %s: before 3.5.6 an interrupted defragmentation can damage the database", step.Member, view.Status.Version)
 	}
 	if step.Limit > 0 && step.Pause > step.Limit {

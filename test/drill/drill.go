@@ -37,6 +37,7 @@ func drill(ctx context.Context, c choice, p programs, out io.Writer) (err error)
 	w.judge = judge.New(w.running)
 	w.operator = &operator.Operator{
 		Site: w, Referee: w.judge, Console: c.Access != byKubeconfig, SSH: c.Access == bySSH || c.Access == byEndpoints, Scratch: lab.Shared + "/restored",
+		Wide: true,
 	}
 	defer func() { w.end(context.WithoutCancel(ctx), err != nil) }()
 	if err := inOrder(ctx, w.start, w.livePasts, w.causeTrouble, w.repair); err != nil {

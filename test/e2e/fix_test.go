@@ -14,8 +14,7 @@ import (
 func printedFix(t *testing.T, status result, headline string) []string {
 	t.Helper()
 	_, fix, _ := strings.Cut(status.stdout, "Fix: ")
-	fix, _, _ = strings.Cut(fix, "\n")
-	fix, _, _ = strings.Cut(fix, "; if all control plane machines are gone")
+	fix, _, _ = strings.Cut(strings.ReplaceAll(fix, "\nOr: ", "; "), "\n")
 	if _, rest, ok := strings.Cut(fix, "status --on-node; "); ok {
 		fix = rest
 	}

@@ -158,7 +158,7 @@ func TestReplaceMember(t *testing.T) {
 	planned := runWithCerts(t, "member", "replace", "node2", "--dry-run", "--timeout", execTimeout)
 	planned.wantExit(t, 0)
 	planned.wantStdout(t, "remove", "add", "node2")
-	fix := printedFix(t, runWithCerts(t, "status", "--timeout", execTimeout), "node2 is down")
+	fix := printedFix(t, runWithCerts(t, "status", "-o", "wide", "--timeout", execTimeout), "node2 is down")
 	got := run(t, append(fix, "--yes", "--timeout", execTimeout, "-o", "json")...)
 	got.wantExit(t, 0)
 	var report struct {

@@ -123,7 +123,7 @@ func TestRecoverBySSH(t *testing.T) {
 	lose(t, node(t, "node2"))
 	eventuallyAlone(t, node(t, "node1"))
 	recoverWith(t, "--ssh root@node0,root@node1 --yes", 1).wantStderr(t, "--lost node2")
-	fix := printedFix(t, pluginOnNode(t, node(t, "node1"), "status", "--on-node", "--timeout", "3s"), "down: quorum lost")
+	fix := printedFix(t, pluginOnNode(t, node(t, "node1"), "status", "--on-node", "--timeout", "3s", "-o", "wide"), "down: quorum lost")
 	recoverAsDocumented(t, allBySSH, allBySSH, strings.Join(fix[1:], " ")).wantStdout(t, "the data of node1")
 	wantConfigMap(t, "after", true)
 	w.want(changed)

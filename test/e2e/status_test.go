@@ -126,7 +126,7 @@ func TestStatusWithOneNodeDown(t *testing.T) {
 
 	failOn := run(t, "status", "--timeout", "4s", "--fail-on", "warning")
 	failOn.wantExit(t, 3)
-	failOn.wantStdout(t, "degraded: node2 ", "; no further member may fail", "Fix: start etcd on", "kubectl etcd member replace")
+	failOn.wantStdout(t, "degraded: node2 ", "; no further member may fail", "Fix: start etcd on", "-o wide shows")
 }
 
 func checkOneDead(t *testing.T, list statusList, dead string) {

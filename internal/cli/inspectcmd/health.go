@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -264,6 +265,7 @@ func (o *healthOptions) judge(c recording.Cluster) clusterHealth {
 		report.Results[i].Remedy = result.Remedy.With(flags)
 	}
 	report.Fix = report.Fix.With(flags)
+	report.Alternatives = advice.WithFlags(report.Alternatives, flags)
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: connect.Transport(c.Way),
 		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: found.Overview.Verdict,

@@ -54,7 +54,7 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 			s.Item(reason, render.Plain)
 		}
 	}
-	views.Fix(s, c.Fix)
+	views.Fix(s, c.Fix, c.Alternatives...)
 	s.Text(0, healthCounts(c.Report), render.Plain)
 	for _, r := range c.Results {
 		if s.Wide || r.Level.AtLeast(health.Info) {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -212,6 +213,7 @@ func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup) clust
 	overview := seen.Overview
 	overview.Verdict = rules.Evaluate(seen).Verdict(overview.Verdict)
 	overview.Verdict.Fix = overview.Verdict.Fix.With(flags)
+	overview.Verdict.Alternatives = advice.WithFlags(overview.Verdict.Alternatives, flags)
 	status := newClusterStatus(c, overview)
 	status.Notes, status.Backups = slices.Concat(c.Notes, rules.Unchecked(seen)), backups
 	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {

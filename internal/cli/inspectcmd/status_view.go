@@ -63,7 +63,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 	for _, reason := range c.Verdict.Reasons {
 		s.Item(reason, render.Plain)
 	}
-	views.Fix(s, c.Verdict.Fix)
+	views.Fix(s, c.Verdict.Fix, c.Verdict.Alternatives...)
 }
 
 // viewVerdict shows the state in one line.

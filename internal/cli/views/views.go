@@ -72,10 +72,18 @@ func Steps(s *render.Screen, title string, steps []runbook.Step) {
 	}
 }
 
-// Fix shows the next step.
-func Fix(s *render.Screen, fix command.Text) {
-	if !fix.IsZero() {
-		s.Text(0, "Fix: "+fix.Mark(render.Whole), render.Strong)
+// Fix shows the next step. Only -o wide shows its alternatives.
+func Fix(s *render.Screen, fix command.Text, alternatives ...command.Text) {
+	if fix.IsZero() {
+		return
+	}
+	s.Text(0, "Fix: "+fix.Mark(render.Whole), render.Strong)
+	if len(alternatives) > 0 && !s.Wide {
+		s.Text(0, "If that is not possible or doesn't help, -o wide shows what else to do.", render.Plain)
+		return
+	}
+	for _, way := range alternatives {
+		s.Text(0, "Or: "+way.Mark(render.Whole), render.Plain)
 	}
 }
 

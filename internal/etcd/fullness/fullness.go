@@ -5,10 +5,9 @@
 package fullness
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -80,18 +79,14 @@ func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
 
 // Explain returns [Describe] and [Fix] for a cause. If live data takes most of the quota, it names that, even though a
 // defragmentation would end the alarm.
-func Explain(cause Cause, o etcd.Overview, contents *Contents, system distro.System, nodes ...string) (string, command.Text) {
+func Explain(cause Cause, o etcd.Overview, contents *Contents, nodes ...string) (string, advice.Action) {
 	crowded := func(m etcd.MemberView) bool {
 		return m.Quota > 0 && float64(contents.Stored) > mostlyLive*float64(m.Quota)
 	}
 	if cause != History && cause != FreePages || contents == nil || !slices.ContainsFunc(o.Members, crowded) {
-		return Describe(cause, contents), Fix(cause, o, system, nodes...)
+		return Describe(cause, contents), actionFor(cause, o, nodes)
 	}
-	defrag := command.New(command.Cluster, "defrag")
-	if cause == History {
-		defrag = command.New(command.Cluster, "defrag", "--compact")
-	}
-	return Describe(LiveData, contents), command.Textf("%s; or make a little room: %s", raiseQuota(o, system, nodes), defrag)
+	return Describe(LiveData, contents), raiseQuota(o, nodes).Or(advice.MakeLittleRoom(cause == History))
 }
 
 // Describe returns the cause as the end of a sentence, or "" if it is not known.
@@ -115,41 +110,30 @@ func Describe(cause Cause, contents *Contents) string {
 // Fix returns the step that ends cause. nodes are the flags with which tune reaches the nodes, such as "--on-node".
 // Without them, the quota has to be raised by hand.
 func Fix(cause Cause, o etcd.Overview, system distro.System, nodes ...string) command.Text {
+	return actionFor(cause, o, nodes).Text(advice.Site{System: system})
+}
+
+func actionFor(cause Cause, o etcd.Overview, nodes []string) advice.Action {
 	switch cause {
 	case None:
-		return command.Text{}
+		return advice.Action{}
 	case AlarmOnly:
-		return command.Textf("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm"))
+		return advice.Disarm()
 	case FreePages:
-		return command.Textf("%s", command.New(command.Cluster, "defrag"))
+		return advice.Defragment()
 	case LiveData:
-		return raiseQuota(o, system, nodes)
+		return raiseQuota(o, nodes)
 	}
-	return command.Textf("delete the history, and free its space: %s", command.New(command.Cluster, "defrag", "--compact"))
+	return advice.DeleteHistory()
 }
 
 // raiseQuota comes before deleting objects, which a full etcd 3.5 refuses.
-func raiseQuota(o etcd.Overview, system distro.System, nodes []string) command.Text {
-	const MiB, GiB = 1 << 20, 1 << 30
+func raiseQuota(o etcd.Overview, nodes []string) advice.Action {
 	var size, current int64
 	for _, m := range o.Members {
 		if m.Status != nil {
 			size, current = max(size, m.Status.DBSize), max(current, m.Quota)
 		}
 	}
-	raised := quota.Raised(size, current)
-	if system.Known() {
-		return command.Textf("raise the quota on one machine after the other: %s; then clear the alarm: %s",
-			system.Set("quota-backend-bytes", strconv.FormatInt(raised, 10)), command.New(command.Cluster, "alarm", "disarm"))
-	}
-	if len(nodes) == 0 {
-		return command.Textf("raise the quota: restart one member after the other with --quota-backend-bytes=%d; then clear the alarm: %s",
-			raised, command.New(command.Cluster, "alarm", "disarm"))
-	}
-	setting := fmt.Sprintf("quota-backend-bytes=%dMiB", raised/MiB)
-	if raised >= GiB {
-		setting = fmt.Sprintf("quota-backend-bytes=%dGiB", raised/GiB)
-	}
-	raise := append([]string{"tune", "--apply", "--set", setting}, nodes...)
-	return command.Textf("raise the quota: %s", command.New(command.Kubernetes, raise...))
+	return advice.RaiseQuota(quota.Raised(size, current), nodes)
 }

@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -57,8 +58,13 @@ func TestMuchLiveDataIsNamed(t *testing.T) {
 		90: "live data fills it: raise the quota: kubectl etcd tune --apply --set quota-backend-bytes=1MiB --on-node",
 	} {
 		contents := &Contents{Stored: stored, HasHistory: true}
-		if cause, fix := Explain(Of(o, contents), o, contents, distro.System{}, "--on-node"); cause+": "+fix.String() != want {
-			t.Errorf("%d%% live: %s: %s", stored, cause, fix)
+		cause, fix := Explain(Of(o, contents), o, contents, "--on-node")
+		var ways []string
+		for _, way := range fix.Ways(advice.Site{}) {
+			ways = append(ways, way.String())
+		}
+		if cause+": "+strings.Join(ways, "; or ") != want {
+			t.Errorf("%d%% live: %s: %q", stored, cause, ways)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (o option) String() string {
 }
 
 var (
-	label = regexp.MustCompile(`^(\s*)([Ff]ix|hint|[Nn]ext|to continue): (.*)`)
+	label = regexp.MustCompile(`^(\s*)([Ff]ix|Or|hint|[Nn]ext|to continue): (.*)`)
 	// commandStart finds a command at the beginning of a clause, or after a colon.
 	commandStart = regexp.MustCompile(`(?:^|: +)((?:sudo )?(?:kubectl-etcd|kubectl|kubeadm|ansible-playbook|systemctl|journalctl|crictl|etcdctl|etcdutl|timedatectl|` +
 		`cd|cp|mv|rm|mkdir|sed|ip|kill|pkill|df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat) |k3s (?:server|certificate) )`)

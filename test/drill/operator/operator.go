@@ -53,6 +53,7 @@ type Operator struct {
 
 	Console bool   // it can log in to the nodes
 	SSH     bool   // the program can
+	Wide    bool   // it asks status and health for all ways out
 	Home    string // the node that it logs in to, if any will do
 
 	Snapshot, Archive string // the backups that it has, or ""
@@ -311,6 +312,9 @@ func (o *Operator) watch(ctx context.Context, group []task, c judge.Command) (ju
 		ctx, interrupt := context.WithCancel(ctx)
 		defer interrupt()
 		run := func(node string, args []string) {
+			if o.Wide && (args[0] == "status" || args[0] == "health") && !slices.Contains(args, "-o") {
+				args = append(slices.Clone(args), "-o", "wide")
+			}
 			output, exit := o.Site.Program(ctx, node, args, func(line string) {
 				if c.Changes() && together(group[0]) {
 					start(o.companions(line, node))

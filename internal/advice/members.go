@@ -1,0 +1,78 @@
+package advice
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// ReplaceMember gives a member the data of the others.
+func ReplaceMember(m etcd.MemberView) Action {
+	switch {
+	case m.Member == nil:
+		return say("replace it: %s", command.New(command.Cluster, "member", "replace", "NAME"))
+	case m.Status != nil:
+		return say("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument(), "--force"))
+	}
+	return say("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument()))
+}
+
+// AddMember adds a member. It has placeholders if the name or the peer URLs are not known.
+func AddMember(name string, peers []string) Action {
+	if name == "" || strings.HasPrefix(name, "-") || len(peers) == 0 {
+		name, peers = "NAME", []string{"https://ADDRESS:2380"}
+	}
+	return say("add it to the cluster: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", strings.Join(peers, ",")))
+}
+
+// AddNode gives a control plane node its member.
+func AddNode(node string, peers []string) Action {
+	return bySite(func(s Site) Action {
+		return say("%s; if the node is gone for good: kubectl delete node %s", AddMember(node, peers).Text(s), command.Quote(node))
+	})
+}
+
+// Promote gives a learner its vote.
+func Promote(m etcd.MemberView) Action {
+	return say("promote it: %s", command.New(command.Cluster, "member", "promote", m.Argument()))
+}
+
+// AwaitLearner is Promote for one that is still catching up.
+func AwaitLearner(m etcd.MemberView) Action { return Promote(m).after("wait for it, and ") }
+
+// Rejoin stops an etcd that is a cluster of its own on the machine stray. join then brings it into the cluster of the machine main.
+func Rejoin(stray, main string, join Action) Action {
+	return bySite(func(s Site) Action {
+		stop := StopMember(stray + ", whose own writes the others lack")
+		switch {
+		case !s.OnNodes():
+			stop = say("stop etcd on %s, and keep its data, which may have writes that the others lack", stray)
+		case s.Access == OnNode:
+			return join.after("%s; then, on %s, ", stop.Text(s), main)
+		}
+		return stop.Then(join)
+	})
+}
+
+// UpdatePeerURLs lists a member at the addresses that it has. etcdctl is a command line that reaches the cluster.
+func UpdatePeerURLs(etcdctl []string, id etcd.ID, peers []string) Action {
+	update := slices.Concat(etcdctl, []string{"member", "update", id.String(), "--peer-urls=" + strings.Join(peers, ",")})
+	return say("correct the member list: %s", command.Join(update))
+}
+
+// FromMachine is for a fix whose command needs the files of a member's machine.
+func FromMachine(machine string, fix Action) Action {
+	return bySite(func(s Site) Action {
+		if s.Access != OnNode && s.OnNodes() && s.hasShell() {
+			return LookOn(machine, "get the command that corrects it")
+		}
+		return fix
+	})
+}
+
+// DisarmCorrupt clears the alarm CORRUPT.
+func DisarmCorrupt() Action {
+	return say("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--disarm-corrupt"))
+}

@@ -1,0 +1,108 @@
+package advice
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// IfGone is the last advice when nothing of a control plane answers. Only the user knows whether it will come back.
+var IfGone = command.Textf("if all control plane machines are gone or were reset, rebuild on a bare one: %s",
+	command.New(command.Nothing, "recover", "--rebuild", "--ssh", "USER@NODE", "--identity", "FILE", "--latest"))
+
+var (
+	fromThisNode = command.New(command.Nothing, "recover", "--on-node", "--from-this-node")
+	fromBackup   = command.New(command.Nothing, "recover", "FILE", "--on-node")
+	byHand       = say("restore the cluster: %s", command.New(command.Nothing, "help", "recovery"))
+)
+
+// revisionBump is restore.DefaultBump. That package links etcd's server, which programs that import health don't need.
+const revisionBump = 1_000_000_000
+
+// insteadOfRecover returns how a cluster regains its quorum if recover can't do that, or nothing.
+func (s Site) insteadOfRecover() Action {
+	switch system := s.System; {
+	case !s.OnNodes():
+		return byHand
+	case !system.Known() || system.Recovers():
+		return Action{}
+	case system.Regain() != "":
+		return say("%s", system.Regain())
+	case system.RestoresFile(): // its own restore doesn't raise the revision
+		return say("prepare a backup, and get %s's steps to restore it: %s", system.Name(),
+			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(revisionBump), "-f", "raised.db"))
+	}
+	return say("restore a backup: %s", s.System.Owner().Restore)
+}
+
+// ifRecovers returns ours where recover works, and elsewhere the way of the owner or the manual.
+func ifRecovers(ours Action) Action {
+	return bySite(func(s Site) Action {
+		if other := s.insteadOfRecover(); !other.IsZero() {
+			return other
+		}
+		return ours
+	})
+}
+
+// Recover starts again from the newest data on the nodes. survivor has such data.
+func Recover(survivor string) Action {
+	return ifRecovers(bySite(func(s Site) Action {
+		if s.Hosts == "" {
+			return RecoverOn(survivor)
+		}
+		return say("recover from the data that is left: %s", command.New(command.Nothing, "recover", "--ssh", s.Hosts)).
+			Or(say("recover without SSH, on %s: %s", survivor, fromThisNode))
+	}))
+}
+
+// RecoverOn starts again from the data of one machine.
+func RecoverOn(survivor string) Action {
+	return ifRecovers(say("recover from the data that is left, on %s: %s", survivor, fromThisNode))
+}
+
+// RecoverFromAny is Recover if it is not known whether any node has data.
+func RecoverFromAny() Action {
+	return ifRecovers(Recover("a control plane node that still has its data").Or(RestoreBackup().If(Condition{"if no node has its data"})))
+}
+
+// RestoreBackup starts again from a backup.
+func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
+
+// ReplaceOrRestore is for a member without data, if it is not known whether there are others.
+func ReplaceOrRestore(member string) Action {
+	return ifRecovers(RestoreBackup().after("if there are other members, replace this one, as root on another control plane node: %s; otherwise ",
+		command.New(command.Nothing, "member", "replace", cmp.Or(member, "NAME"), "--on-node")))
+}
+
+// FindData is for an etcd that has started anew, on a node that has no other data.
+func FindData() Action {
+	return LookOn("each other control plane node", "look for the data").Unless(Condition{"if no node has it"}, RestoreBackup())
+}
+
+// AcceptNewCluster tells us that an etcd has started anew on purpose. Only k3s needs that.
+func AcceptNewCluster() Action {
+	return bySite(func(s Site) Action {
+		if s.System.ID != distro.K3s {
+			return Action{}
+		}
+		return say("if you want this new cluster, on each server: touch %s", command.Quote(s.System.Manifests()))
+	})
+}
+
+// KeepOne is for separate clusters, of which none is more likely than another to have the right data.
+func KeepOne() Action {
+	return bySite(func(s Site) Action {
+		switch other := s.insteadOfRecover(); {
+		case !s.OnNodes():
+			return other.after("name only the members of one cluster; if these should be one, ")
+		case !other.IsZero():
+			return say("choose the cluster whose data you keep, and back it up; the others lose their own writes").Then(other)
+		}
+		return say("back up the data that you want to keep, as root on that control plane node: %s",
+			command.New(command.Nothing, "backup", "--on-node", "-f", "FILE")).
+			Then(say("restore it for all nodes, which lose their own writes, there: %s", fromBackup))
+	})
+}

@@ -1,0 +1,36 @@
+package distro
+
+import (
+	"path"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+const manifestDir = "/etc/kubernetes/manifests/"
+
+// ForStaticPod returns the system of the etcd whose pod has this name in its manifest, such as "etcd-events".
+func (s System) ForStaticPod(name string) System {
+	if s.ID == Kubeadm && name != "" && name != "etcd" {
+		s.File = manifestDir + name + ".yaml"
+	}
+	return s
+}
+
+// Guess returns " (kubeadm)" if s is not recognised. It follows a file, or comes before the colon of a command.
+func (s System) Guess() string {
+	if s.ID == Unknown {
+		return " (kubeadm)"
+	}
+	return ""
+}
+
+// moveManifest is control for a static pod. The kubelet runs whatever is in its folder.
+func (s System) moveManifest(verb string) string {
+	switch name := command.Quote(path.Base(s.Config())); verb {
+	case "stop": // the steps of member add and member replace expect the manifest there
+		return "mkdir -p /etc/kubernetes/manifests.held && mv " + command.Quote(s.Config()) + " /etc/kubernetes/manifests.held/"
+	case "restart":
+		return "cd /etc/kubernetes && mv manifests/" + name + " . && sleep 30 && mv " + name + " manifests/"
+	}
+	return ""
+}

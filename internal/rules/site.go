@@ -1,0 +1,31 @@
+package rules
+
+import (
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// SiteOf returns where the fixes for an observation are carried out.
+func SiteOf(o *cluster.Observation) advice.Site {
+	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed}
+	switch {
+	case o.Node != nil:
+		s.Access, s.Manifest = advice.OnNode, o.Node.Manifest
+	case o.Kubernetes:
+		s.Access = advice.Kubeconfig
+	}
+	if o.Node == nil || len(o.Members) != 1 { // the only machine needs no SSH to itself
+		s.Hosts = facts{o}.sshHosts()
+	}
+	return s
+}
+
+// TuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
+func TuneFlags(o *cluster.Observation) []string { return SiteOf(o).TuneFlags() }
+
+// onNodes reports whether the members run on nodes where status --on-node works.
+func (f facts) onNodes() bool { return SiteOf(f.Observation).OnNodes() }
+
+// machineOf is nodeOf, but also for a member that is not named after its machine.
+func (f facts) machineOf(m etcd.MemberView) string { return advice.Site{System: f.System}.Machine(m) }
