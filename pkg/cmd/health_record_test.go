@@ -46,7 +46,7 @@ func TestRecordAndReplay(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.write(manifest, strings.Replace(string(text), "command: [etcd,",
-		"env: [{name: ETCD_ROOT_PASSWORD, value: planted-root}, {name: ETCD_DISCOVERY_PASSWORD, value: planted-variable}]\n    command: "+
+		"env: [{name: ETCD_ROOT_PASSWORD, value: planted-root}, {name: ETCD_DISCOVERY_TOKEN, value: planted-variable}]\n    command: "+
 			`[etcd, --initial-cluster-token=planted-flag, "--discovery-proxy=https://u:planted-url@127.0.0.1:1",`, 1))
 	d.issue(pki+"/server", etcdtest.Leaf{})
 	onNode := []string{"--on-node", "--node-root", d.root, "--timeout", "30s"}

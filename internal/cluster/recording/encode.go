@@ -14,8 +14,9 @@ import (
 // omits zero fields, and passes every text through its hider.
 type encoder struct {
 	*hider
-	out bytes.Buffer
-	err error // the first
+	learning bool // only the hider has to see the flags
+	out      bytes.Buffer
+	err      error // the first
 }
 
 // isLeaf reports whether encoding/json can write and read a type as it is.
@@ -34,7 +35,11 @@ func (e *encoder) value(v reflect.Value) {
 		e.out.WriteString("null")
 		return
 	}
-	if f, ok := forms[v.Type()]; ok {
+	f, hasForm := forms[v.Type()]
+	if e.learning && (hasForm || isLeaf(v.Type())) {
+		return
+	}
+	if hasForm {
 		plain, err := f.toPlain(v)
 		e.err = cmp.Or(e.err, err)
 		e.value(plain)

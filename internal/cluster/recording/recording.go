@@ -91,11 +91,10 @@ type file struct {
 
 // Marshal returns r as JSON. It hides the secrets that it recognises, and those that are given.
 func Marshal(r Recording, secrets ...string) ([]byte, error) {
-	e := encoder{hider: newHider(secrets)}
-	for range 2 { // an error may quote a secret that only a later flag reveals
-		e.out.Reset()
-		e.value(reflect.ValueOf(file{kind, version, r}))
-	}
+	h, whole := newHider(secrets), reflect.ValueOf(file{kind, version, r})
+	(&encoder{hider: h, learning: true}).value(whole) // an error may quote a secret that only a later flag reveals
+	e := encoder{hider: h}
+	e.value(whole)
 	var indented bytes.Buffer
 	if err := cmp.Or(e.err, json.Indent(&indented, e.out.Bytes(), "", " ")); err != nil {
 		return nil, err

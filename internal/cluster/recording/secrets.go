@@ -46,10 +46,11 @@ const (
 type hider struct {
 	numbers map[string]int            // of the hidden values, so that equal ones stay equal
 	words   map[string]*regexp.Regexp // find each secret in a sentence
+	texts   map[string]string         // the results of hide, because most texts repeat
 }
 
 func newHider(secrets []string) *hider {
-	h := &hider{numbers: map[string]int{}, words: map[string]*regexp.Regexp{}}
+	h := &hider{numbers: map[string]int{}, words: map[string]*regexp.Regexp{}, texts: map[string]string{}}
 	for _, value := range secrets {
 		h.learn(value)
 	}
@@ -77,6 +78,13 @@ func (h *hider) learn(value string) {
 }
 
 func (h *hider) text(text string) string {
+	if h.texts[text] == "" {
+		h.texts[text] = h.hide(text)
+	}
+	return h.texts[text]
+}
+
+func (h *hider) hide(text string) string {
 	for _, value := range slices.Backward(slices.Sorted(maps.Keys(h.words))) { // a secret comes before one that it begins with
 		if strings.Contains(text, " ") && strings.Contains(text, value) { // a name must stay, because other facts refer to it
 			for range 2 { // matches don't overlap, so the first round misses one that follows another
