@@ -201,13 +201,19 @@ func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Clus
 	if errors.Is(err, store.ErrNotFound) && (etcdName == "" || etcdName == "main") { // many don't back up their other etcds
 		return health.Known(health.Archive{Location: WithoutPassword(f.Location)})
 	}
-	if err != nil {
+	if errors.Is(err, store.ErrNotFound) {
 		return unknown(etcd.Shorten(err))
+	}
+	unread := func(err error) health.Fact[health.Archive] {
+		return health.Fact[health.Archive]{Value: health.Archive{Location: WithoutPassword(f.Location)}, Reason: etcd.Shorten(err)}
+	}
+	if err != nil {
+		return unread(err)
 	}
 	defer func() { _ = a.Close() }() // it was only read
 	found, err := facts.Archive(ctx, a.Archive)
 	if err != nil {
-		return unknown(etcd.Shorten(err))
+		return unread(err)
 	}
 	return health.Known(found)
 }

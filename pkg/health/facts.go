@@ -162,7 +162,8 @@ type Agent struct {
 	Age   time.Duration // of the newest state that the store has confirmed; 0 if unknown
 }
 
-// Archive describes what the given archive contains of this cluster.
+// Archive describes what the given archive contains of this cluster. If that can't be read, its fact has a reason, and
+// the Location.
 type Archive struct {
 	Location    string
 	LastBase    time.Time

@@ -15,6 +15,10 @@ import (
 func judgeBackups(f *Facts, limits Limits, o *outcome) {
 	archive := f.Archive.Value
 	switch {
+	case !f.Archive.Known() && archive.Location != "":
+		o.warn("archive %s can't be read, so it is not known whether it has a backup: %s", command.Quote(archive.Location), f.Archive.Reason)
+		o.fix("see what is in the way: %s", command.New(command.Archive, "backups"))
+		f.judgeJobs(limits, o)
 	case !f.Archive.Known():
 		o.unknown("archive", f.Archive.Reason)
 		f.judgeJobs(limits, o)
