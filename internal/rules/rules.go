@@ -86,7 +86,9 @@ func evaluate(f facts, rules []rule) (all Findings) {
 			all = append(all, found)
 		}
 	}
-	if f.Verdict.State != etcd.Attention { // a fault that has stopped a member is as serious as the loss of that member
+	own, _ := f.own()
+	unlisted := own.Status != nil && own.Member == nil  // it runs, and may count as lost only because the list was not read
+	if f.Verdict.State != etcd.Attention && !unlisted { // a fault that has stopped a member is as serious as the loss of that member
 		all = slices.DeleteFunc(slices.Clone(all), func(found Finding) bool { return all.nameAsCause(found.Text) })
 	}
 	for i, found := range all {
