@@ -45,6 +45,7 @@ type Observation struct {
 	Objects      Fact[objects.Survey]
 	ControlPlane Fact[[]ControlNode] // the control plane's Nodes
 	Cache        Fact[Cache]
+	Caches       map[string]Fact[Cache] // of each API server, by its node; only health reads them
 }
 
 // Needs are the parts of an observation that are read only on request. The others are all that a guard needs.

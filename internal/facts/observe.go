@@ -16,8 +16,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
@@ -62,6 +64,8 @@ type Observer struct {
 	Timeout  time.Duration // for each round of requests
 	Deep     bool          // wait for the hashes of large databases
 	Survey   *Survey       // it may be nil
+	// Config is the login for all API servers. If it is nil, only the one that the access leads to is asked.
+	Config *rest.Config
 }
 
 // Observe never fails: a fact that can't be read has the reason.
@@ -76,6 +80,7 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 			f.Contents = cmp.Or(o.Survey, &Survey{}).get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, o.Timeout) })
 		})
 		asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
+		asked.Go(func() { f.Caches = o.caches(bounded, f.Working()) })
 		asked.Go(func() { f.Cache = o.cache(bounded, f.Working()) })
 		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
 			asked.Go(func() { f.Links = links(bounded, c, overview) })
@@ -83,7 +88,7 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 		}
 		if c.Kubernetes != nil && f.Kubeadm {
 			asked.Go(func() { f.Exits = exits(bounded, c, overview) })
-			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c.Kubernetes.Client) })
+			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c) })
 		}
 	}
 	if needs&cluster.Hashes != 0 && f.Corrupt() {
@@ -202,19 +207,51 @@ func logOf(ctx context.Context, client connect.Client, namespace, pod string, op
 // refusedByEtcd matches gRPC's line about a failed handshake in an API server's log.
 var refusedByEtcd = regexp.MustCompile(`createTransport failed.*?((?:tls|x509): [^"\\]+)`)
 
-// controlPlane returns the control plane's nodes, from the API server's cache.
-func controlPlane(ctx context.Context, client connect.Client) cluster.Fact[[]cluster.ControlNode] {
-	var all []cluster.ControlNode
+// readControlNodes reads from the API server's cache. Without the right to list nodes, it gets those that run etcd or an API server.
+func readControlNodes(ctx context.Context, c *connect.Cluster) ([]cluster.ControlNode, error) {
 	for _, label := range role.Labels() {
-		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: label, ResourceVersion: "0"})
-		if err != nil {
-			return cluster.Unknown[[]cluster.ControlNode](WhyNot("nodes", err))
+		nodes, err := c.Kubernetes.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: label, ResourceVersion: "0"})
+		if apierrors.IsForbidden(err) {
+			return getControlNodes(ctx, c)
 		}
-		all = controlNodes(nodes.Items)
-		if all != nil {
-			break
+		if err != nil {
+			return nil, err
+		}
+		if all := controlNodes(nodes.Items); all != nil {
+			return all, nil
 		}
 	}
+	return nil, nil
+}
+
+func getControlNodes(ctx context.Context, c *connect.Cluster) ([]cluster.ControlNode, error) {
+	var names []string
+	for _, pod := range c.Pods {
+		names = append(names, pod.Node)
+	}
+	for _, server := range c.Kubernetes.APIServers {
+		names = append(names, server.Node)
+	}
+	slices.Sort(names)
+	var nodes []corev1.Node
+	for _, name := range slices.Compact(names) {
+		node, err := c.Kubernetes.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{ResourceVersion: "0"})
+		if err == nil {
+			nodes = append(nodes, *node)
+		} else if !apierrors.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	return controlNodes(nodes), nil
+}
+
+// controlPlane returns the control plane's nodes, with what the pods of their API servers show.
+func controlPlane(ctx context.Context, c *connect.Cluster) cluster.Fact[[]cluster.ControlNode] {
+	all, err := readControlNodes(ctx, c)
+	if err != nil {
+		return cluster.Unknown[[]cluster.ControlNode](WhyNot("nodes", err))
+	}
+	client := c.Kubernetes.Client
 	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "component=kube-apiserver", ResourceVersion: "0"})
 	if err != nil { // they show which nodes need no member
 		return cluster.Unknown[[]cluster.ControlNode](WhyNot("pods", err))

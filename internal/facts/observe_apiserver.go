@@ -93,9 +93,31 @@ func cachedLists(c *connect.Cluster) []string {
 
 // cache compares the revision in the API server's cache with that of a member that works.
 func (o Observer) cache(ctx context.Context, working []etcd.MemberView) cluster.Fact[cluster.Cache] {
+	return o.cacheOf(ctx, o.apiServer, working)
+}
+
+// caches is cache for each of several API servers, by its node. It reaches them by port-forward, past a load balancer.
+func (o Observer) caches(ctx context.Context, working []etcd.MemberView) map[string]cluster.Fact[cluster.Cache] {
+	k := o.Cluster.Kubernetes
+	if k == nil || o.Config == nil || len(k.APIServers) < 2 {
+		return nil
+	}
+	all := map[string]cluster.Fact[cluster.Cache]{}
+	servers := slices.DeleteFunc(slices.Clone(k.APIServers), func(s discover.APIServer) bool { return s.Pod == "" || s.URL == "" })
+	for i, found := range parallel.Map(servers, func(s discover.APIServer) cluster.Fact[cluster.Cache] {
+		return o.cacheOf(ctx, func() (coreclient.CoreV1Interface, error) {
+			return coreclient.NewForConfig(k.ServerConfig(o.Config, s))
+		}, working)
+	}) {
+		all[servers[i].Node] = found
+	}
+	return all
+}
+
+func (o Observer) cacheOf(ctx context.Context, open func() (coreclient.CoreV1Interface, error), working []etcd.MemberView) cluster.Fact[cluster.Cache] {
 	c := o.Cluster
 	at := slices.IndexFunc(working, func(m etcd.MemberView) bool { return m.Agreement == etcd.Agrees })
-	api, err := o.apiServer()
+	api, err := open()
 	if at < 0 || c.Name != "main" || c.Kubernetes != nil && !c.ControlPlane || errors.Is(err, errNoAPIServer) {
 		return cluster.Known(cluster.Cache{})
 	}
@@ -117,6 +139,9 @@ func cachedRevision(ctx context.Context, api rest.Interface, lists []string) (re
 	}) {
 		var list metav1.List
 		body, failed := answer.Raw()
+		if request, ok := errors.AsType[*url.Error](failed); ok { // its long URL would hide the cause
+			failed = request.Err
+		}
 		err = cmp.Or(err, failed, json.Unmarshal(body, &list))
 		cached, _ := strconv.ParseInt(list.ResourceVersion, 10, 64) // 0 is reported below
 		revision = max(revision, cached)

@@ -2,8 +2,10 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
@@ -129,12 +131,20 @@ func (f facts) leftoverAlarm() (cause, bool) {
 
 // staleCache finds an API server that kept running while etcd went back (kubernetes/kubernetes#95958).
 func (f facts) staleCache() []Finding {
-	cache := f.Cache.Value
+	cache, nodes := f.Cache.Value, []string{}
+	for _, node := range slices.Sorted(maps.Keys(f.Caches)) {
+		if one := f.Caches[node].Value; one.Revision > one.Stored {
+			cache, nodes = one, append(nodes, node)
+		}
+	}
 	if cache.Revision <= cache.Stored {
 		return nil
 	}
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, "the API server is ahead of etcd, so it shows objects that are gone and misses changes",
 		advice.EmptyCaches())
 	found.Causes = []string{fmt.Sprintf("etcd has gone back, as after a restore: it is at revision %d, and the API server at %d", cache.Stored, cache.Revision)}
+	if len(nodes) > 0 {
+		found.Causes[0] += " (on " + strings.Join(nodes, " and ") + ")"
+	}
 	return []Finding{found}
 }

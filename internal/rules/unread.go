@@ -2,6 +2,8 @@ package rules
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 )
@@ -29,6 +31,9 @@ func Unchecked(o *cluster.Observation) (notes []string) {
 	}
 	note("whether each control plane node has its member", o.ControlPlane.Reason)
 	note("whether the API server's revision fits etcd's", o.Cache.Reason)
+	for _, node := range slices.Sorted(maps.Keys(o.Caches)) {
+		note("the revision of the API server on "+node, o.Caches[node].Reason)
+	}
 	if o.Node != nil {
 		for _, file := range o.Node.Unread {
 			notes = append(notes, "not checked: "+file)

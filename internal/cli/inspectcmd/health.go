@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
@@ -191,8 +192,14 @@ func (o *healthOptions) collect(ctx context.Context) ([]recording.Cluster, error
 		return nil, err
 	}
 	defer connect.Close(reached) //nolint:errcheck // they were only read
+	var config *rest.Config
+	if reached[0].Kubernetes != nil {
+		if config, err = o.RESTConfig(); err != nil {
+			return nil, err
+		}
+	}
 	o.announceSample()
-	return parallel.Map(reached, func(c *connect.Cluster) recording.Cluster { return o.measure(ctx, c) }), nil
+	return parallel.Map(reached, func(c *connect.Cluster) recording.Cluster { return o.measure(ctx, c, config) }), nil
 }
 
 func (o *healthOptions) announceSample() {
@@ -201,12 +208,12 @@ func (o *healthOptions) announceSample() {
 	}
 }
 
-func (o *healthOptions) measure(ctx context.Context, c *connect.Cluster) recording.Cluster {
+func (o *healthOptions) measure(ctx context.Context, c *connect.Cluster, config *rest.Config) recording.Cluster {
 	m := &facts.Measurement{Sample: o.sample, Keys: o.readsKeys(), Describe: describeBackup, Archive: o.NewestBackup(&o.ArchiveFlags, c, time.Now)}
 	if c.Kubernetes != nil || o.Location != "" {
 		m.Archive = func(ctx context.Context) health.Fact[health.Archive] { return o.Archived(ctx, o.Session, c) }
 	}
-	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep}
+	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep, Config: config}
 	found, err := observer.Collect(ctx, m)
 	seen := observed(&o.Target, c, found)
 	seen.Refused = failure(o.Session, err)

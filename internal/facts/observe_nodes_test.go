@@ -1,0 +1,38 @@
+package facts
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+)
+
+// The roles in docs/rbac may get nodes, but not list them.
+func TestControlPlaneWithoutListingNodes(t *testing.T) {
+	labels := map[string]string{"node-role.kubernetes.io/control-plane": ""}
+	client := fake.NewClientset(
+		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: labels}}, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "b", Labels: labels}})
+	forbid := func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewForbidden(corev1.Resource("nodes"), "", errors.New("no"))
+	}
+	c := &connect.Cluster{Cluster: discover.Cluster{Pods: []discover.Pod{{Node: "a"}}}, Kubernetes: &connect.Kubernetes{Client: client}}
+	c.Kubernetes.APIServers = []discover.APIServer{{Node: "a"}, {Node: "b"}, {Node: "gone"}}
+	client.PrependReactor("list", "nodes", forbid)
+	if got := controlPlane(t.Context(), c); !slices.Equal(got.Value, []cluster.ControlNode{{Name: "a"}, {Name: "b"}}) {
+		t.Errorf("got %+v", got)
+	}
+	client.PrependReactor("get", "nodes", forbid)
+	if got := controlPlane(t.Context(), c); got.Known() {
+		t.Errorf("without any right, got %+v", got)
+	}
+}
