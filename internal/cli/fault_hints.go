@@ -50,6 +50,8 @@ import (
 // Commands that more than one hint names.
 var (
 	OnNodeHint    = command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
+	sshHint       = command.Textf("check etcd on all control plane nodes, by SSH: %s", command.New(command.Nothing, "status", "--ssh", "USER@NODE"))
+	orOnNodeHint  = command.Textf("or %s", OnNodeHint)
 	SeeStatus     = command.New(command.Cluster, "status")
 	seeRevision   = command.New(command.Cluster, "status", "-o", "wide")
 	SeeMembers    = command.New(command.Cluster, "member", "list")
@@ -150,9 +152,9 @@ func noAPIServer(f Failure) []command.Text {
 	case apierrors.IsUnauthorized(f.Err):
 		return []command.Text{logInHint, OnNodeHint, endpointsHint}
 	case slices.Contains([]string{"status", "health", "recover"}, strings.TrimPrefix(f.path, CommandName+" ")):
-		return []command.Text{OnNodeHint, endpointsHint, advice.IfGone}
+		return []command.Text{sshHint, orOnNodeHint, endpointsHint, advice.IfGone}
 	}
-	return []command.Text{OnNodeHint, endpointsHint}
+	return []command.Text{sshHint, orOnNodeHint, endpointsHint}
 }
 
 var logInHint = command.Textf("log in to the cluster again; to check that it worked: kubectl auth whoami")
@@ -281,8 +283,8 @@ var PlainRules = rules{
 	membersAreDown,
 	when(func(f Failure) bool { return f.is(connect.ErrSearch) && has[x509.UnknownAuthorityError](f.Err) },
 		"the kubeconfig has another CA than this API server; use a new copy of /etc/kubernetes/admin.conf: %s", rerun.Set("--kubeconfig", rerun.File)).
-		and(command.Textf("or %s", OnNodeHint)),
-	is(connect.ErrSearch, "%s", OnNodeHint),
+		and(orOnNodeHint),
+	is(connect.ErrSearch, "%s", sshHint).and(orOnNodeHint),
 	is(fs.ErrExist, "nothing was written; choose another file name: %s", rerun.Set("--file", rerun.File)),
 	is(fs.ErrPermission, "run the command as root (sudo), or use another folder"),
 }

@@ -46,6 +46,9 @@ type Observation struct {
 	ControlPlane Fact[[]ControlNode] // the control plane's Nodes
 	Cache        Fact[Cache]
 	Caches       map[string]Fact[Cache] // of each API server, by its node; only health reads them
+
+	// Visits are the nodes of --ssh. The fields above are then those of the node that sees most.
+	Visits []Visit
 }
 
 // Needs are the parts of an observation that are read only on request. The others are all that a guard needs.

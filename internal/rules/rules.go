@@ -75,7 +75,12 @@ type facts struct{ *cluster.Observation }
 
 // Evaluate returns the findings of all rules, beginning with the one to fix first. There is always one for etcd itself.
 // No fix names a command that another finding blocks.
-func Evaluate(o *cluster.Observation) Findings { return evaluate(facts{o}, allRules()) }
+func Evaluate(o *cluster.Observation) Findings {
+	if len(o.Visits) > 0 {
+		return evaluateVisits(o)
+	}
+	return evaluate(facts{o}, allRules())
+}
 
 func evaluate(f facts, rules []rule) (all Findings) {
 	site := SiteOf(f.Observation)

@@ -10,6 +10,9 @@ import (
 
 // Unchecked returns a note for each thing that the rules could not judge, because a request failed.
 func Unchecked(o *cluster.Observation) (notes []string) {
+	if len(o.Visits) > 0 {
+		return uncheckedOnNodes(o)
+	}
 	note := func(what, reason string) {
 		if reason != "" {
 			notes = append(notes, fmt.Sprintf("not checked: %s (%s)", what, reason))

@@ -145,6 +145,8 @@ var modeLines = map[string]string{
 	"status --on-node":                          "kubeconfig all-members",
 	"health":                                    "archive-name ca-file trusted-writer",
 	"health --archive a":                        "",
+	"status --ssh a":                            "cacert relay context",
+	"health --ssh r@{node}":                     "cacert helper-image",
 	"health --replay f":                         "archive record deep sample endpoints on-node context",
 	"defrag":                                    "archive-name ca-file",
 	"defrag --archive a":                        "",

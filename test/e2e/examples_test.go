@@ -166,6 +166,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd recover snapshot.db":                                   {exit: 2},
 	"kubectl etcd recover undo":                                          {exit: 2},
 	"kubectl etcd recover --ssh root@node0,root@node1,root@node2":        {exit: 1, says: "works"},
+	"kubectl etcd status --ssh root@node0,root@node1,root@node2":         {says: "3 of 3 members"},
 	"kubectl etcd recover status --ssh root@node0,root@node1,root@node2": {says: "node2"},
 	"kubectl etcd recover status --on-node":                              {exit: 1},
 	// There is no such object, nor was one deleted.

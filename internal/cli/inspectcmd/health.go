@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -44,7 +45,7 @@ It changes nothing. What could not be measured is listed with the reason, and ne
 With a client certificate or --relay more can be measured. docs/checks.md explains each check.
 
 Some checks compare two measurements; --sample sets the time between them. --deep also compares the
-hashes of all members and reads every key once.
+hashes of all members and reads every key once. --ssh needs no API server, as with status.
 
 --record saves what was observed, also if the cluster is down, without private keys, tokens, passwords
 or stored values. --replay gives the same findings and exit code from that file, and connects to nothing.`
@@ -57,6 +58,7 @@ type healthOptions struct {
 	failOn            string
 	sample            time.Duration
 	deep              bool
+	ssh               cli.SSHHosts
 	record, replay    string
 
 	chosen []health.Check
@@ -94,6 +96,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.deep, "deep", false, "compare the members' hashes and read every key, too")
 	flags.StringVar(&o.record, "record", "", "save what was observed in this new `FILE`, for a bug report")
 	flags.StringVar(&o.replay, "replay", "", "check a `FILE` of --record instead of a cluster")
+	o.ssh.AddFlag(flags)
 	o.AddPlace(flags)
 	flags.StringArrayVar(&o.Trusted, "trusted-writer", nil, "count only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
 	o.AddFlags(flags)
@@ -115,7 +118,7 @@ func (o *healthOptions) complete(args []string) error {
 	if o.record == "-" {
 		return cli.RunThis(cli.Usagef("--record needs a file, because the findings go to stdout"), rerun.Set("--record", rerun.File))
 	}
-	return o.parseOptions()
+	return cmp.Or(checkSSH(&o.Target, o.ssh), o.parseOptions())
 }
 
 // parseOptions parses the flags that say how to judge.
@@ -186,6 +189,9 @@ func (o *healthOptions) observe(ctx context.Context) (recording.Recording, error
 }
 
 func (o *healthOptions) collect(ctx context.Context) ([]recording.Cluster, error) {
+	if len(o.ssh) > 0 {
+		return o.collectBySSH(ctx)
+	}
 	o.ReadSettings = true
 	reached, err := o.Connect(ctx)
 	if err != nil {
@@ -194,12 +200,29 @@ func (o *healthOptions) collect(ctx context.Context) ([]recording.Cluster, error
 	defer connect.Close(reached) //nolint:errcheck // they were only read
 	var config *rest.Config
 	if reached[0].Kubernetes != nil {
-		if config, err = o.RESTConfig(); err != nil {
+		config, err = o.RESTConfig()
+		if err != nil {
 			return nil, err
 		}
 	}
 	o.announceSample()
 	return parallel.Map(reached, func(c *connect.Cluster) recording.Cluster { return o.measure(ctx, c, config) }), nil
+}
+
+func (o *healthOptions) collectBySSH(ctx context.Context) ([]recording.Cluster, error) {
+	nodes := &visitor{Target: &o.Target, hosts: o.ssh}
+	defer nodes.close(ctx)
+	if err := nodes.open(ctx); err != nil {
+		return nil, err
+	}
+	o.announceSample()
+	clusters, err := nodes.observe(ctx, nodeRequest{Measure: true, Sample: o.sample, Deep: o.deep, Keys: o.readsKeys()})
+	for i, c := range clusters {
+		if o.Location != "" { // the store's credentials are on this machine
+			clusters[i].Facts.Archive = o.Archived(ctx, o.Session, &connect.Cluster{Cluster: discover.Cluster{Name: c.Name}})
+		}
+	}
+	return clusters, err
 }
 
 func (o *healthOptions) announceSample() {

@@ -8,7 +8,7 @@ import (
 )
 
 func declareStatus(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "watch", append(cli.Connecting("", nil),
+	s.Declare(c, "ssh watch", append(connecting("without --ssh", cli.Without("ssh")),
 		cli.Mode{Name: "with --watch", On: cli.With("watch"), Owns: "interval", Enter: func(cli.Line) rerun.Line { return rerun.Add("--watch") }},
 		cli.Mode{Name: "without --watch", On: cli.Without("watch"), Uses: "fail-on"},
 	)...)
@@ -16,17 +16,21 @@ func declareStatus(s *cli.Session, c *cobra.Command) {
 
 func declareHealth(s *cli.Session, c *cobra.Command) {
 	live := cli.Without("replay")
-	s.Declare(c, "check fail-on replay set skip", append(connecting("without --replay", live),
-		cli.Mode{Name: "without --replay", On: live, Uses: "deep sample", Owns: "archive record"},
+	s.Declare(c, "check fail-on replay set skip", append(connecting("without --replay and --ssh", cli.Without("replay ssh")),
+		cli.Mode{Name: "without --replay", On: live, Uses: "deep sample", Owns: "archive record ssh"},
 		cli.Mode{Name: "with --archive", On: func(l cli.Line) bool { return live(l) && cli.NamesArchive(l) }, Uses: "archive-name ca-file trusted-writer"},
 	)...)
 }
 
-// connecting is [cli.Connecting] for a command that nearly always connects, so only its first mode has the name.
+// connecting is [cli.Connecting] for a command that nearly always connects, so only its first mode has the name. It adds
+// the modes of --ssh.
 func connecting(name string, on func(cli.Line) bool) []cli.Mode {
 	modes := cli.Connecting("", on)
 	modes[0].Name = name
-	return modes
+	return append(modes,
+		cli.Mode{On: cli.With("ssh"), Uses: "etcd etcd-user program timeout", Refuses: "endpoints on-node"},
+		cli.Mode{On: cli.NamesNodes, Uses: cli.KubectlFlags},
+	)
 }
 
 func declareTune(s *cli.Session, c *cobra.Command) {

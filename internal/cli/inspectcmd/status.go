@@ -1,6 +1,7 @@
 package inspectcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,10 @@ import (
 const statusExample = `  # Is etcd healthy?
   kubectl etcd status
 
-  # On a control plane node, as root, when the API server is down
+  # When the API server is down
+  kubectl etcd status --ssh root@node0,root@node1,root@node2
+
+  # The same without SSH, as root on a control plane node
   kubectl etcd status --on-node
 
   # Without Kubernetes
@@ -53,7 +57,7 @@ that is late, stopped or damaged is a warning.
 
 With --on-node the API server is not needed: the members are found through the files on the node
 (not on Talos). That node's disk, addresses and certificates are checked too, and etcd's log if it
-is down.
+is down. --ssh does that on all nodes, with a temporary copy of this program, and gives one verdict.
 
 In -o json durations are seconds, and sizes are bytes.`
 
@@ -63,6 +67,7 @@ type statusOptions struct {
 	watch    bool
 	interval time.Duration
 	failOn   string
+	ssh      cli.SSHHosts
 
 	surveys []facts.Survey // one for each cluster
 }
@@ -73,7 +78,7 @@ type clusterStatus struct {
 	Namespace string            `json:"namespace,omitempty"`
 	Distro    string            `json:"distro,omitempty"`
 	Owner     string            `json:"owner,omitempty"`
-	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper"
+	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper", "ssh"
 	etcd.Overview
 	Spread time.Duration `json:"spread"` // between the first and the last member's answer
 	Notes  []string      `json:"notes,omitempty"`
@@ -99,6 +104,7 @@ func NewStatusCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh until stopped")
 	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
 	c.Flags().StringVar(&o.failOn, "fail-on", string(etcd.LevelCritical), "exit with code 3 from this `SEVERITY` on: warning, critical, never")
+	o.ssh.AddFlag(c.Flags())
 	o.AddFlags(c.Flags())
 	declareStatus(s, c)
 	return c
@@ -116,17 +122,20 @@ func (o *statusOptions) complete(args []string) error {
 	if o.interval <= 0 {
 		return cli.RunThis(cli.Usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
 	}
-	return nil
+	return checkSSH(&o.Target, o.ssh)
 }
 
 func (o *statusOptions) run(ctx context.Context) (err error) {
+	if len(o.ssh) > 0 {
+		return o.runBySSH(ctx)
+	}
 	reached, err := o.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, connect.Close(reached)) }()
 	if o.watch {
-		return o.repeat(ctx, reached)
+		return o.repeat(ctx, func() ([]clusterStatus, error) { return o.observe(ctx, reached) })
 	}
 	clusters, err := o.observe(ctx, reached)
 	if err != nil {
@@ -138,6 +147,29 @@ func (o *statusOptions) run(ctx context.Context) (err error) {
 	}
 	o.hint(clusters)
 	return o.verdict(clusters)
+}
+
+func (o *statusOptions) runBySSH(ctx context.Context) error {
+	nodes := &visitor{Target: &o.Target, hosts: o.ssh}
+	defer nodes.close(ctx)
+	if err := nodes.open(ctx); err != nil {
+		return err
+	}
+	observe := func() (clusters []clusterStatus, err error) {
+		seen, err := nodes.observe(ctx, nodeRequest{})
+		for _, c := range seen {
+			clusters = append(clusters, o.judge(c, nodes.backups(c)))
+		}
+		return clusters, err
+	}
+	if o.watch {
+		return o.repeat(ctx, observe)
+	}
+	clusters, err := observe()
+	if err != nil {
+		return err
+	}
+	return cmp.Or(o.print(clusters, false), o.verdict(clusters))
 }
 
 // noteDeletion points a user at a terminal to undelete while a namespace is being deleted.
@@ -153,11 +185,11 @@ func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Clu
 }
 
 // repeat shows the status again and again, until ctx ends.
-func (o *statusOptions) repeat(ctx context.Context, reached []*connect.Cluster) error {
+func (o *statusOptions) repeat(ctx context.Context, observe func() ([]clusterStatus, error)) error {
 	tick := time.NewTicker(o.interval)
 	defer tick.Stop()
 	for {
-		clusters, err := o.observe(ctx, reached)
+		clusters, err := observe()
 		if ctx.Err() != nil {
 			return cli.ExitWith(cli.ExitInterrupted)
 		}

@@ -197,7 +197,7 @@ func TestWatchAppends(t *testing.T) {
 	o := statusOptions{Target: cli.NewTarget(s), watch: true, interval: time.Millisecond}
 	o.Timeout = time.Second
 	r := &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Transport: connect.Direct, Members: []*connect.Member{{Source: etcd.Source{Name: "a", Err: errors.New("gone")}}}}
-	if err := o.repeat(ctx, []*connect.Cluster{r}); !errors.Is(err, cli.ExitWith(cli.ExitInterrupted)) {
+	if err := o.repeat(ctx, func() ([]clusterStatus, error) { return o.observe(ctx, []*connect.Cluster{r}) }); !errors.Is(err, cli.ExitWith(cli.ExitInterrupted)) {
 		t.Errorf("got %v", err)
 	}
 	if got := out.String(); strings.Count(got, "MEMBER") != 2 || strings.Contains(got, "\x1b") {

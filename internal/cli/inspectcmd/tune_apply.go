@@ -52,10 +52,12 @@ func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 // NewRolloutCommand builds the command that tune --apply runs on the nodes.
 func NewRolloutCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use: rollout.ServeCommand, Short: "Answer a request of tune --apply, on a node", Hidden: true,
-		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{rollout.WorkArgument, rollout.TunnelArgument},
+		Use: rollout.ServeCommand, Short: "Answer a request of tune --apply or status --ssh, on a node", Hidden: true,
+		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{rollout.WorkArgument, rollout.TunnelArgument, observeArgument},
 		RunE: func(c *cobra.Command, args []string) error {
 			switch strings.Join(args, "") {
+			case observeArgument:
+				return serveObservation(c.Context(), s)
 			case rollout.WorkArgument:
 				return rollout.Work(c.Context())
 			case rollout.TunnelArgument:

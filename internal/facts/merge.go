@@ -1,0 +1,93 @@
+package facts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// Answer is what one node has observed.
+type Answer struct {
+	Login    string
+	Clusters []recording.Cluster
+	Reason   string // why there are none
+	Hint     string // as in cluster.Visit
+}
+
+// Merge returns each etcd that a node has seen, with the observations of all nodes as its visits.
+func Merge(answers []Answer) (merged []recording.Cluster) {
+	for _, answer := range answers {
+		for _, c := range answer.Clusters {
+			if !slices.ContainsFunc(merged, func(done recording.Cluster) bool { return done.Name == c.Name }) {
+				merged = append(merged, mergeCluster(answers, c.Name))
+			}
+		}
+	}
+	return merged
+}
+
+func mergeCluster(answers []Answer, name string) recording.Cluster {
+	var views []recording.Cluster
+	var visits []cluster.Visit
+	var notes cluster.Said
+	for _, a := range answers {
+		visit := cluster.Visit{Login: a.Login, Seen: cluster.Unknown[*cluster.Observation](a.Reason), Hint: a.Hint}
+		switch at := slices.IndexFunc(a.Clusters, func(c recording.Cluster) bool { return c.Name == name }); {
+		case a.Reason != "":
+			visits = append(visits, visit)
+		case at >= 0:
+			visit.Seen = cluster.Known(a.Clusters[at].Facts.Observation)
+			views, visits = append(views, a.Clusters[at]), append(visits, visit)
+			notes.Add(visit.Name(), a.Clusters[at].Notes...)
+		}
+	}
+	slices.SortStableFunc(views, func(a, b recording.Cluster) int {
+		return cmp.Or(order.FalseFirst(b.Facts.Deep, a.Facts.Deep), cluster.WidestFirst(a.Facts.Observation, b.Facts.Observation))
+	})
+	whole := views[0]
+	whole.Notes, whole.Facts.Observation = notes.Lines(), new(*whole.Facts.Observation)
+	whole.Facts.Observation.Visits = visits
+	for _, view := range views[1:] {
+		addOwnMember(whole.Facts.Members, view.Facts)
+		addNode(&whole.Facts, view.Facts)
+	}
+	return whole
+}
+
+// addOwnMember adds what only a member's own node can read. What the checks compare stays, because one node has read it
+// from all members, at one time and by one clock.
+func addOwnMember(members []health.Member, from health.Facts) {
+	isOwn := func(m health.Member) bool { return m.View.Source != "" && m.View.Source == from.Observation.Own }
+	here, there := slices.IndexFunc(members, isOwn), slices.IndexFunc(from.Members, isOwn)
+	if here < 0 || there < 0 {
+		return
+	}
+	m, own := &members[here], from.Members[there]
+	if own.Settings.Known() {
+		m.Settings, m.Pending, m.OnlyFlags = own.Settings, own.Pending, own.OnlyFlags
+	}
+	if !m.Now.Known() && own.Now.Known() {
+		m.Before, m.Now, m.Ready, m.Vars = own.Before, own.Now, own.Ready, own.Vars
+	}
+}
+
+// addNode adds the API server, the manifests and the backups of another node.
+func addNode(whole *health.Facts, from health.Facts) {
+	if whole.Kubernetes != nil && from.Kubernetes != nil {
+		whole.Kubernetes.Servers = slices.Concat(whole.Kubernetes.Servers, from.Kubernetes.Servers)
+	}
+	whole.Kubernetes = cmp.Or(whole.Kubernetes, from.Kubernetes)
+	whole.HandMade.Value = slices.Concat(whole.HandMade.Value, from.HandMade.Value)
+	whole.HandMade.Reason = cmp.Or(whole.HandMade.Reason, from.HandMade.Reason)
+	if from.Archive.Value.LastCapture.After(whole.Archive.Value.LastCapture) {
+		whole.Archive = from.Archive
+	}
+	known, more := whole.Snapshots.Value.Snapshots, from.Snapshots.Value.Snapshots
+	if len(more) > 0 && (len(known) == 0 || more[0].Time.After(known[0].Time)) {
+		whole.Snapshots = from.Snapshots
+	}
+}

@@ -1,0 +1,191 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// view is the cluster as one node sees it.
+type view struct {
+	facts
+	node string
+	main Finding  // the one for etcd itself
+	rest Findings // the others
+}
+
+// evaluateVisits judges what several nodes have observed. The node that sees most decides on the quorum, and the node
+// of a member that fails on the cause.
+func evaluateVisits(o *cluster.Observation) (all Findings) {
+	var views []view
+	for _, visit := range o.Visits {
+		if visit.Seen.Known() {
+			views = append(views, viewFrom(visit, o))
+		} else {
+			all = append(all, unvisited(visit))
+		}
+	}
+	slices.SortStableFunc(views, func(a, b view) int {
+		return cmp.Or(order.FalseFirst(b.hasCause(), a.hasCause()), order.FalseFirst(b.isDown(), a.isDown()),
+			order.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
+	})
+	all = slices.Concat(Findings{etcdItself(views)}, distinct(views), all)
+	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
+		all = append(all, strangers(views)...)
+	}
+	for i, found := range all {
+		all[i].waits = facts{o}.mustWait(found, all)
+	}
+	slices.SortStableFunc(all, byUrgency)
+	for i := range all {
+		all[i].avoid(all)
+	}
+	return all
+}
+
+func viewFrom(visit cluster.Visit, widest *cluster.Observation) view {
+	v := view{facts: facts{new(*visit.Seen.Value)}, node: visit.Name()}
+	v.learnQuorum(widest)
+	for _, found := range evaluate(v.facts, allRules()) {
+		found.offer(v.placed(found))
+		if found.rule.id == "etcd" {
+			v.main = found
+		} else {
+			v.rest = append(v.rest, found)
+		}
+	}
+	return v
+}
+
+// learnQuorum gives a node that sees no quorum the verdict of one that sees more. By itself, a node that is cut off
+// would advise a recovery, which loses the writes of the others.
+func (v view) learnQuorum(widest *cluster.Observation) {
+	at := slices.IndexFunc(widest.Members, func(m etcd.MemberView) bool { return m.Name == v.Own })
+	if v.hasQuorum() || at < 0 && widest.Verdict.Voters < 2 { // a member that has started empty knows no others
+		return
+	}
+	v.Verdict, v.Members = widest.Verdict, slices.Clone(v.Members)
+	for i, m := range v.Members {
+		if at >= 0 && m.Source == v.Own {
+			v.Members[i].Member = cmp.Or(m.Member, widest.Members[at].Member)
+		}
+	}
+	if v.Verdict.Level == etcd.LevelOK {
+		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, "etcd works, but can't be used from "+v.node
+	}
+}
+
+func (v view) isDown() bool {
+	_, down := v.ownDown()
+	return down
+}
+
+// hasCause reports whether the node's member fails by itself, and not for lack of the others.
+func (v view) hasCause() bool {
+	own, down := v.ownDown()
+	_, faulty := v.ownFault()
+	return faulty || down && own.Status == nil && v.Node.Process.PID == 0
+}
+
+// placed returns the ways of a finding, each with the node that it calls "this node".
+func (v view) placed(found Finding) (ways []command.Text) {
+	place := "seen from"
+	if found.rule.scope == ofNode || v.hasCause() {
+		place = "on"
+	}
+	for _, way := range found.ways() {
+		ways = append(ways, command.Textf("%s %s: %s", place, v.node, way))
+	}
+	return ways
+}
+
+// replacesData reports whether a fix is a last resort, which the repair of another node may make unnecessary.
+func replacesData(fix command.Text) bool {
+	for value := range fix.Commands() {
+		if c, ok := value.(command.Command); ok && (operationOf(c) == ChangeMembers || slices.Index(c.Args, "recover") == 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// etcdItself returns the first of the worst findings for etcd, with the causes that each node knows of its own member.
+func etcdItself(views []view) Finding {
+	lead := slices.MinFunc(views, func(a, b view) int { return byUrgency(a.main, b.main) })
+	var causes cluster.Said
+	causes.Add(lead.node, lead.main.Causes...)
+	for _, v := range views {
+		if v.hasCause() {
+			causes.Add(v.node, v.main.Causes...)
+		}
+	}
+	lead.main.Causes = causes.Lines()
+	return lead.main
+}
+
+// distinct returns each of the other findings once. It names the nodes, unless all have found the same about the cluster.
+func distinct(views []view) (all Findings) {
+	nodes := map[string][]string{}
+	for _, v := range views {
+		for _, found := range v.rest {
+			if nodes[found.Text] == nil {
+				all = append(all, found)
+			}
+			nodes[found.Text] = append(nodes[found.Text], v.node)
+		}
+	}
+	for i, found := range all {
+		if on := nodes[found.Text]; found.rule.scope == ofNode || len(on) < len(views) {
+			all[i].Text = cluster.On(on, found.Text)
+		}
+	}
+	return all
+}
+
+// strangers finds two members that work, although neither is in the cluster of the other. Each node alone sees no fault.
+func strangers(views []view) Findings {
+	knows := func(a, b view) bool {
+		other, _ := b.own()
+		return !other.Healthy || slices.ContainsFunc(a.Members, func(m etcd.MemberView) bool { return m.ID() == other.ID() && m.Name == other.Name })
+	}
+	for _, a := range views {
+		for _, b := range views {
+			if knows(a, b) || knows(b, a) {
+				continue
+			}
+			found := Finding{State: etcd.AtRisk, Level: etcd.LevelCritical, Text: a.node + " and " + b.node + " are in separate clusters", rule: rule{id: split}}
+			found.offer(advice.NameOneCluster().Ways(SiteOf(a.Observation)))
+			return Findings{found}
+		}
+	}
+	return nil
+}
+
+func unvisited(visit cluster.Visit) Finding {
+	return Finding{
+		State: etcd.Attention, Level: etcd.LevelWarning, rule: rule{id: "visit", scope: ofNode},
+		Text: visit.Login + " was not checked: " + visit.Seen.Reason, Fix: command.Textf("%s", visit.Hint),
+	}
+}
+
+// uncheckedOnNodes is [Unchecked] for several nodes.
+func uncheckedOnNodes(o *cluster.Observation) []string {
+	var said cluster.Said
+	left := those(o.Members, func(m etcd.MemberView) bool { return m.Member != nil })
+	for _, visit := range o.Visits {
+		if seen := visit.Seen.Value; seen != nil {
+			said.Add(visit.Name(), Unchecked(seen)...)
+			left = those(left, func(m etcd.MemberView) bool { return m.Name != seen.Own && m.Node != visit.Name() })
+		}
+	}
+	notes := said.Lines()
+	for _, m := range left {
+		notes = append(notes, "not checked: the node of "+m.Name+" (--ssh has no result from it)")
+	}
+	return notes
+}

@@ -1,0 +1,73 @@
+package rules
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// visit returns what node i of three sees, if the silent members don't answer it.
+func visit(i int, silent ...int) cluster.Visit {
+	f, name := kubeadm(3), fmt.Sprint("node", i)
+	state := f.onNode()
+	f.Own, state.MemberName, state.Pods[0] = name, name, *f.Pods[name]
+	if !slices.Contains(silent, i) {
+		state.Process.PID = 7
+	}
+	if silent != nil {
+		f.stop(silent...)
+	}
+	return cluster.Visit{Login: "root@" + name, Seen: cluster.Known(f.Observation)}
+}
+
+func with(v cluster.Visit, change func(*cluster.Observation)) cluster.Visit {
+	change(v.Seen.Value)
+	return v
+}
+
+// The verdict is the same in whatever order the nodes are named.
+func TestSeveralNodesGetOneVerdict(t *testing.T) {
+	full := func(o *cluster.Observation) { o.Node.Disk = &nodestate.Disk{Size: 1 << 30} }
+	wiped := func(o *cluster.Observation) { o.Node.Data.Written = time.Time{} }
+	stale := func(o *cluster.Observation) { o.Cache = cluster.Known(cluster.Cache{Revision: 90, Stored: 50}) }
+	foreign := func(o *cluster.Observation) {
+		for _, m := range o.Members {
+			m.Status.MemberID += 10
+		}
+	}
+	away := cluster.Visit{Login: "root@node2", Seen: cluster.Unknown[*cluster.Observation]("no route"), Hint: "ssh -t root@node2"}
+	for name, test := range map[string]struct {
+		visits      [3]cluster.Visit
+		state       etcd.State
+		says, never string
+	}{
+		"well":        {[...]cluster.Visit{visit(0), visit(1), visit(2)}, etcd.Healthy, "fine", "node"},
+		"no login":    {[...]cluster.Visit{visit(0), visit(1), away}, etcd.Attention, "root@node2 was not checked: no route.*ssh -t root@node2", "replace"},
+		"off":         {[...]cluster.Visit{visit(0, 2), visit(1, 2), away}, etcd.Degraded, "no route.*start etcd on node2", "recover"},
+		"full":        {[...]cluster.Visit{visit(0, 2), visit(1, 2), with(visit(2, 2), full)}, etcd.Degraded, "Fix: on node2: free space", "status"},
+		"cut off":     {[...]cluster.Visit{visit(0, 2), visit(1, 2), visit(2, 0, 1)}, etcd.Degraded, "node2: open port 2380", "recover|start etcd"},
+		"stale cache": {[...]cluster.Visit{visit(0), with(visit(1), stale), visit(2)}, etcd.AtRisk, "on node1: the API server is ahead", "node[02]"},
+		"two clusters": {
+			[...]cluster.Visit{visit(0), visit(1), with(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",
+		},
+		"two causes": {
+			[...]cluster.Visit{visit(0, 1, 2), with(visit(1, 1, 2), wiped), with(visit(2, 1, 2), full)}, etcd.Down,
+			"on node2: the disk.*on node1: etcd's data.*Fix: on node2: free space", "recover",
+		},
+	} {
+		for first := range test.visits {
+			o := *test.visits[0].Seen.Value
+			o.Visits = slices.Concat(test.visits[first:], test.visits[:first])
+			v := Evaluate(&o).Verdict(o.Verdict)
+			if v.State != test.state || !regexp.MustCompile("(?s)"+test.says).MatchString(words(v)) || regexp.MustCompile(test.never).MatchString(words(v)) {
+				t.Errorf("%s, from node%d on: %s: %s", name, first, v.State, words(v))
+			}
+		}
+	}
+}
