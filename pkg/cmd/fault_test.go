@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -110,6 +111,8 @@ var sentinels = map[string]error{
 	"past.ErrSilent":      past.ErrSilent,
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
+	"recording.ErrNotRecording": recording.ErrNotRecording, "recording.ErrDamaged": recording.ErrDamaged, "recording.ErrNewer": recording.ErrNewer,
+	"recording.ErrTooLarge": recording.ErrTooLarge, "dial.ErrSlowCtl": dial.ErrSlowCtl,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,
 }
 
@@ -118,7 +121,7 @@ var sentinels = map[string]error{
 var within = map[string]bool{
 	"capture.ErrFork": true, "capture.ErrCompacted": true, "capture.ErrFarBehind": true, // a base is taken
 	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
-	"dial.ErrOwnMachine": true, "dial.ErrPagesElsewhere": true, // so are these
+	"dial.ErrOwnMachine": true, "dial.ErrPagesElsewhere": true, "dial.ErrSlowCtl": true, // so are these
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"planning.ErrGivenUp": true,                                // recover adds its own hint
 	"source.ErrNoSigner":  true,                                // so does index
@@ -132,6 +135,9 @@ var within = map[string]bool{
 	"cli.ErrCancelled":      true, // the user's own answer needs no hint
 
 	"bringback.ErrMayBeCopy": true, // undelete and revert add their own hints
+
+	// health --replay adds its own hints.
+	"recording.ErrNotRecording": true, "recording.ErrDamaged": true, "recording.ErrNewer": true, "recording.ErrTooLarge": true,
 }
 
 // Whatever goes wrong, a hint gives the next step.
