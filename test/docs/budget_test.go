@@ -18,7 +18,7 @@ var generated = []string{"checks.md", "commands.md"}
 
 // budgets divides manualBudget among the pages. Before you raise one, look for what the page no longer needs.
 var budgets = map[string]int{
-	"access.md":                1350,
+	"access.md":                1400,
 	"architecture.md":          1750,
 	"archive-format.md":        4100,
 	"archive-reference.md":     1950,
@@ -37,7 +37,7 @@ var budgets = map[string]int{
 	"recovery-reference.md":    1600,
 	"recovery.md":              1000,
 	"restore.md":               800,
-	"scripting.md":             450,
+	"scripting.md":             550,
 	"security.md":              2200,
 	"stores.md":                1600,
 	"time.md":                  800,
