@@ -25,7 +25,7 @@ func TestConnectHints(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		code int
-		want []string // suffixes of the hints, in order
+		want []string // suffixes of the hints' lines, in order
 	}{
 		{&connect.SeveralError{Clusters: []string{"main", "events"}}, ExitUsage, []string{"--etcd main"}},
 		{&connect.UnknownError{Name: "x", Clusters: []string{"main", "events"}}, ExitUsage, []string{"--etcd main"}},
@@ -38,6 +38,7 @@ func TestConnectHints(t *testing.T) {
 	} {
 		s, _, _ := testSession(nil)
 		f := s.Explain(fmt.Errorf("look: %w", test.err), "kubectl etcd x")
+		f.Hints = strings.Split(strings.Join(f.Hints, "\n"), "\n")
 		if f.Code != test.code || len(f.Hints) != len(test.want) {
 			t.Errorf("%v: code %d, hints %q", test.err, f.Code, f.Hints)
 			continue

@@ -36,28 +36,35 @@ var placeholders = []struct {
 	{words: "--from-data-dir DIR", meaning: command.Textf("with kubeadm, DIR is /var/lib/etcd on a control plane node, or a copy of it")},
 }
 
-// explainPlaceholders returns one more hint for each placeholder in hints that they leave unexplained.
-func explainPlaceholders(hints []command.Text, flags command.Flags, system distro.System) (more []command.Text) {
-	var all, commands string
-	for _, hint := range hints {
-		all += hint.With(flags).Mark(func(line string) string { commands += line + "\n"; return line }) + "\n"
+// explainPlaceholders returns the texts of hints. What a placeholder means follows the first hint that has it, on a line
+// of its own, so that the command can still be copied.
+func explainPlaceholders(hints []command.Text, flags command.Flags, system distro.System) (texts []string) {
+	commands := make([]string, len(hints))
+	for i, hint := range hints {
+		texts = append(texts, hint.With(flags).Mark(func(line string) string { commands[i] += line + "\n"; return line }))
 	}
+	const below = "\n      " // as wide as "hint: "
+	all := strings.Join(texts, "\n")
 	var explained []rerun.Placeholder
 	for _, p := range placeholders {
-		if !strings.Contains(commands, p.words) {
+		i := slices.IndexFunc(commands, func(lines string) bool { return strings.Contains(lines, p.words) })
+		if i < 0 {
 			continue
 		}
 		explained = append(explained, PlaceholdersIn(p.words)...)
 		if p.unless == "" || !strings.Contains(all, p.unless) {
-			more = append(more, ownMeaning(p.words, p.meaning, system))
+			texts[i] += below + ownMeaning(p.words, p.meaning, system).With(flags).String()
 		}
 	}
-	for _, p := range PlaceholdersIn(commands) {
-		if !slices.Contains(explained, p) {
-			explained, more = append(explained, p), append(more, command.Textf("%s", formsOf(p)))
+	for i, lines := range commands {
+		for _, p := range PlaceholdersIn(lines) {
+			if !slices.Contains(explained, p) {
+				explained = append(explained, p)
+				texts[i] += below + formsOf(p)
+			}
 		}
 	}
-	return more
+	return texts
 }
 
 // formsOf says what to write for a placeholder. The forms of a moment come from its parser.

@@ -18,7 +18,7 @@ func TestSourceErrorsHaveHints(t *testing.T) {
 		code int
 		hint string
 	}{
-		{&source.MomentError{Text: "noon"}, ExitUsage, "kubectl etcd x --at TIME\nhint: TIME is " + source.Forms()},
+		{&source.MomentError{Text: "noon"}, ExitUsage, "kubectl etcd x --at TIME\n      TIME is " + source.Forms()},
 		{&source.UnclearTimeError{Text: "2m", Time: noon}, ExitError, "write the date and time instead of 2m"},
 		{&source.ClocksError{Err: restore.ErrClocks, Archive: source.Archive{Location: "a"}, First: 3, Last: 17}, ExitError, "tail --archive a --since 3 --until 17"},
 		{&source.AgentFolderError{}, ExitError, "copy or mount that folder"},

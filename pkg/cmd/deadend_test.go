@@ -33,7 +33,7 @@ func begun(t *testing.T, line string) (*cli.Session, *cobra.Command) {
 	return s, c
 }
 
-var hintedCommand = regexp.MustCompile(`kubectl etcd ([^;]*)`)
+var hintedCommand = regexp.MustCompile(`kubectl etcd ([^;\n]*)`)
 
 // Whichever command meets whichever error, cobra accepts what the hints print, and one of them leads on.
 func TestNoHintIsADeadEnd(t *testing.T) {

@@ -91,7 +91,7 @@ func TestCorrectedLines(t *testing.T) {
 		}
 		for _, p := range cli.PlaceholdersIn(corrected) {
 			refused := strings.Contains(second, " is a placeholder") || strings.Contains(second, "invalid argument")
-			if !refused || strings.Count(first, "\nhint: ") < 2 {
+			if !refused || !strings.Contains(first, "\n      ") {
 				t.Errorf("%s is not explained, or not refused:\n%s%s", p, first, second)
 			}
 		}

@@ -86,7 +86,8 @@ func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
 		s.HintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
 		o := &recoverOptions{Session: s}
 		o.source.spec.Archive.Location = location
-		if hints := s.Explain(o.explainRefusal(recover.ErrQuorum, nil), "kubectl etcd recover").Hints; len(hints) < 2 || !strings.HasSuffix(hints[1], want) {
+		hints := s.Explain(o.explainRefusal(recover.ErrQuorum, nil), "kubectl etcd recover").Hints
+		if len(hints) < 2 || !strings.Contains(hints[1], want+"\n") {
 			t.Errorf("%q, want %q", hints, want)
 		}
 	}

@@ -60,6 +60,7 @@ func labelled(output string) (texts []string) {
 			open = nil
 		case strings.HasSuffix(texts[len(texts)-1], ":"):
 			texts[len(texts)-1] += " " + rest
+		case open[2] == "hint" && strings.HasPrefix(line, "      "): // it explains a placeholder, and is no step
 		default:
 			texts[len(texts)-1] += "; " + rest
 		}
