@@ -116,7 +116,7 @@ func (j judge) loop() (_ Finding, resource Group, found bool) {
 		if timed {
 			text += fmt.Sprintf(", %.0f times a minute", rate)
 		} else {
-			text += fmt.Sprintf(", %d times", s.Writes)
+			text += ", " + etcd.Count(s.Writes, "time")
 		}
 		remedy := command.Textf("stop or fix the program that writes it")
 		if !j.growth {

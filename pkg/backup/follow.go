@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -378,7 +379,7 @@ func (s *session) finish(ctx context.Context, rec *recorder, err error) error {
 	if putErr := s.up.drain(ctx); putErr != nil {
 		n := s.up.waiting()
 		s.up.discard()
-		return errors.Join(err, fmt.Errorf("put the last %d segments: %w", n, putErr))
+		return errors.Join(err, fmt.Errorf("put the last %s: %w", etcd.Count(n, "segment"), putErr))
 	}
 	return err
 }

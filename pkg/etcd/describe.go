@@ -80,10 +80,13 @@ func shorten(text string) string {
 	return text
 }
 
-// Count returns "1 member" or "3 members".
+// Count returns "1 member", "3 members" or "2 entries".
 func Count[N int | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "y"); ok && strings.TrimRight(stem, "aeou") == stem {
+		noun = stem + "ie"
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -61,7 +61,10 @@ func certificatesOf(reader Reader) []Certificate {
 // expiry describes when the certificate expires, and how urgent that is.
 func (c Certificate) expiry(now time.Time) (level Level, text string) {
 	left := c.NotAfter.Sub(now)
-	text = fmt.Sprintf("in %d days, at %s", int(left.Hours()/24), c.NotAfter.Format(time.RFC3339))
+	text = fmt.Sprintf("in %s, at %s", Count(int(left.Hours()/24), "day"), c.NotAfter.Format(time.RFC3339))
+	if left < 24*time.Hour {
+		text = "within a day, at " + c.NotAfter.Format(time.RFC3339)
+	}
 	if left <= 0 {
 		text = "at " + c.NotAfter.Format(time.RFC3339)
 	}

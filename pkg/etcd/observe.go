@@ -60,7 +60,8 @@ func read(ctx context.Context, source Source, timeout time.Duration) reading {
 	status, err := source.Reader.Status(first)
 	if err != nil {
 		r.err = deadlineError(first, err)
-		if waited := time.Since(began).Round(100 * time.Millisecond); waited < timeout-timeout/10 { // the tunnel has a shorter timeout
+		waited := max(time.Since(began).Round(100*time.Millisecond), 100*time.Millisecond)
+		if waited < timeout-timeout/10 { // the tunnel has a shorter timeout
 			r.timeout = waited
 		}
 		return r

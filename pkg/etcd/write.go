@@ -24,9 +24,9 @@ func (c *Client) Create(ctx context.Context, kvs []KeyValue) (revision int64, er
 	answer, err := c.raw.Txn(ctx).If(missing...).Then(puts...).Commit()
 	switch {
 	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
-		return 0, fmt.Errorf("write %d keys: %w: %w", len(kvs), ErrTooLarge, err)
+		return 0, fmt.Errorf("write %s: %w: %w", Count(len(kvs), "key"), ErrTooLarge, err)
 	case err != nil:
-		return 0, fmt.Errorf("write %d keys: %w", len(kvs), err)
+		return 0, fmt.Errorf("write %s: %w", Count(len(kvs), "key"), err)
 	case !answer.Succeeded:
 		return 0, nil
 	}

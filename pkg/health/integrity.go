@@ -239,7 +239,7 @@ func judgeExpiry(f *Facts, limits Limits, o *outcome) {
 	said := map[string]bool{}
 	for _, c := range all {
 		left := c.NotAfter.Sub(f.At)
-		text := fmt.Sprintf("%s (%s) ends in %d days, at %s", c.whose, c.Subject, int(left.Hours()/24), c.NotAfter.Format(time.RFC3339))
+		text := fmt.Sprintf("%s (%s) ends in %s, at %s", c.whose, c.Subject, etcd.Count(int(left.Hours()/24), "day"), c.NotAfter.Format(time.RFC3339))
 		if left <= 0 {
 			text = fmt.Sprintf("%s (%s) ended at %s", c.whose, c.Subject, c.NotAfter.Format(time.RFC3339))
 		}

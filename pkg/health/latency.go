@@ -7,6 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 const faq = "etcd FAQ"
@@ -174,7 +175,7 @@ func judgeApplying(f *Facts, limits Limits, o *outcome) {
 			o.unknown(m.Name(), noMetric(metric))
 			continue
 		}
-		text := fmt.Sprintf("%s: %.0f requests took 100ms or more to apply in the last %s", m.Name(), slow, f.Sample)
+		text := fmt.Sprintf("%s: %s took 100ms or more to apply in the last %s", m.Name(), etcd.Count(int(slow), "request"), f.Sample)
 		switch {
 		case m.perSecond(slow) >= limits.at("slow-applies"):
 			o.warn("%s", text)

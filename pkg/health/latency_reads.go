@@ -20,7 +20,7 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 		few := min(len(reads.Linearizable), len(reads.Serializable))
 		why := missing(m, m.Reads, len(reads.Linearizable)+len(reads.Serializable) == 0)
 		if why == "" && few < enoughReads {
-			why = fmt.Sprintf("only %d reads of a kind came back, of %d that are needed", few, enoughReads)
+			why = fmt.Sprintf("only %s of a kind came back, of %d that are needed", etcd.Count(few, "read"), enoughReads)
 		}
 		switch {
 		case why == "":
@@ -137,12 +137,12 @@ func judgeWatches(f *Facts, limits Limits, o *outcome) {
 		}
 		watchers, _ := m.now.Value("etcd_debugging_mvcc_watcher_total")
 		events, _ := m.growth("etcd_debugging_mvcc_events_total")
-		o.shows("%s: %.0f watchers, %.1f events a second", m.Name(), watchers, m.perSecond(events))
+		o.shows("%s: %s, %.1f events a second", m.Name(), etcd.Count(int(watchers), "watcher"), m.perSecond(events))
 		// A watcher that starts at an old revision counts as slow until it has caught up, so a single
 		// measurement is not enough.
 		slowBefore, _ := m.before.Value(slowWatchers)
 		if lasting := min(slow, slowBefore); lasting >= limits.at("slow-watchers") {
-			o.warn("%s: %.0f watchers were behind in both samples, %s apart", m.Name(), lasting, f.Sample)
+			o.warn("%s: %s stayed behind in both samples, %s apart", m.Name(), etcd.Count(int(lasting), "watcher"), f.Sample)
 		}
 		pending, _ := m.now.Value(pendingEvents)
 		pendingBefore, _ := m.before.Value(pendingEvents)

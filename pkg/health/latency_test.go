@@ -291,7 +291,7 @@ func processCases() []checkCase {
 	limited := func(f *Facts) { f.Members[1].Pod.MemoryLimit = 1 << 30 }
 	return []checkCase{
 		{id: "H37", name: "none is slow", change: resize(3), level: OK, says: "120 watchers, 0.0 events a second"},
-		{id: "H37", name: "slow at both looks", level: Warning, says: "etcd-node1: 2 watchers were behind",
+		{id: "H37", name: "slow at both looks", level: Warning, says: "etcd-node1: 2 watchers stayed behind",
 			change: sampled(1, "etcd_debugging_mvcc_slow_watcher_total 2", "etcd_debugging_mvcc_slow_watcher_total 5")},
 		{id: "H37", name: "slow at one", level: OK, change: sampled(1, "etcd_debugging_mvcc_slow_watcher_total 0", "etcd_debugging_mvcc_slow_watcher_total 5")},
 		{id: "H37", name: "slow at the first", level: OK, change: sampled(1, "etcd_debugging_mvcc_slow_watcher_total 5", "etcd_debugging_mvcc_slow_watcher_total 0")},

@@ -57,7 +57,7 @@ func describeSilence(m Member) string {
 }
 
 func judgeFollower(leader, m Member, its etcd.Progress, behind uint64, limits Limits, o *outcome) {
-	text := fmt.Sprintf("%s is %d entries behind the leader, in %s", m.Name(), behind, its.State)
+	text := fmt.Sprintf("%s is %s behind the leader, in %s", m.Name(), etcd.Count(int64(behind), "entry"), its.State)
 	switch {
 	case m.silent() != "" && !m.View.HiddenByCtl():
 		o.shows("%s: it %s", text, describeSilence(m))

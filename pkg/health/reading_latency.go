@@ -150,7 +150,7 @@ func (l pages) p99(name string, labels ...string) Fact[timing] {
 	}
 	q, _ := l.now.Quantile(0.99, nil, name, labels...)
 	if q.Count < enough {
-		return Unknown[timing](fmt.Sprintf("only %d observations since it started", q.Count))
+		return Unknown[timing](fmt.Sprintf("only %s since it started", etcd.Count(int64(q.Count), "observation")))
 	}
 	if few >= some {
 		median, _ := l.now.Quantile(0.5, l.before, name, labels...)
@@ -198,7 +198,7 @@ func brief(seconds float64) string {
 	case d >= 10*time.Millisecond:
 		return d.Round(time.Millisecond).String()
 	}
-	return d.Round(10 * time.Microsecond).String()
+	return max(d.Round(10*time.Microsecond), 10*time.Microsecond).String()
 }
 
 // percent formats a share in percent. Small ones have two significant digits.

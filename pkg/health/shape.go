@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -125,7 +124,7 @@ func judgeVoters(f *Facts, _ Limits, o *outcome) {
 	case n > 5:
 		o.info("%d voters: each write waits for %d of them", n, n/2+1)
 	default:
-		o.ok("%d voters", n)
+		o.ok("%s", etcd.Count(n, "voter"))
 	}
 }
 
@@ -243,7 +242,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	age := "its uptime is unknown"
 	running := f.running(m)
 	if running.Known() {
-		age = "it runs for " + running.Value.Round(time.Second).String()
+		age = "it runs for " + inWords(running.Value)
 	}
 	text := fmt.Sprintf("%s is a learner: %s, %s", m.Name(), age, where)
 	if !running.Known() || running.Value < limits.seconds("learner-age") {
@@ -303,7 +302,7 @@ func judgeDomains(f *Facts, _ Limits, o *outcome) {
 	} else if len(voters) > 1 {
 		o.unknown("zones", "the nodes have no label topology.kubernetes.io/zone, or could not be read")
 	}
-	o.ok("%d voters on %d nodes", placed, len(nodes))
+	o.ok("%s on %s", etcd.Count(placed, "voter"), etcd.Count(len(nodes), "node"))
 }
 
 // fixCrowded says how to move one of these voters to another place.
@@ -326,7 +325,7 @@ func (f *Facts) judgeZones(o *outcome, zones map[string][]string, quorum int) {
 	for _, zone := range sortedKeys(zones) {
 		o.shows("zone %s: %s", zone, strings.Join(zones[zone], ", "))
 		if len(zones) > 1 && len(zones[zone]) >= quorum {
-			o.warn("zone %s has %d voters: if it fails, etcd stops", zone, len(zones[zone]))
+			o.warn("zone %s has %s: if it fails, etcd stops", zone, etcd.Count(len(zones[zone]), "voter"))
 			f.fixCrowded(o, zones[zone], "a node in another zone that has no member yet")
 		}
 	}

@@ -216,13 +216,13 @@ func (f *Facts) growth(m Member) Fact[growth] {
 // compaction may free the space again.
 func judgeGrowing(m reading[growth], sample time.Duration, limits Limits, o *outcome) {
 	g := m.Value
-	text := fmt.Sprintf("%s grew by %s in %s", m.Name(), etcd.Size(g.bytes), g.apart.Round(time.Second))
+	text := fmt.Sprintf("%s grew by %s in %s", m.Name(), etcd.Size(g.bytes), max(g.apart.Round(time.Second), time.Second))
 	full := g.left / g.bytes * g.apart.Seconds()
 	if !g.limit || full > limits.at("db-growth-horizon") {
 		o.shows("%s", text)
 		return
 	}
-	text += fmt.Sprintf(": if that goes on, its quota is full in %s", time.Duration(full*float64(time.Second)).Round(time.Minute))
+	text += fmt.Sprintf(": if that goes on, its quota is full in %s", max(time.Duration(full*float64(time.Second)).Round(time.Minute), time.Minute))
 	if max(g.apart, sample) < limits.seconds("db-growth-sample") { // the second answer may have come sooner
 		o.info("%s", text)
 		o.fix("measure for longer: %s", command.New(command.Cluster, "health", "--check", "H22", "--sample", limits.seconds("db-growth-sample").String()))

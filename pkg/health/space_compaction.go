@@ -125,16 +125,16 @@ func idleSince(m Member, limit time.Duration) Fact[idleness] {
 	}
 	if last.Value > 0 {
 		age := m.Now.Value.Since(unix(last.Value))
-		return Known(idleness{age, fmt.Sprintf("last compacted %s ago", age.Round(time.Second))})
+		return Known(idleness{age, fmt.Sprintf("last compacted %s ago", max(age.Round(time.Second), time.Second))})
 	}
 	uptime := m.uptime()
 	switch {
 	case !uptime.Known():
 		return Unknown[idleness]("it has not compacted since its process began, whenever that was")
 	case uptime.Value < limit:
-		return Unknown[idleness](fmt.Sprintf("its process began %s ago and has not compacted yet", uptime.Value.Round(time.Second)))
+		return Unknown[idleness](fmt.Sprintf("its process began %s ago and has not compacted yet", max(uptime.Value.Round(time.Second), time.Second)))
 	}
-	return Known(idleness{uptime.Value, fmt.Sprintf("has not compacted since its process began %s ago", uptime.Value.Round(time.Second))})
+	return Known(idleness{uptime.Value, fmt.Sprintf("has not compacted since its process began %s ago", max(uptime.Value.Round(time.Second), time.Second))})
 }
 
 // judgeUncompacted judges an etcd without regular compaction. Its clients may still compact it.

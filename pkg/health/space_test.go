@@ -116,7 +116,7 @@ func sizeCases() []checkCase {
 			setBefore(f, 1, totalSize(2000))
 			set(f, 1, fmt.Sprintf("etcd_mvcc_db_total_size_in_bytes %d", 2000<<20+1000<<10))
 		}},
-		{id: "H22", name: "full by now", level: Warning, says: "full in 0s", change: func(f *Facts) {
+		{id: "H22", name: "full by now", level: Warning, says: "full in 1m0s", change: func(f *Facts) {
 			minute(f)
 			setBefore(f, 1, totalSize(2090))
 			set(f, 1, totalSize(2100))

@@ -60,7 +60,7 @@ func judgeSample(e Encryption, servers []APIServer, o *outcome) {
 		o.info("Secrets are encrypted with %d keys: keep the old ones until all Secrets are written again", len(e.By))
 		o.fix("write all Secrets again: " + advice.RewriteSecrets)
 	default:
-		o.ok("all %d Secrets that were looked at are encrypted", e.Sampled)
+		o.ok("Secrets are encrypted, in a sample of %d", e.Sampled)
 	}
 	if e.Plain < e.Sampled {
 		o.shows("%s", restoreNeeds(e))
@@ -99,7 +99,7 @@ func judgeCounts(f *Facts, limits Limits, o *outcome) {
 	if k.Serves == mainEtcd && share >= limits.at("events-share") {
 		o.info("events are %.0f%% of %d keys", share*100, total)
 	}
-	o.ok("%d keys of %s", total, etcd.Count(len(counts), "resource"))
+	o.ok("%s of %s", etcd.Count(total, "key"), etcd.Count(len(counts), "resource"))
 	for _, resource := range mostKeys(counts) {
 		o.shows("%s: %d", resource, counts[resource])
 	}

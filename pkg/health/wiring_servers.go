@@ -185,7 +185,7 @@ func (f *Facts) adviseEvents(limits Limits, o *outcome) {
 	}
 	share, total := eventsShare(k.Counts.Value)
 	if share >= limits.at("events-share") && float64(k.Nodes.Value) >= limits.at("events-nodes") {
-		o.info("events are %.0f%% of %d keys on %d nodes", share*100, total, k.Nodes.Value)
+		o.info("events are %.0f%% of %d keys on %s", share*100, total, etcd.Count(k.Nodes.Value, "node"))
 		o.fix("nothing to do; if etcd is slow, give events an etcd of their own: --etcd-servers-overrides=/events#URL;URL")
 		return
 	}

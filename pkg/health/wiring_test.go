@@ -325,7 +325,7 @@ func encryptionCases() []checkCase {
 	sampled := func(e Encryption) func(*Facts) { return func(f *Facts) { f.Kubernetes.Encryption = Known(e) } }
 	notSampled := func(f *Facts) { f.Kubernetes.Encryption = Unknown[Encryption]("needs --deep") }
 	return []checkCase{
-		{id: "H53", name: "all", change: resize(3), level: OK, says: "all 40 Secrets"},
+		{id: "H53", name: "all", change: resize(3), level: OK, says: "a sample of 40"},
 		{id: "H53", name: "by KMS", change: sampled(Encryption{Sampled: 9, By: map[string]int{"kms:v2:vault": 9}}), level: OK, says: "a restore needs the KMS key"},
 		{id: "H53", name: "with two keys", level: Info, says: "with 2 keys",
 			fix:    advice.RewriteSecrets,

@@ -156,7 +156,7 @@ func inWords(d time.Duration) string {
 	if d >= time.Hour {
 		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 	}
-	return d.Round(time.Second).String()
+	return max(d.Round(time.Second), time.Second).String()
 }
 
 func judgePods(f *Facts, limits Limits, o *outcome) {

@@ -162,7 +162,7 @@ func (d *defrag) progress(i int) string {
 		text += "; not done: " + describe(step)
 	}
 	if left := len(d.plan.Steps) - i - 1; left > 0 {
-		text += fmt.Sprintf("; %d more steps not begun", left)
+		text += fmt.Sprintf("; %s not begun", etcd.Count(left, "more step"))
 	}
 	return text
 }

@@ -5,7 +5,7 @@ import "time"
 // humanPause formats an estimated time without false precision.
 func humanPause(d time.Duration) string {
 	if d < 10*time.Second {
-		return d.Round(100 * time.Millisecond).String()
+		return max(d.Round(100*time.Millisecond), 100*time.Millisecond).String()
 	}
 	return d.Round(time.Second).String()
 }

@@ -302,9 +302,9 @@ func (e Exec) Create(ctx context.Context, kvs []etcd.KeyValue) (revision int64, 
 	answer, err := e.txn(ctx, compares, puts)
 	switch {
 	case err != nil && (strings.Contains(err.Error(), "too many operations") || strings.Contains(err.Error(), "too large")):
-		return 0, fmt.Errorf("write %d keys: %w: %w", len(kvs), etcd.ErrTooLarge, err)
+		return 0, fmt.Errorf("write %s: %w: %w", etcd.Count(len(kvs), "key"), etcd.ErrTooLarge, err)
 	case err != nil:
-		return 0, fmt.Errorf("write %d keys: %w", len(kvs), err)
+		return 0, fmt.Errorf("write %s: %w", etcd.Count(len(kvs), "key"), err)
 	case !answer.Succeeded:
 		return 0, nil
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Version names a key at a revision, which is 1 or more.
@@ -79,7 +81,7 @@ func (e Exec) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error
 	case err != nil && compacted(err):
 		return nil, fmt.Errorf("%w: it was compacted beyond %d", ErrForgotten, wanted[0].Revision)
 	case err != nil:
-		return nil, fmt.Errorf("read %d keys: %w", len(wanted), err)
+		return nil, fmt.Errorf("read %s: %w", etcd.Count(len(wanted), "key"), err)
 	case len(answer.Responses) != len(wanted):
 		return nil, errors.New("etcdctl gave no answer")
 	}

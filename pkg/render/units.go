@@ -30,7 +30,7 @@ func Duration(d time.Duration) string {
 	case d == 0:
 		return "0s"
 	case d < 10*time.Millisecond:
-		return trimUnit(float64(d)/float64(time.Millisecond), 2, "ms")
+		return trimUnit(max(float64(d)/float64(time.Millisecond), 0.01), 2, "ms")
 	case d < 995*time.Millisecond:
 		return strconv.FormatInt(d.Round(time.Millisecond).Milliseconds(), 10) + "ms"
 	case d < time.Minute:

@@ -185,7 +185,8 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 	}
 	f.Version = string(cluster[clusterVersionKey])
 	if found.missing > 0 {
-		f.Warnings = append(f.Warnings, fmt.Sprintf("%d revisions between %d and %d have no record: the source had lost them", found.missing, max(d.CompactRevision, 1), d.Revision))
+		f.Warnings = append(f.Warnings, fmt.Sprintf("the source had lost the records of %s between %d and %d",
+			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision))
 	}
 	return f, nil
 }

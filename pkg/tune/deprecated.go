@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // PeerMean is the mean of etcd's own probes from one member to another, from its metric
@@ -36,7 +38,7 @@ func FromMetrics(means []PeerMean, secure bool, measured []RTT) []RTT {
 	for _, m := range means {
 		rtt := RTT{From: m.From, To: m.To, Method: MethodMetric, Samples: m.Samples, P99: Unknown[time.Duration]("etcd's probes are averaged")}
 		if m.Samples < fewestProbes {
-			rtt.P50 = Unknown[time.Duration](fmt.Sprintf("etcd has probed %d times since it started", m.Samples))
+			rtt.P50 = Unknown[time.Duration](fmt.Sprintf("etcd has probed %s since it started", etcd.Count(m.Samples, "time")))
 		} else {
 			rtt.P50 = Known(time.Duration(float64(m.Mean) / factor))
 			rtt.Confidence = fmt.Sprintf("mean of its probes since it started %s, divided by %.1f (%s)", say(m.Mean), factor, how)

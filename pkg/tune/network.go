@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // enoughSamples is how many samples a p50 needs to be reliable. We measured it with known, injected
@@ -86,7 +88,7 @@ func (r RTT) unfit() string {
 	case r.Method == MethodMetric:
 		return "etcd's own average includes every outage since it started"
 	case probed && r.Samples < enoughSamples:
-		return fmt.Sprintf("%d samples by %s, %d are needed", r.Samples, r.Method, enoughSamples)
+		return fmt.Sprintf("%s by %s, %d are needed", etcd.Count(r.Samples, "sample"), r.Method, enoughSamples)
 	case r.Unreliable:
 		return fmt.Sprintf("the measurements by %s vary too much", r.Method)
 	}

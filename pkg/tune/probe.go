@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // FromConnects returns the round trip from one member's node to another's peer port. took has the
@@ -20,7 +22,7 @@ func FromConnects(from, to string, took []time.Duration, missing string) RTT {
 		return rtt
 	}
 	sorted := slices.Sorted(slices.Values(took))
-	rtt.P50, rtt.P99 = Known(middle(sorted)), Unknown[time.Duration](fmt.Sprintf("of %d connects there is none", len(sorted)))
+	rtt.P50, rtt.P99 = Known(middle(sorted)), Unknown[time.Duration](fmt.Sprintf("of %s there is none", etcd.Count(len(sorted), "connect")))
 	if len(sorted) >= 100 {
 		rtt.P99 = Known(sorted[len(sorted)*99/100])
 	}

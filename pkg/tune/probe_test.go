@@ -77,7 +77,7 @@ func TestFromReadsThatAreMissing(t *testing.T) {
 		t.Errorf("no read at all gave %+v", rtts)
 	}
 	few := FromReads([]Reads{leader, {Member: "b", Linearizable: one, Serializable: one}})
-	if why := few[0].unfit(); !strings.Contains(why, "1 samples by readindex") {
+	if why := few[0].unfit(); !strings.Contains(why, "1 sample by readindex") {
 		t.Errorf("one sample is enough: %q", why)
 	}
 }

@@ -124,7 +124,7 @@ func parseMillis(flag, text string) (time.Duration, error) {
 func say(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
-		d = d.Round(100 * time.Microsecond)
+		d = max(d.Round(100*time.Microsecond), 100*time.Microsecond)
 	default:
 		d = d.Round(time.Millisecond)
 	}

@@ -2,7 +2,6 @@ package undelete
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Record creates a Kubernetes Event about the objects that were written back, because no audit log has them. If that
@@ -32,7 +32,7 @@ func (p *Plan) Record(ctx context.Context, events coreclient.EventsGetter, log *
 		InvolvedObject: corev1.ObjectReference{Kind: kind, Namespace: p.Target.Namespace, Name: p.Target.Name},
 		Type:           corev1.EventTypeNormal, Reason: "Undeleted", FirstTimestamp: now, LastTimestamp: now, Count: 1,
 		Source:  corev1.EventSource{Component: FieldManager},
-		Message: fmt.Sprintf("%d deleted objects were written back into etcd", len(p.Objects)),
+		Message: etcd.Count(len(p.Objects), "deleted object") + " written back into etcd",
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 5*time.Second))
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -365,7 +366,7 @@ func judgeJob(object *unstructured.Unstructured, now time.Time) (*Left, error) {
 		ended := condition.Status == corev1.ConditionTrue && (condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobFailed)
 		ttl := job.Spec.TTLSecondsAfterFinished
 		if ended && ttl != nil && condition.LastTransitionTime.Add(time.Duration(*ttl)*time.Second).Before(now.Add(time.Minute)) {
-			return &Left{Reason: fmt.Sprintf("it had finished, and Kubernetes deletes it %d seconds after that", *ttl), over: true}, nil
+			return &Left{Reason: fmt.Sprintf("it had finished, and Kubernetes deletes it %s after that", etcd.Count(int(*ttl), "second")), over: true}, nil
 		}
 	}
 	return nil, nil

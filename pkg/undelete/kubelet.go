@@ -3,12 +3,14 @@ package undelete
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -29,7 +31,7 @@ func (p *Plan) AwaitKubelets(ctx context.Context, live past.Source) error {
 		return ctx.Err()
 	}
 	if p.Say != nil {
-		p.Say(fmt.Sprintf("waiting %.0f seconds, because a kubelet may still be stopping %s", left.Seconds(), pod))
+		p.Say(fmt.Sprintf("waiting %s, because a kubelet may still be stopping %s", etcd.Count(int(math.Ceil(left.Seconds())), "second"), pod))
 	}
 	return wait.Sleep(ctx, left)
 }

@@ -267,7 +267,7 @@ func archiveFolder(cluster, uid string) string {
 func (o *Options) viewBase(s *render.Screen, a *store.Archive, b savedBase) {
 	viewSaved(s, "base in "+command.Quote(a.Location()), b.Warnings)
 	views.Fact(s, "revision", "%d; every one from %d on can be restored", b.Info.Last, max(b.Info.Floor, 1))
-	views.Fact(s, "keys", "%d, %d leases", b.Info.Keys, b.Info.Leases)
+	views.Fact(s, "keys", "%d, %s", b.Info.Keys, etcd.Count(b.Info.Leases, "lease"))
 	views.Fact(s, "size", "%s, stored as %s", render.Bytes(b.Info.Size), render.Bytes(b.Info.StoredSize))
 	views.Fact(s, "member", "%s, etcd %s", b.Info.Member, views.Dash(b.Info.ServerVersion))
 	views.Fact(s, "timeline", "%s", b.Timeline)

@@ -101,8 +101,8 @@ func (l *FollowLog) see(n backup.Notice) {
 		l.Line(n.Time, "segment", text, map[string]any{"first": s.First, "last": s.Last, "events": s.Events, "bytes": n.Segment.Bytes, "waiting": n.Segment.Waiting, "until": s.LastTime})
 	case n.Base != nil:
 		i := n.Base.Info
-		l.Line(n.Time, "base", fmt.Sprintf("revision %d, %d keys, %s stored as %s, from %s in %s; the next in %s",
-			i.Last, i.Keys, render.Bytes(i.Size), render.Bytes(i.StoredSize), i.Member, render.Duration(i.Finished.Sub(i.Started)), l.Every),
+		l.Line(n.Time, "base", fmt.Sprintf("revision %d, %s, %s stored as %s, from %s in %s; the next in %s",
+			i.Last, etcd.Count(i.Keys, "key"), render.Bytes(i.Size), render.Bytes(i.StoredSize), i.Member, render.Duration(i.Finished.Sub(i.Started)), l.Every),
 			map[string]any{"last": i.Last, "floor": i.Floor, "size": i.Size, "storedSize": i.StoredSize, "member": i.Member})
 		for _, warning := range n.Base.Warnings {
 			l.Line(n.Time, "warning", warning, nil)

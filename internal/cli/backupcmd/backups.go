@@ -229,7 +229,7 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 	case store.Ahead(h.LastTime, o.now()):
 		text = fmt.Sprintf(": can be restored up to revision %d; its time, %s, is in the future", h.Last, render.Time(h.LastTime))
 	default:
-		text = fmt.Sprintf(": can be restored up to revision %d, %s (%s ago)", h.Last, render.Time(h.LastTime), render.Duration(o.now().Sub(h.LastTime).Round(time.Second)))
+		text = fmt.Sprintf(": can be restored up to revision %d, %s (%s)", h.Last, render.Time(h.LastTime), views.ExactlyAgo(o.now().Sub(h.LastTime)))
 	}
 	s.Say(2, state, render.Cell{Text: text, Tone: render.Strong})
 	views.Fact(s, "timeline", "%s, opened as %s", h.ID, h.Reason)
@@ -259,7 +259,7 @@ func verifiedText(v *store.Verified) command.Text {
 	case v == nil:
 		return command.Textf("never: %s", command.New(command.Archive, "verify"))
 	case v.Faults > 0:
-		return command.Textf("%s, with %d faults", render.Time(v.At), v.Faults)
+		return command.Textf("%s, with %s", render.Time(v.At), etcd.Count(v.Faults, "fault"))
 	case v.Deep:
 		return command.Textf("%s: restored and compared, to revision %d", render.Time(v.At), v.Last)
 	case v.Opened:

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
@@ -85,7 +86,8 @@ func viewTune(s *render.Screen, r tuneReport, suggest bool, flags command.Flags)
 func viewAdvice(s *render.Screen, r tuneReport) {
 	s.Say(2, s.State(string(r.Level), adviceTone(r.Level)), render.Cell{Text: ": " + r.Summary, Tone: render.Strong})
 	if sim := r.Simulated; sim != nil {
-		s.Item(fmt.Sprintf("simulated: %d members of etcd %s, round trip %s, fsync %s", sim.Members, sim.Version, render.Duration(sim.RTT), latencyText(sim.Fsync, "not measured")), render.Plain)
+		s.Item(fmt.Sprintf("simulated: %s of etcd %s, round trip %s, fsync %s",
+			etcd.Count(sim.Members, "member"), sim.Version, render.Duration(sim.RTT), latencyText(sim.Fsync, "not measured")), render.Plain)
 	}
 	for _, reason := range r.Reasons {
 		s.Item(reason, render.Plain)
@@ -281,7 +283,7 @@ func viewWrites(s *render.Screen, writes []tune.WriteCost) {
 			note = "now"
 		case w.Latency.Value == nil:
 		case w.Assumed > 0:
-			note = fmt.Sprintf("%d more members, as far as the farthest", w.Assumed)
+			note = etcd.Count(w.Assumed, "more member") + ", as far as the farthest"
 		}
 		if w.Latency.Value == nil {
 			note = strings.TrimPrefix(note+"; not measured: "+w.Latency.Missing, "; ")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -107,7 +108,7 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	} else if plan.Revision == 0 {
 		when = "as they were before they were deleted"
 	} else if plan.DeletedAt != nil {
-		when = fmt.Sprintf("deleted %s ago, at %s", render.Duration(time.Since(*plan.DeletedAt).Round(time.Second)), render.Time(*plan.DeletedAt))
+		when = fmt.Sprintf("deleted %s, at %s", views.ExactlyAgo(time.Since(*plan.DeletedAt)), render.Time(*plan.DeletedAt))
 	}
 	s.Line(render.Cell{Text: nameOfTarget(plan.Target), Tone: render.Strong}, render.Cell{Text: ": " + when})
 	row := func(name, text string) {

@@ -149,7 +149,7 @@ func warnOfUnseen(s *render.Screen) {
 // viewUndoneSince shows what an undo loses.
 func viewUndoneSince(s *render.Screen, left recover.Look) {
 	if left.New > 0 && left.Revision > left.New {
-		views.Fact(s, "undone", "the %d changes since the recovery", left.Revision-left.New)
+		views.Fact(s, "undone", "the %s since the recovery", etcd.Count(left.Revision-left.New, "change"))
 	} else {
 		views.Fact(s, "undone", "all changes since the recovery")
 	}

@@ -2,6 +2,7 @@ package restorecmd
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -107,16 +108,24 @@ func (o *restoreOptions) viewUndone(s *render.Screen, p *source.Plan, l *restore
 // viewLostResources shows what a restore does to each resource, and to objects that have something outside the cluster.
 func viewLostResources(s *render.Screen, l *restore.LossReport) {
 	for _, r := range l.Resources {
-		views.Fact(s, "", "%-24s %d removed, %d changed back, %d brought back", r.Resource, r.Created, r.Changed, r.Deleted)
+		var effects []string
+		for i, n := range []int{r.Created, r.Changed, r.Deleted} {
+			if n > 0 {
+				effects = append(effects, fmt.Sprintf("%d %s", n, []string{"removed", "changed back", "brought back"}[i]))
+			}
+		}
+		if effects != nil { // otherwise its keys came and went, as locks do
+			views.Fact(s, "", "%-24s %s", r.Resource, strings.Join(effects, ", "))
+		}
 	}
 	for _, o := range l.Outside {
 		s.Say(4, render.Cell{Text: "  "}, s.State(fmt.Sprintf("%s was %s: %s", o.Object, o.Change, o.Why), render.Warn))
 	}
 	if l.More > 0 {
-		views.Fact(s, "", "and %d more objects with resources outside the cluster", l.More)
+		views.Fact(s, "", "and %s with resources outside the cluster", etcd.Count(l.More, "more object"))
 	}
 	if l.Unread > 0 {
-		views.Fact(s, "", "%d objects can't be read (encrypted or unknown), and may have resources outside the cluster, too", l.Unread)
+		views.Fact(s, "", "%s can't be read (encrypted or unknown), and may have resources outside the cluster, too", etcd.Count(l.Unread, "object"))
 	}
 }
 
@@ -138,7 +147,7 @@ func viewMoment(s *render.Screen, p *source.Plan, now time.Time) {
 
 // momentText returns a time in UTC, in local time, and how long ago it was.
 func momentText(t, now time.Time) string {
-	return fmt.Sprintf("%s (%s, %s ago)", render.Time(t), t.Local().Format("Mon 15:04:05 MST"), render.Duration(now.Sub(t).Round(time.Second)))
+	return fmt.Sprintf("%s (%s, %s)", render.Time(t), t.Local().Format("Mon 15:04:05 MST"), views.ExactlyAgo(now.Sub(t)))
 }
 
 func viewMade(s *render.Screen, m *source.Made) {

@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -84,7 +85,7 @@ func viewPlan(s *render.Screen, p *restore.Plan, space room, gaps []agents.Gap, 
 // viewSource shows the lines that plan and result have in common.
 func viewSource(s *render.Screen, p *restore.Plan) {
 	c := p.Snapshot.Contents
-	views.Fact(s, "snapshot", "%s, revision %d, %d keys, etcd %s", render.Bytes(p.Snapshot.Size), c.Revision, c.Keys, views.Dash(p.Snapshot.Version))
+	views.Fact(s, "snapshot", "%s, revision %d, %s, etcd %s", render.Bytes(p.Snapshot.Size), c.Revision, etcd.Count(c.Keys, "key"), views.Dash(p.Snapshot.Version))
 	if p.Bump > 0 {
 		from := ""
 		if newest := p.NewRevision - p.Bump; newest != int64(c.Revision) {
@@ -202,11 +203,11 @@ func viewOthers(s *render.Screen, r restored) {
 
 // viewSalvaged shows how far the write-ahead log extended beyond the database, and which part is uncertain.
 func viewSalvaged(s *render.Screen, r *restore.Salvaged) {
-	views.Fact(s, "salvaged", "the database went to revision %d, its log to %d: %d entries applied", r.Database, r.Revision, r.Entries)
+	views.Fact(s, "salvaged", "the database went to revision %d, its log to %d: %s applied", r.Database, r.Revision, etcd.Count(r.Entries, "entry"))
 	if r.Beyond > 0 {
 		views.Fact(s, "", "%d of them were not marked as committed yet on this member; a few may never have been acknowledged", r.Beyond)
 	}
 	if r.Left > 0 {
-		views.Fact(s, "left out", "%d entries after that revision", r.Left)
+		views.Fact(s, "left out", "%s after that revision", etcd.Count(r.Left, "entry"))
 	}
 }

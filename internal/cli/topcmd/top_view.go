@@ -117,7 +117,7 @@ func viewGrowth(s *render.Screen, r result) {
 func during(w top.Window) string {
 	text := fmt.Sprintf("after revision %d", w.From)
 	if _, timed := w.PerMinute(0); timed {
-		text = fmt.Sprintf("in %s, %s", w.Ended.Sub(w.Began).Round(time.Second), text)
+		text = fmt.Sprintf("in %s, %s", max(w.Ended.Sub(w.Began).Round(time.Second), time.Second), text)
 	}
 	return text
 }

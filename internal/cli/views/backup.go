@@ -18,7 +18,16 @@ import (
 )
 
 // Ago writes an age in its largest fitting unit, such as "6s ago" or "3h ago".
-func Ago(age time.Duration) string { return duration.HumanDuration(max(age, 0)) + " ago" }
+func Ago(age time.Duration) string { return duration.HumanDuration(max(age, time.Second)) + " ago" }
+
+// ExactlyAgo is like [Ago], to the second. It doesn't hide that a time is in the future, which shows a wrong clock.
+func ExactlyAgo(age time.Duration) string {
+	text := render.Duration(max(age.Abs().Round(time.Second), time.Second))
+	if age < -time.Second {
+		return text + " in the future"
+	}
+	return text + " ago"
+}
 
 // BackupState returns the word for the state of a backup, and a sentence about it.
 func BackupState(s *render.Screen, b agent.Backup) (state render.Cell, summary string) {

@@ -65,7 +65,7 @@ func Admit(nodes []*Node, o etcd.Overview, force bool) error {
 		}
 	}
 	if Count(o) > 0 && Count(o) != len(nodes) {
-		return fmt.Errorf("%w: etcd lists %d members, but %d nodes run one", ErrNodes, Count(o), len(nodes))
+		return fmt.Errorf("%w: etcd lists %s, but it runs on %s", ErrNodes, etcd.Count(Count(o), "member"), etcd.Count(len(nodes), "node"))
 	}
 	return canSpare(o, force)
 }
