@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -211,7 +212,7 @@ func (r *run) adopt(plan *Plan) error {
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision), Bare: r.journal.State.empty()}
 	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
-	r.journal.absent, r.journal.untold = nil, true
+	r.journal.absent, r.journal.untold, r.journal.machines = nil, true, machines.Result{}
 	if plan.From != r.Member {
 		r.journal.leftOut = nil
 	}

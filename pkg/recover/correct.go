@@ -32,7 +32,7 @@ const (
 // node does this based on its own old data. If the first node has none, it fences pods instead.
 //
 // A controlled pod that has since been deleted would run again alongside its replacement, and both might write to one
-// volume. Volumes are still attached where they were last, not where they were in the snapshot.
+// volume. Volumes are still attached where they were last, not where they were in the snapshot. The machines are today's.
 func (r *run) correct(ctx context.Context) (err error) {
 	// The quorum ends if other nodes give up meanwhile. Each try has more time, for very many pods.
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+passed(&r.since.quorum))
@@ -68,6 +68,17 @@ func (r *run) correct(ctx context.Context) (err error) {
 		return err
 	}
 	old := r.openOld(ctx, own.Plan.Revision)
+	if old != nil {
+		defer func() { err = errors.Join(err, old.Close()) }()
+	}
+	if err := r.keepMachines(ctx, c, own.Plan, old, newest || !corrected); err != nil {
+		return err
+	}
+	if !own.Bare { // a rebuild lets kubeadm do it
+		if err := r.enrol(ctx, client); err != nil {
+			return err
+		}
+	}
 	if old == nil {
 		if corrected || own.Plan.Survivor || ctx.Err() != nil {
 			return ctx.Err() // there may be old data that takes longer to read
@@ -79,7 +90,6 @@ func (r *run) correct(ctx context.Context) (err error) {
 		r.say("pods with volumes may have moved since the backup; none starts until the kubelets have caught up")
 		return c.fence(ctx)
 	}
-	defer func() { err = errors.Join(err, old.Close()) }()
 	if _, c.keys, err = r.encryption(); err != nil {
 		r.say("can't decrypt pods, to find those that were deleted since: %s", err)
 	}
@@ -104,13 +114,20 @@ func (r *run) openOld(ctx context.Context, revision int64) *past.Records {
 		r.say("can't read the old data, to find pods that were deleted since: %s", err)
 		return nil
 	}
-	for kv, err := range old.Range(ctx, past.Span{From: "/", End: "0", KeysOnly: true}, 0) {
-		if err == nil && kv.ModRevision > revision {
-			return old
-		}
+	if writtenAfter(ctx, old, revision) {
+		return old
 	}
 	_ = old.Close() // only read
 	return nil
+}
+
+func writtenAfter(ctx context.Context, data past.Source, revision int64) bool {
+	for kv, err := range data.Range(ctx, past.Span{From: "/", End: "0", KeysOnly: true}, 0) {
+		if err == nil && kv.ModRevision > revision {
+			return true
+		}
+	}
+	return false
 }
 
 // corrector changes what was restored.
@@ -208,21 +225,15 @@ func (c corrector) takeAttachments(ctx context.Context, old past.Source) error {
 
 // each reads the keys under a prefix, page by page.
 func each(ctx context.Context, client *clientv3.Client, prefix string, visit func(key string, value []byte, revision int64) error) error {
-	for from, end := prefix, clientv3.GetPrefixRangeEnd(prefix); ; {
-		page, err := client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(500))
+	for kv, err := range (newCluster{client}).Range(ctx, past.Span{From: prefix, End: clientv3.GetPrefixRangeEnd(prefix)}, 0) {
 		if err != nil {
 			return err
 		}
-		for _, kv := range page.Kvs {
-			if err := visit(string(kv.Key), kv.Value, kv.ModRevision); err != nil {
-				return err
-			}
-			from = string(kv.Key) + "\x00"
-		}
-		if !page.More {
-			return nil
+		if err := visit(kv.Key, kv.Value, kv.ModRevision); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // newerCorrects reports whether a node with newer old data still has to correct the restored state. It goes first,

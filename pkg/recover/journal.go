@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 )
 
@@ -31,6 +32,8 @@ type Journal struct {
 	untold bool
 	// formerName is the member's name in the old data, if the plan has another.
 	formerName string
+	// machines is what the recovery has done to them, as far as this node's old data shows.
+	machines machines.Result
 }
 
 // journalFile is a journal as it is stored.
@@ -42,6 +45,8 @@ type journalFile struct {
 	Absent  map[string]string `json:"absent,omitempty"`
 	Untold  bool              `json:"untold,omitempty"`
 	Former  string            `json:"formerName,omitempty"`
+
+	Machines machines.Result `json:"machines,omitzero"`
 }
 
 // Event is a phase that a node reached.
@@ -99,6 +104,7 @@ func loadJournal(kubernetes string) (*Journal, error) {
 	}
 	j.Node.kind, j.Node.service = file.Kind, file.Service
 	j.leftOut, j.absent, j.untold, j.formerName = file.LeftOut, file.Absent, file.Untold, file.Former
+	j.machines = file.Machines
 	return j, nil
 }
 
@@ -124,5 +130,5 @@ func (j *Journal) write() error {
 	if err := os.MkdirAll(j.Node.home(), 0o700); err != nil {
 		return err
 	}
-	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.Node.service, j.leftOut, j.absent, j.untold, j.formerName})
+	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.Node.service, j.leftOut, j.absent, j.untold, j.formerName, j.machines})
 }

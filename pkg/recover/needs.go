@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -32,6 +33,8 @@ type Needs struct {
 	Owner *discover.Owner `json:",omitempty"`
 	// Origin is the control plane that has written the data.
 	Origin checks.Origin `json:",omitzero"`
+	// Machines are those that have joined or left since the data was written.
+	Machines machines.Changes `json:",omitzero"`
 }
 
 // Database returns the path of the database that this node would offer to the others: the one from before the last
@@ -58,8 +61,15 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 	}
 	reading, stop := context.WithTimeout(ctx, 3*checkLimit)
 	defer stop()
-	needs.Origin = n.originOf(reading, path, own)
-	needs.Origin.Kubelets = n.kubeletVersions(ctx)
+	if data, done, err := openPinned(reading, path); err == nil { // restoring it reports an error
+		defer done()
+		needs.Origin = n.objects(data).Origin(reading, own)
+		if path == database(n.DataDir) {
+			needs.Origin.Kubelets = n.objects(data).Kubelets(reading)
+		} else {
+			needs.Origin.Kubelets, needs.Machines = n.compareMachines(ctx, data)
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	smallest, prefix := map[string]etcd.KeyValue{}, n.prefix().of(usualPrefix)
@@ -189,8 +199,11 @@ func compare(ctx context.Context, then, now past.Source) (*restore.Loss, error) 
 	for kv, err := range now.Range(ctx, keys, 0) {
 		before, existed := revisions[kv.Key]
 		delete(revisions, kv.Key)
-		own := strings.Contains(kv.Key, "/kube-system/"+relay.ShellName+"-") // the pods of this command, and their Events
-		if err == nil && !own && before != kv.ModRevision {
+		kept := strings.Contains(kv.Key, "/kube-system/"+relay.ShellName+"-") // the pods of this command, and their Events
+		if o, _ := registry.ParseKey([]byte(kv.Key)); !existed && slices.Contains([]string{"nodes", "csinodes"}, o.Resource) {
+			kept = true
+		}
+		if err == nil && !kept && before != kv.ModRevision {
 			err = add(now, kv.Key, existed, true)
 		}
 		if err != nil {

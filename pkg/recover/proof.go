@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -33,7 +34,7 @@ type Proof struct {
 	Revision int64    `json:"revision"`               // revision at which the members were compared
 	Node     string   `json:"scheduledOn,omitempty"`  // the node on which a temporary test pod was scheduled
 	Silent   []string `json:"silentNodes,omitempty"`  // nodes whose kubelets don't report
-	Unknown  []string `json:"unknownNodes,omitempty"` // nodes that joined after the restored point in time
+	Unknown  []string `json:"unknownNodes,omitempty"` // nodes that joined later, and could not be kept
 	// Outside lists volumes and load balancers that were created later. They still exist, but Kubernetes doesn't know
 	// about them.
 	Outside  []string `json:"outside,omitempty"`
@@ -44,6 +45,8 @@ type Proof struct {
 	Strays map[string][]string `json:"strayPods,omitempty"`
 	// Agents is what the restored state lacks of the backup agents.
 	Agents []agents.Gap `json:"agents,omitempty"`
+	// Gone are those of Silent that have left the cluster since the restored state, or are no members any more.
+	Gone []string `json:"goneNodes,omitempty"`
 }
 
 // Prove tests that the control plane works after the recovery recorded in a journal.
@@ -209,12 +212,16 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 			if _, waited := j.Strays[node]; waited && j.State.Bare { // its way to a new machine may not exist yet
 				return false
 			}
+			if slices.Contains(j.machines.Retired, node) && slices.Contains(j.machines.With(machines.Left), node) {
+				return false
+			}
 			return j.absent[node] == "" && (j.State.Plan == nil || !slices.Contains(j.State.Plan.Lost, node))
 		})
 		if !awaited || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}
+	p.Gone = j.gone(p.Silent)
 	err = each(ctx, client, prefix.of(requestKeys), func(key string, value []byte, _ int64) error {
 		if conditions, ok := field(value, "status", "conditions"); ok && conditions == nil && !j.firstRequest(value) {
 			p.Pending = append(p.Pending, strings.TrimPrefix(key, prefix.of(requestKeys)))
@@ -230,7 +237,11 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
 	return errors.Join(
-		eachUnknown(ctx, client, old, prefix.of(nodeKeys), func(name string, _ []byte) { p.Unknown = append(p.Unknown, name) }),
+		eachUnknown(ctx, client, old, prefix.of(nodeKeys), func(name string, _ []byte) {
+			if !slices.Contains(j.machines.With(machines.Stale), name) {
+				p.Unknown = append(p.Unknown, name)
+			}
+		}),
 		eachUnknown(ctx, client, old, prefix.of(volumeKeys), func(name string, _ []byte) { p.Outside = append(p.Outside, "volume "+name) }),
 		eachUnknown(ctx, client, old, prefix.of(serviceKeys), func(name string, value []byte) {
 			if kind, _ := field(value, "spec", "type"); kind == "LoadBalancer" {

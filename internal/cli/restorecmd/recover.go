@@ -217,6 +217,7 @@ func (o *recoverOptions) printProof(proof *recover.Proof) error {
 	}
 	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) {
 		viewRecovered(s, proof)
+		viewGone(s, proof.Gone, o.KubeFlags())
 		viewAgents(s, proof.Agents, o.KubeFlags())
 	})
 	if err == nil && len(proof.Problems) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
@@ -37,6 +38,8 @@ type recoverPlan struct {
 	Size int64 `json:"size,omitempty"`
 	// Agents is what the backup lacks of the backup agents.
 	Agents []agents.Gap `json:"agents,omitempty"`
+	// Machines are those that have joined or left since the restored state.
+	Machines machines.Changes `json:"machines,omitzero"`
 
 	archive *source.Plan
 }
@@ -97,6 +100,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 		return o.explainRefusal(o.withRaise(err, nodes, plan.Size), nodes)
 	}
 	shown.Backup, shown.Undone, shown.LeftOut, shown.Size = plan.Backup, plan.Loss(ctx), plan.Others, plan.Size
+	shown.Machines = plan.Machines
 	if plan.Backup != nil {
 		o.compareAgents(ctx, plan.Backup, nodes[0].Look, shown.archive)
 		shown.Agents = o.source.gaps
@@ -281,6 +285,7 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 		lists = append(lists, plan.Backup.Lists...)
 	}
 	viewMembers(screen, names, plan.LeftOut, lists)
+	viewMachines(screen, plan.Machines)
 	viewSize(screen, plan.Size, quota)
 	if plan.Backup == nil && !o.Back {
 		viewUnseen(screen, plan.Nodes)

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild"
@@ -178,6 +179,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 		return nil
 	}
 	var backup *recover.Review
+	var changes machines.Changes
 	left, _ := o.Node.Look(ctx, journal) // unreadable data has revision 0
 	if o.Snapshot != "" {
 		if backup, err = o.Node.Review(ctx, o.Snapshot); err != nil {
@@ -187,6 +189,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 		if err != nil {
 			return err
 		}
+		changes = needs.Machines
 		needs.Size = 0 // that is checked when the snapshot is copied
 		left.Obstacles = append(left.Obstacles, o.Node.Lacks(needs)...)
 		o.warnOf(backup.Warnings)
@@ -197,6 +200,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	if o.Back && left.Old > 0 && !journal.UnderWay() {
 		if needs, err := o.Node.NeedsOf(ctx, o.Node.Database(journal, true)); err == nil { // otherwise another node's data is taken
 			left.Obstacles = append(left.Obstacles, o.Node.Lacks(recover.Needs{Origin: needs.Origin})...)
+			changes = needs.Machines
 		}
 	}
 	plan, err := planning.PlanOnNode(ctx, left, backup, o.Lost, o.overruled)
@@ -209,6 +213,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	}
 	screen := o.PlanScreen()
 	viewMembers(screen, names, plan.Others, plan.Lists)
+	viewMachines(screen, changes)
 	if backup == nil {
 		if o.Survivor { // an undo also asks the old data
 			o.Members = members.Targets(plan.Members)

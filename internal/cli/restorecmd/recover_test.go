@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -129,6 +130,19 @@ func TestRecoverPlanViews(t *testing.T) {
 		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
 		typed := command.Flags{Typed: command.Line{Command: []string{"recover"}, Arguments: []string{"snapshot.db"}}}
 		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
+	}))
+}
+
+func TestMachineViews(t *testing.T) {
+	clitest.Golden(t, "recover-machines.txt", drawRestore(t, func(s *render.Screen) {
+		viewMachines(s, machines.Changes{Unknown: machines.NoNewerData})
+		viewMachines(s, machines.Changes{Nodes: []machines.Change{
+			{Node: "node2", Fate: machines.Left}, {Node: "node3", Fate: machines.Joined}, {Node: "worker1", Fate: machines.Joined},
+			{Node: "worker2", Fate: machines.Rejoined}, {Node: "worker3", Fate: machines.Replaced}, {Node: "worker4", Fate: machines.Stale},
+		}})
+		proof := &recover.Proof{Silent: []string{"node2", "worker5"}, Gone: []string{"node2"}}
+		viewRecovered(s, proof)
+		viewGone(s, proof.Gone, []string{"--context", "prod"})
 	}))
 }
 

@@ -205,6 +205,9 @@ func viewProof(s *render.Screen, p *recover.Proof) {
 		views.Fact(s, "tested", "a pod was created, scheduled to %s, and deleted", p.Node)
 	}
 	for _, node := range p.Silent {
+		if slices.Contains(p.Gone, node) {
+			continue
+		}
 		s.Say(4, render.Cell{Text: "  "}, s.State(node+" does not report: see whether the node and its kubelet run", render.Warn))
 	}
 	var unasked []string

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -21,9 +22,10 @@ var ErrGivenUp = fmt.Errorf("%w", recover.ErrUndone)
 type Plan struct {
 	Sources []Source        // the newest first
 	Backup  *recover.Review // nil unless a node has received a backup
-	// Others and Size are those of [remote.Findings], after Examine.
-	Others []members.Other
-	Size   int64
+	// Others, Size and Machines are those of [remote.Findings], after Examine.
+	Others   []members.Other
+	Size     int64
+	Machines machines.Changes
 
 	nodes   []*remote.Node
 	jobs    []remote.Job
@@ -96,6 +98,7 @@ func CheckOwner(owner *discover.Owner, override bool) error {
 // too old to say, the error is [errors.ErrUnsupported].
 func (p *Plan) Examine(ctx context.Context, overruled []recover.ObstacleKind) error {
 	found, err := remote.Examine(ctx, p.jobs)
+	p.Machines = found.Machines
 	if p.Others, p.Size = found.Others, found.Size; err != nil {
 		return err
 	}

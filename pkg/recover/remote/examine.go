@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -28,6 +29,8 @@ type Findings struct {
 	Obstacles []recover.Obstacle
 	Others    []members.Other // the members that a source lists, and that are left out
 	Size      int64           // about that of the restored database; 0 if it is not known
+
+	Machines machines.Changes // since the data that is restored
 }
 
 // Obstacles returns those that [Examine] finds.
@@ -78,7 +81,7 @@ func askOthers(ctx context.Context, jobs []Job) ([]members.Other, error) {
 	return jobs[0].others(all), errors.Join(failed...)
 }
 
-// examineAll returns the obstacles on the nodes of the jobs, and sets f.Size.
+// examineAll returns the obstacles on the nodes of the jobs, and sets f.Size and f.Machines.
 func (f *Findings) examineAll(ctx context.Context, jobs []Job) ([]recover.Obstacle, error) {
 	if slices.ContainsFunc(jobs, func(j Job) bool { return !j.node.Examines }) {
 		return nil, fmt.Errorf("%w: the program on the nodes is too old to check them in advance", errors.ErrUnsupported)
@@ -91,7 +94,7 @@ func (f *Findings) examineAll(ctx context.Context, jobs []Job) ([]recover.Obstac
 		return nil, &recover.ManagedError{Owner: *needs.Owner}
 	}
 	needs.Restored = cmp.Or(jobs[0].size, needs.Restored)
-	f.Size = needs.Restored
+	f.Size, f.Machines = needs.Restored, needs.Machines
 	text, err := json.Marshal(needs)
 	if err != nil {
 		return nil, err

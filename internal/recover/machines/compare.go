@@ -1,0 +1,108 @@
+package machines
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Fate is what has happened to a machine since a backup.
+type Fate string
+
+// The fates.
+const (
+	Joined   Fate = "joined"   // only today's state has its Node, which is kept
+	Rejoined Fate = "rejoined" // it has another Node, role or pod range today, which is kept
+	// Left is a machine whose Node was deleted. That may have been the accident, so the Node comes back.
+	Left Fate = "left"
+	// Replaced is Left, but another machine has its pod range or its address today. Its Node stays deleted: deleting it
+	// later would free the other's range (kubernetes pkg/controller/nodeipam/ipam, ReleaseCIDR).
+	Replaced Fate = "replaced"
+	// Stale is a Node that only an earlier recovery has brought back, and whose kubelet has not reported since. It is not kept.
+	Stale Fate = "stale"
+)
+
+// Change is the fate of one machine.
+type Change struct {
+	Node string `json:"node"`
+	Fate Fate   `json:"fate"`
+}
+
+// Changes are the machines that differ between a backup and today.
+type Changes struct {
+	Nodes []Change `json:"nodes,omitempty"`
+	// Unknown is why they can't be compared.
+	Unknown string `json:"unknown,omitempty"`
+}
+
+// With returns the names of the machines with a fate.
+func (all Changes) With(fate Fate) (names []string) {
+	for _, c := range all.Nodes {
+		if c.Fate == fate {
+			names = append(names, c.Node)
+		}
+	}
+	return names
+}
+
+// NoNewerData is [Changes.Unknown] if nothing says which machines there are today.
+const NoNewerData = "no newer data of this cluster can be read"
+
+// Compare returns what has changed since a backup of a revision. today is nil if there is no newer data.
+func Compare(backup, today *State, revision int64) (all Changes) {
+	if today == nil || today.cluster != backup.cluster && today.cluster != "" && backup.cluster != "" { // etcd has started empty
+		return Changes{Unknown: NoNewerData}
+	}
+	var kept []*machine
+	for name, now := range today.machines {
+		switch then := backup.machines[name]; {
+		case max(now.created, now.reported) <= revision:
+			if then == nil {
+				all.Nodes = append(all.Nodes, Change{name, Stale})
+			}
+		case then == nil:
+			all.Nodes, kept = append(all.Nodes, Change{name, Joined}), append(kept, now)
+		case now.hasRejoined(then):
+			all.Nodes, kept = append(all.Nodes, Change{name, Rejoined}), append(kept, now)
+		}
+	}
+	users := map[string]int{} // behind NAT, all machines may have one address
+	for _, m := range today.machines {
+		users[m.address]++
+	}
+	for name, then := range backup.machines {
+		succeeds := func(now *machine) bool {
+			return overlap(now.ranges, then.ranges) || now.address == then.address && now.address != "" && users[now.address] == 1
+		}
+		switch {
+		case today.machines[name] != nil:
+		case slices.ContainsFunc(kept, succeeds):
+			all.Nodes = append(all.Nodes, Change{name, Replaced})
+		default:
+			all.Nodes = append(all.Nodes, Change{name, Left})
+		}
+	}
+	slices.SortFunc(all.Nodes, func(a, b Change) int { return strings.Compare(a.Node, b.Node) })
+	return all
+}
+
+// hasRejoined is also true if the backup is from the middle of the machine's join.
+func (m *machine) hasRejoined(then *machine) bool {
+	if m.uid == "" || then.uid == "" {
+		return m.created != then.created
+	}
+	return m.uid != then.uid || !slices.Equal(m.ranges, then.ranges) || m.member != "" && m.controlPlane && !then.controlPlane
+}
+
+func overlap(some, others []string) bool {
+	for _, a := range some {
+		for _, b := range others {
+			x, _ := netip.ParsePrefix(a) // an invalid one overlaps nothing
+			y, _ := netip.ParsePrefix(b)
+			if x.Overlaps(y) {
+				return true
+			}
+		}
+	}
+	return false
+}
