@@ -116,9 +116,9 @@ func TestRKE2IsRecognisedWithoutKubernetes(t *testing.T) {
 	file := filepath.Join(dir, "snapshot.db")
 	wantOwnWords(t, "backup -f "+file, reach, cli.ExitOK, "ok")
 	wantOwnWords(t, "restore "+file+" --out-dir "+filepath.Join(dir, "out"), nil, cli.ExitOK,
-		"export --from-file "+file+" --bump-revision 1000000000", "rke2 server --cluster-reset", "--etcd-s3=false", "server/token", "(on server0)")
+		"export --from-file "+file+" --bump-revision ", "rke2 server --cluster-reset", "--etcd-s3=false", "server/token", "(on server0)")
 	wantOwnWords(t, "export --from-file "+file+" --bump-revision 1000000000 -f "+filepath.Join(dir, "raised.db"), nil, cli.ExitOK,
 		"1. Copy the snapshot to server0", "each restore since")
 	wantOwnWords(t, "recover "+file+" --yes", clitest.APIServer(t, "rke2"), cli.ExitError,
-		"export --from-file "+file+" --bump-revision 1000000000", "rke2 server --cluster-reset", "follow the steps above")
+		"export --from-file "+file+" --bump-revision ", "rke2 server --cluster-reset", "follow the steps above")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -66,7 +67,7 @@ func (r *run) begin(ctx context.Context) error {
 	case err != nil:
 		return err
 	case plan == nil, phase == Returned, phase == Done && (r.Unattended || !r.journal.owesResult()), (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
-		return r.propose(ctx, file, &Plan{Highest: r.Highest})
+		return r.propose(ctx, file, &Plan{Highest: r.highestSeen(ctx, file)})
 	case plan.SHA256 != file.SHA256:
 		return fmt.Errorf("%w, with another snapshot", ErrOther)
 	}
@@ -74,6 +75,16 @@ func (r *run) begin(ctx context.Context) error {
 		r.say("the last run restored this snapshot, but did not come to its end, so this one only finishes that; to go back to the snapshot once more, run this again afterwards")
 	}
 	return nil // the recovery continues
+}
+
+// highestSeen returns a revision that clients have not passed, unless a member's data says so. If this node has lost its data,
+// the others may have too, and an archive may lack an earlier restore.
+func (r *run) highestSeen(ctx context.Context, backup *snapshot.File) int64 {
+	data, err := snapshot.ReadDataDir(ctx, database(r.DataDir))
+	if err == nil && data.Revision >= backup.Contents.Revision && !blank(ctx, data.Database) && !r.startedAnew(ctx) {
+		return r.Highest
+	}
+	return max(r.Highest, unseen.Revision(time.Now()))
 }
 
 // checkQuorum returns nil if etcd has no quorum, or has it only because --force-new-cluster has removed the other members.

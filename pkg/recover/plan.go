@@ -14,7 +14,7 @@ type Plan struct {
 	From     string           `json:"from"`     // the member whose node has the snapshot
 	SHA256   string           `json:"sha256"`   // of the snapshot
 	Revision int64            `json:"revision"` // of the snapshot
-	Highest  int64            `json:"highest"`  // the highest revision that the snapshot's archive has
+	Highest  int64            `json:"highest"`  // the highest revision that clients may have seen, beside those of the members
 	Survivor bool             `json:"survivor"` // the snapshot was taken from the data directory of From
 	Members  []restore.Target `json:"members"`  // of the new cluster: each has a node in this recovery
 	Port     int              `json:"port"`     // the port on which the nodes reach each other

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -166,6 +167,26 @@ func TestAllLost(t *testing.T) {
 		seen = journal.NewRevision
 	}
 	p.wantKeys(configMaps+"before", configMaps+"after")
+}
+
+// TestSecondRestoreOnNewMachines has neither the data nor the journal of the first.
+func TestSecondRestoreOnNewMachines(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t, 1)
+	n, seen := p.nodes[0], int64(0)
+	snapshot := takeSnapshot(t, n.open())
+	for range 3 {
+		p.recover(Options{Snapshot: snapshot})
+		if journal, _ := ReadJournal(n.Kubernetes); journal.NewRevision <= seen {
+			t.Errorf("it begins at revision %d, and clients have seen %d", journal.NewRevision, seen)
+		}
+		last, err := n.open().Put(t.Context(), configMaps+"later", "")
+		n.lose()
+		if err := errors.Join(err, os.RemoveAll(n.home()), os.RemoveAll(n.data())); err != nil {
+			t.Fatal(err)
+		}
+		seen = last.Header.Revision
+	}
 }
 
 // interrupt starts a recovery on all nodes. When the process of a node prints one of the texts, it is killed, each time

@@ -123,8 +123,8 @@ func TestRestoreLive(t *testing.T) {
 		if known := done.Plan.NewRevision - done.Plan.Bump; known < lowest || known > highest || known <= snapshot.Contents.Revision {
 			t.Errorf("the highest known revision is %d; want one from %d to %d, and above the snapshot's %d", known, lowest, highest, snapshot.Contents.Revision)
 		}
-		if len(done.Built) != len(members) || !done.Proven || done.Plan.Bump != 1_000_000_000 {
-			t.Errorf("want three proven directories, bumped by 1000000000: %s", got.stdout)
+		if len(done.Built) != len(members) || !done.Proven || done.Plan.Bump < 1_000_000_000 {
+			t.Errorf("want three proven directories, bumped by at least 1000000000: %s", got.stdout)
 		}
 		for _, built := range done.Built {
 			if _, err := os.Stat(filepath.Join(built.Dir, "member", "snap", "db")); err != nil {

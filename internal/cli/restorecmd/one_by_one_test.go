@@ -59,7 +59,7 @@ func TestMembersRestoredOneByOneHaveOneRevision(t *testing.T) {
 		"the printed command": restoreOne(t, strings.Join(first.OtherMembers[0].Command[2:], " ")),
 		"the token alone":     restoreOne(t, member("c")+" --to-revision 4"+token),
 	} {
-		if want := int64(restore.DefaultBump + 6); got.Plan.NewRevision != want || got.Plan.Token != first.Plan.Token || got.warns("the token") {
+		if want := max(first.Plan.NewRevision, restore.DefaultBump+6); got.Plan.NewRevision != want || got.Plan.Token != first.Plan.Token || got.warns("the token") {
 			t.Errorf("%s: %+v, want revision %d and the token %s", how, got.Plan, want, first.Plan.Token)
 		}
 	}

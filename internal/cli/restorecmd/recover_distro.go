@@ -20,7 +20,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -68,7 +67,7 @@ func (o *recoverOptions) explainByHand(err error) error {
 		return cli.WithHint(err, "make a data directory for each member, and get the exact steps: %s", command.New(command.Nothing, makeDirs...))
 	}
 	screen := o.PlanScreen()
-	views.Steps(screen, "to let "+system.Name()+" restore it, in this order:", ownersSteps(system, o.machines, backup, restore.DefaultBump, o.source.now()))
+	views.Steps(screen, "to let "+system.Name()+" restore it, in this order:", ownersSteps(system, o.machines, backup, safeBump(o.source.now()), o.source.now()))
 	if err := screen.Flush(); err != nil {
 		return err
 	}

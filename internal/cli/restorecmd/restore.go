@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -71,7 +72,7 @@ With a moment and no backup, it reads the agent's archive, or the one that the f
 To bring back a single object or namespace, use kubectl etcd undelete.
 
 Kubernetes' clients cache objects by revision. The restored revisions are therefore raised by
-1,000,000,000, so that no client trusts an old cache; --bump-revision 0 turns that off.
+1,000,000,000 or more, so that no client trusts an old cache; --bump-revision 0 turns that off.
 Free pages, history that can't be read afterwards, and the old cluster's alarms are left out.`
 
 // restoreOptions are the options of "kubectl etcd restore".
@@ -137,7 +138,7 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.outDir, "out-dir", "", "`DIR` to create one data directory per member in (default restored)")
 	flags.StringVar(&o.initialCluster, "initial-cluster", "", "members of the new cluster: `NAME=PEER-URL,…` (default from the snapshot)")
 	flags.StringVar(&o.token, "initial-cluster-token", "", "`TOKEN` that the first member was created with, if you create members one by one")
-	flags.Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise revisions by (default 1000000000 for Kubernetes, otherwise 0)")
+	flags.Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise revisions by (default at least 1000000000 for Kubernetes, otherwise 0)")
 	flags.BoolVar(&o.clearAlarms, "clear-alarms", true, "remove the alarms that the snapshot contains")
 	flags.StringVar(&o.targetVersion, "target-version", "", "etcd `VERSION` that will run the data: 3.5, 3.6 or 3.7 (default from the snapshot)")
 	flags.BoolVar(&o.live, "live", false, "read the members and the highest revision from the running cluster")
@@ -261,9 +262,9 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if plan.Bump > 0 && !o.bumpGiven && max(from.Highest(), found.highest) < plan.Snapshot.Contents.Revision {
+	if o.guessesRevision(from, found) && o.token != "" && plan.Bump == restore.DefaultBump {
 		o.NoticeWrapped("note: if the cluster was restored since this backup, its revision may be above the new one: "+
-			"give --bump-revision %d, and %d more for each further restore", 2*restore.DefaultBump, restore.DefaultBump)
+			"give --bump-revision %d, the same for all members", safeBump(o.now()))
 	}
 	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
 	o.compareAgents(ctx, from, found)
@@ -290,6 +291,9 @@ func (o *restoreOptions) plan(from *source.Restorable, found running, stored []r
 	}
 	options := o.planOptions()
 	options.HighestKnown, options.Consume = max(from.Highest(), found.highest), from.Temporary()
+	if o.guessesRevision(from, found) && o.token == "" { // the runs that share a token must all come to one revision
+		options.Bump = restore.DefaultBump + unseen.Above(max(options.HighestKnown, from.File.Contents.Revision), o.now())
+	}
 	if len(options.Members) == 0 {
 		options.Members = found.members
 	}
@@ -297,6 +301,11 @@ func (o *restoreOptions) plan(from *source.Restorable, found running, stored []r
 		return planForStored(*from.File, stored, options)
 	}
 	return restore.NewPlan(from.File, options)
+}
+
+// guessesRevision reports whether neither the user nor a member says which revisions Kubernetes' clients have seen.
+func (o *restoreOptions) guessesRevision(from *source.Restorable, found running) bool {
+	return from.File.Contents.Kubernetes && !o.bumpGiven && found.highest < from.File.Contents.Revision
 }
 
 // checkTargets refuses the directories and members that the plan would refuse, as far as they are known before an archive is read.

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -23,6 +24,9 @@ import (
 
 // raisedFile is the snapshot that a distribution's own steps restore.
 const raisedFile = "raised.db"
+
+// safeBump raises any backup above the revisions of its earlier restores.
+func safeBump(now time.Time) int64 { return restore.DefaultBump + unseen.Revision(now) }
 
 // ownersSteps returns how a distribution restores a state with its own tools. sourceArgs name that state for export.
 func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []string, bump int64, now time.Time) []runbook.Step {
@@ -149,7 +153,7 @@ func exportedSteps(ctx context.Context, path string, raised bool, sourceArgs []s
 	}
 	machines := machinesOf(origin.System, members, nil)
 	if !raised {
-		return origin.System, ownersSteps(origin.System, machines, sourceArgs, restore.DefaultBump, now)
+		return origin.System, ownersSteps(origin.System, machines, sourceArgs, safeBump(now), now)
 	}
 	return origin.System, origin.RestoreSteps(distro.Restore{Machines: machines, File: path, At: now})
 }

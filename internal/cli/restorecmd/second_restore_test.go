@@ -3,6 +3,7 @@ package restorecmd
 import (
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -44,7 +45,7 @@ func outdatedRKE2(t *testing.T) (file, endpoint string) {
 	return file, endpoint
 }
 
-func TestRestoreSaysWhenTheClustersRevisionIsUnknown(t *testing.T) {
+func TestSecondRestoreIsAboveTheFirst(t *testing.T) {
 	t.Parallel()
 	file, endpoint := outdatedRKE2(t)
 	other := etcdtest.StartServer(t)
@@ -52,19 +53,23 @@ func TestRestoreSaysWhenTheClustersRevisionIsUnknown(t *testing.T) {
 	empty := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Members[0].ClientURL
 	archive := "--archive " + filepath.Join(t.TempDir(), "archive")
 	succeed(t, "backup "+archive+" --no-encryption --archive-name a --endpoints "+endpoint)
-	for args, want := range map[string]bool{
+	for args, unknown := range map[string]bool{
 		file:                                     true,
-		file + " --dry-run -o json":              true,
 		file + " --bump-revision 2000000000":     false,
 		file + " --live --endpoints " + endpoint: false,
 		file + " --live --endpoints " + empty:    true,
-		archive + " --latest":                    false,
+		file + " --initial-cluster-token mine":   false,
+		archive + " --latest":                    true,
 		other.Save(t):                            false,
 	} {
-		_, stderr := succeed(t, "restore "+args+" --out-dir "+filepath.Join(t.TempDir(), "out"))
-		if strings.Contains(stderr, "--bump-revision 2000000000") != want {
-			t.Errorf("restore %s: want the advice: %t\n%s", args, want, stderr)
+		first := restoreOne(t, "restore "+args+" --out-dir "+filepath.Join(t.TempDir(), "out")).Plan.NewRevision
+		second := restoreOne(t, "restore "+args+" --out-dir "+filepath.Join(t.TempDir(), "out")).Plan.NewRevision
+		if second > first+100 != unknown || second < first {
+			t.Errorf("restore %s: revision %d, and then %d", args, first, second)
 		}
+	}
+	if _, stderr := succeed(t, "restore "+file+" --initial-cluster-token mine --out-dir "+t.TempDir()); !strings.Contains(stderr, "--bump-revision") {
+		t.Errorf("with the user's token, it doesn't say how to raise further:\n%s", stderr)
 	}
 }
 
@@ -74,16 +79,17 @@ func TestThePrintedExportReachesTheRestoredRevision(t *testing.T) {
 	live, archive := " --live --endpoints "+endpoint, "--archive "+filepath.Join(t.TempDir(), "archive")
 	succeed(t, "backup "+archive+" --no-encryption --archive-name a --endpoints "+endpoint)
 	built := file + " --skip-hash-check" // export has no such flag, so it reads the folder that restore has built
+	const asRestored = 0
 	for flags, want := range map[string]int64{
-		file:                                  restore.DefaultBump + 4,
+		file:                                  asRestored,
 		file + " --bump-revision 0":           restore.DefaultBump + 4,
 		file + " --bump-revision 2000000000":  2*restore.DefaultBump + 4,
 		file + live:                           restore.DefaultBump + 6,
 		file + live + " --bump-revision 0":    restore.DefaultBump + 6,
-		built:                                 restore.DefaultBump + 5,
+		built + live:                          restore.DefaultBump + 7,
 		built + " --bump-revision 0":          restore.DefaultBump + 4,
 		built + " --bump-revision 2000000000": 2*restore.DefaultBump + 5,
-		archive + " --to-revision 4":          restore.DefaultBump + 6,
+		archive + " --to-revision 4":          asRestored,
 		archive + " --to-revision 4 --bump-revision 2000000000": 2*restore.DefaultBump + 6,
 	} {
 		dir := t.TempDir()
@@ -93,6 +99,9 @@ func TestThePrintedExportReachesTheRestoredRevision(t *testing.T) {
 		got, err := snapshot.Open(t.Context(), raised)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if want == asRestored {
+			want, _ = strconv.ParseInt(regexp.MustCompile(`(\d+), raised by`).FindStringSubmatch(stdout)[1], 10, 64)
 		}
 		if got.Contents.Revision != want {
 			t.Errorf("restore %s: the exported revision is %d, want %d", flags, got.Contents.Revision, want)
