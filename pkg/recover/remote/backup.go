@@ -52,7 +52,7 @@ func (n *Node) Send(ctx context.Context, b Backup) (*recover.Review, error) {
 		_ = w.Close() // without the last End, the node keeps nothing
 	}()
 	review := &recover.Review{}
-	err := n.call(ctx, request{Op: opReceive, Backup: &b}, r, review)
+	err := (&Node{shell: untilReviewed(n.shell)}).call(ctx, request{Op: opReceive, Backup: &b}, r, review)
 	_ = r.Close()                       // it never fails
 	if errors.Is(err, wait.ErrSilent) { // it may have all of it, unencrypted
 		err = errors.Join(err, n.Discard(ctx))

@@ -2,17 +2,20 @@ package remote
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // silentAtFirst returns a node that never answers its first calls.
@@ -37,6 +40,27 @@ func TestSendToASilentNodeEnds(t *testing.T) {
 		_, err := n.Send(t.Context(), Backup{Size: 1, Snapshot: strings.NewReader("x")})
 		if !errors.Is(err, wait.ErrSilent) || !strings.Contains(last, opDiscard) {
 			t.Errorf("%v; the last request is %s", err, last)
+		}
+	})
+}
+
+func TestSendWhoseEndIsNeverReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &Node{shell: func(ctx context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
+			_, _ = io.WriteString(stdout, "{\"from\":\"a login script\"}\n")
+			_, _ = io.Copy(io.Discard, stdin)
+			if err := wait.Sleep(ctx, 5*time.Minute); err != nil {
+				return err
+			}
+			answer, _ := json.Marshal(recover.Review{SHA256: "sum"})
+			_, _ = io.Copy(stdout, iotest.OneByteReader(strings.NewReader(string(answer)+"\n")))
+			<-ctx.Done()
+			return ctx.Err()
+		}}
+		began := time.Now()
+		review, err := n.Send(t.Context(), Backup{Size: 1, Snapshot: strings.NewReader("x")})
+		if err != nil || review.SHA256 != "sum" || time.Since(began) > 6*time.Minute {
+			t.Errorf("after %s: %+v, %v", time.Since(began), review, err)
 		}
 	})
 }
