@@ -47,7 +47,7 @@ type Review struct {
 	Agents agents.States `json:"agents,omitzero"`
 	// Warnings are those of the snapshot file.
 	Warnings []string `json:"warnings,omitempty"`
-	// Cautions say what to do about the versions of the API server and the kubelets.
+	// Cautions say what to do about the versions of the API server and the kubelets, and about a CA that is not known.
 	Cautions []string `json:"cautions,omitempty"`
 }
 
@@ -79,7 +79,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	}
 	origin := n.objects(data).Origin(ctx, false)
 	origin.Kubelets = n.kubeletVersions(ctx)
-	r.Foreign, r.Cautions = n.otherCA(origin) != nil, n.versions(ctx, origin).Warnings()
+	r.Foreign, r.Cautions = n.otherCA(origin) != nil, append(checks.UnknownCA(origin), n.versions(ctx, origin).Warnings()...)
 	r.Agents = n.agentStates(ctx, data, database(n.DataDir))
 	if err := r.findDeletions(ctx, data, n.prefix()); err != nil || len(n.mismatches(ctx, origin)) > 0 {
 		return r, err // Lacks names a missing key together with its likely cause

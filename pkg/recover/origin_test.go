@@ -19,6 +19,16 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
+func TestBackupWithoutACA(t *testing.T) {
+	t.Parallel()
+	client, n := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw(), &Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}
+	write(t, client, namespaceKeys+"default", kubeadmKeys+"x", usualPrefix+"configmaps/kube-system/kube-root-ca.crt")
+	review, err := n.Review(t.Context(), takeSnapshot(t, client))
+	if err != nil || !strings.Contains(strings.Join(review.Cautions, ""), "its CA was not compared") {
+		t.Errorf("the review is %+v, %v", review, err)
+	}
+}
+
 // TestOtherOrigin has a node with a new CA, on which an upgrade has dropped the encryption config.
 func TestOtherOrigin(t *testing.T) {
 	t.Parallel()
@@ -51,7 +61,7 @@ func TestOtherOrigin(t *testing.T) {
 		"manifests/kube-apiserver.yaml": "kind: Pod\nspec: {containers: [{command: [kube-apiserver], image: 'kube-apiserver:v1.34.3'}]}",
 	})
 
-	if review, err := n.Review(t.Context(), file.Path); err != nil || !review.Foreign {
+	if review, err := n.Review(t.Context(), file.Path); err != nil || !review.Foreign || strings.Contains(strings.Join(review.Cautions, ""), "its CA") {
 		t.Errorf("the review is %+v, %v", review, err)
 	}
 	needs, err := n.NeedsOf(t.Context(), file.Path)

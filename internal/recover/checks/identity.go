@@ -24,7 +24,7 @@ func OtherCA(o Origin, files ...string) []Finding {
 		more, _ := cert.CertsFromFile(file) // a file that can't be read is an obstacle of its own
 		now = append(now, more...)
 	}
-	then, _ := cert.ParseCertsPEM([]byte(o.CA)) // without any, nothing is compared
+	then, _ := cert.ParseCertsPEM([]byte(o.CA)) // without any, UnknownCA warns
 	if len(then) == 0 || len(now) == 0 || shareCA(then, now) {
 		return nil
 	}
@@ -32,6 +32,14 @@ func OtherCA(o Origin, files ...string) []Finding {
 		o.name() + " is from a cluster with another CA, so that cluster's kubelets and kubeconfigs would be rejected",
 		fmt.Sprintf("check that %s is from this cluster; if so, put back the CA that it had as %s, with all that this CA has signed", o.name(), files[0]),
 	}}
+}
+
+// UnknownCA returns a warning if [OtherCA] has nothing to compare.
+func UnknownCA(o Origin) []string {
+	if _, err := cert.ParseCertsPEM([]byte(o.CA)); err == nil {
+		return nil
+	}
+	return []string{"check that " + o.name() + " is from this cluster: its CA was not compared, because its ConfigMap kube-root-ca.crt can't be read"}
 }
 
 // shareCA compares keys, because a renewed CA has a new certificate. One shared CA is enough, as during a rotation. A root
