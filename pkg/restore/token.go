@@ -14,7 +14,7 @@ type pin struct {
 
 const pinFormat = "-from-%d-to-%d-%08x"
 
-var pinningToken = regexp.MustCompile(`^kubectl-etcd-\w+-\w+(-from-.*)$`)
+var pinningToken = regexp.MustCompile(`^kubectl-etcd-\w+-\w+(-from.*)$`)
 
 func pinOf(token string) (first pin, ok bool) {
 	match := pinningToken.FindStringSubmatch(token)
@@ -22,13 +22,16 @@ func pinOf(token string) (first pin, ok bool) {
 		return pin{}, false
 	}
 	_, err := fmt.Sscanf(match[1], pinFormat, &first.from, &first.to, &first.hash)
-	return first, err == nil && first.from <= first.to
+	return first, err == nil && first.from <= first.to && match[1] == fmt.Sprintf(pinFormat, first.from, first.to, first.hash)
 }
 
 // setSharedRevision gives members that are built by separate plans the same revision.
 func (p *Plan) setSharedRevision(options Options) error {
 	if first, ok := pinOf(options.Token); ok {
 		return p.follow(first, options.Bump)
+	}
+	if pinningToken.MatchString(options.Token) {
+		return fmt.Errorf("the token %s is incomplete, so this member would not join the others: copy it again from the first restore", options.Token)
 	}
 	if err := p.setRevision(options); err != nil || p.Complete() {
 		return err

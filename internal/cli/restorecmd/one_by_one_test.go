@@ -69,6 +69,12 @@ func TestMembersRestoredOneByOneHaveOneRevision(t *testing.T) {
 		t.Fatalf("another moment with the same token: code %d, its folder: %v\n%s", code, err, stderr)
 	}
 
+	for _, cut := range []int{1, 9, 20} {
+		if code, _, stderr := upkeep(t.Context(), member("d")+" --to-revision 4"+token[:len(token)-cut], nil); code != 1 || !strings.Contains(stderr, "incomplete") {
+			t.Fatalf("a token without its last %d characters: code %d\n%s", cut, code, stderr)
+		}
+	}
+
 	all := restoreOne(t, "restore --to-revision 4 --bump-revision 7 --out-dir "+filepath.Join(dir, "all")+archive+token)
 	if all.Plan.NewRevision != first.Plan.NewRevision || !all.warns("not --bump-revision") {
 		t.Errorf("another raise with the same token: %+v", all)
