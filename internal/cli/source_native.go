@@ -123,7 +123,7 @@ func (f *fetcher) bySSH(ctx context.Context, k *connect.Kubernetes, name string,
 	if refusal, ok := errors.AsType[*node.SudoError](err); ok {
 		return WithHints(err, sudoHints(refusal)...)
 	}
-	return WithHints(errors.Join(errors.New("no host of --ssh has it in the default folder"), err), copySnapshot)
+	return WithHints(errors.Join(errors.New("it could not be fetched from the default folder of any host of --ssh"), err), copySnapshot)
 }
 
 // startedWriter holds back the first bytes, which may be only the words of a login script.
