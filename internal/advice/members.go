@@ -27,10 +27,25 @@ func AddMember(name string, peers []string) Action {
 	return say("add it to the cluster: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", strings.Join(peers, ",")))
 }
 
-// AddNode gives a control plane node its member.
+// AddNode is for a control plane Node without a member. Only the user knows whether it still has a machine.
 func AddNode(node string, peers []string) Action {
 	return bySite(func(s Site) Action {
-		return say("%s; if the node is gone for good: kubectl delete node %s", AddMember(node, peers).Text(s), command.Quote(node))
+		add := AddMember(node, peers)
+		if s.System.Rancher() {
+			add = add.after("get %s's steps to ", s.System.Name())
+		}
+		return say("if that machine is gone for good: kubectl delete node %s", command.Quote(node)).Unless(Condition{"if it still exists"}, add)
+	})
+}
+
+// RegisterNode is for a member that works, on a machine that is no control plane Node. A kubelet registers only when it starts.
+func RegisterNode(node string) Action {
+	return bySite(func(s Site) Action {
+		if s.System.Rancher() {
+			return say("restart %s on %s, so that it registers: %s", s.System.Name(), node, s.System.Restart())
+		}
+		return say("restart the kubelet on %s, so that it registers: systemctl restart kubelet; then mark it there: %s",
+			node, command.Join([]string{"kubeadm", "init", "phase", "mark-control-plane", "--node-name", node}))
 	})
 }
 

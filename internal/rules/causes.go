@@ -48,6 +48,7 @@ func suspects() []suspect {
 		{"unstarted", admission, facts.neverStarted},
 		{"data", data, facts.lostData},
 		{"leftover alarm", data, facts.leftoverAlarm},
+		{"changed machines", symptom, facts.outdatedNodes},
 		{"cut off", symptom, facts.cutOff},
 		{"hidden", symptom, facts.hidden},
 		{"stalled", symptom, facts.stalled},

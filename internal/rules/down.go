@@ -141,7 +141,7 @@ func badCertificate(m etcd.MemberView) bool {
 
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
 func (f facts) bringBack() (cause string, fix advice.Action) {
-	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked })
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked && !f.onlyStored(m) && !f.notStored(m) })
 	if at < 0 || f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) {
 		return "", fix
 	}

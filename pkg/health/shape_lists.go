@@ -26,6 +26,9 @@ func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 		case m.View.Member == nil:
 			judgeStray(m, o)
 		case m.Pod != nil && (m.Pod.Node != "" || !f.System.Rancher()), f.System.Podless() && !f.System.Rancher():
+		case f.System.Rancher() && m.View.Healthy:
+			o.warn("member %s (%s) works, but has no server node", m.Name(), m.View.Member.ID)
+			o.advise(advice.RegisterNode(o.site.Machine(m.View)))
 		case f.System.Podless():
 			o.warn("member %s (%s) has no server node", m.Name(), m.View.Member.ID)
 			o.fix("check its node: kubectl get nodes; if that is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument(), "--override-owner"))

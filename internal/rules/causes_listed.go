@@ -1,0 +1,49 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// onlyStored reports whether nothing but a Node or a mirror pod speaks for a member. Both outlast their machine, and come
+// back with a backup.
+func (f facts) onlyStored(m etcd.MemberView) bool {
+	pod := f.Pods[m.Source]
+	return f.Kubernetes && (f.Kubeadm || f.System.Rancher()) && len(f.Voters()) > 0 && m.Member == nil && m.Status == nil && pod != nil && pod.Node != ""
+}
+
+// notStored reports whether a member works with the others, and was not asked because Kubernetes has no pod for it.
+func (f facts) notStored(m etcd.MemberView) bool {
+	return f.Kubernetes && f.Kubeadm && m.Source == "" && m.Member != nil && m.Member.Name != "" &&
+		slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool { return other.Status.Leader == m.ID() || f.linked(other, m) })
+}
+
+// outdatedNodes fits if Kubernetes has other machines than etcd. The member list is believed, because a quorum keeps it.
+func (f facts) outdatedNodes() (c cause, fits bool) {
+	silent := f.silentOthers()
+	former, unknown := those(silent, f.onlyStored), those(silent, f.notStored)
+	if f.Verdict.Topic != topic.Silent || len(former)+len(unknown) == 0 {
+		return c, false
+	}
+	var parts []string
+	if len(former) > 0 {
+		pod := f.Pods[former[0].Source]
+		parts = append(parts, "etcd has no member on "+f.machinesOf(former)+", which Kubernetes still lists")
+		c.fix = advice.AddNode(pod.Node, pod.PeerURLs)
+	}
+	if len(unknown) > 0 {
+		parts = append(parts, "etcd on "+f.machinesOf(unknown)+" works with the other members, but Kubernetes shows no pod for it on a control plane node")
+		c.fix = advice.RegisterNode(f.machineOf(unknown[0]))
+	}
+	c.explains = []string{"H02", "H06"}
+	if down := those(silent, func(m etcd.MemberView) bool { return !f.onlyStored(m) && !f.notStored(m) }); len(down) > 0 {
+		parts, c = append(parts, "no answer from "+f.machinesOf(down)), cause{} // that is fixed first
+	}
+	slices.Reverse(parts)
+	c.headline = strings.Join(parts, "; ")
+	return c, true
+}
