@@ -92,6 +92,19 @@ func AcceptNewCluster() Action {
 	})
 }
 
+// RestoreOrAccept is for a cluster of k3s or RKE2 that may have started empty. On RKE2, recover prints the steps.
+func RestoreOrAccept(annotation string) Action {
+	return bySite(func(s Site) Action {
+		hosts := cmp.Or(s.Hosts, "root@{node}")
+		restore := command.New(command.Nothing, "recover", "FILE", "--ssh", hosts)
+		if s.Access == OnNode {
+			restore = fromBackup
+		}
+		return say("if your objects are missing, restore a backup from before that: %s", restore).
+			Unless(Condition{"if they aren't"}, say("end this warning: kubectl annotate namespace kube-system %s=true", annotation))
+	})
+}
+
 // KeepOne is for separate clusters, of which none is more likely than another to have the right data.
 func KeepOne() Action {
 	return bySite(func(s Site) Action {

@@ -40,6 +40,8 @@ type Observation struct {
 	// that was read for that.
 	Empty  Fact[bool]
 	Probed string
+	// Founding hints at the same on k3s and RKE2, where Empty needs the files of a server of k3s.
+	Founding Fact[Founding]
 
 	Contents     *fullness.Contents
 	Objects      Fact[objects.Survey]

@@ -100,6 +100,9 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 	} else if c.Transport == connect.Direct {
 		o.readEndpoints(ctx, f)
 	}
+	if working := f.Working(); needs&cluster.Causes != 0 && len(working) > 0 && needsFounding(f) {
+		f.Founding = cluster.Read(o.founding(ctx, working[0]))
+	}
 	asked.Wait()
 	return f
 }
@@ -294,7 +297,7 @@ func usesOthers(pod corev1.Pod, n cluster.ControlNode) bool {
 }
 
 // decode reads a stored object, and reports whether it could.
-func decode[T corev1.Node | corev1.Pod | corev1.Namespace](value []byte, into *T) bool {
+func decode[T corev1.Node | corev1.Pod | corev1.Namespace | corev1.ConfigMap](value []byte, into *T) bool {
 	object, err := registry.Decode(value)
 	return err == nil && runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, into) == nil
 }

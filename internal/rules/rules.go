@@ -50,6 +50,7 @@ func allRules() []rule {
 		{id: split, scope: ofData, blocks: ChangeMembers, check: facts.separateClusters},
 		{id: empty, scope: ofData, blocks: ChangeMembers, after: []ID{split}, check: facts.emptiness},
 		{id: differentData, scope: ofData, blocks: DisarmCorrupt, after: []ID{split, empty}, check: facts.differentData},
+		{id: "refounded", scope: ofData, check: facts.refounded},
 		{id: "etcd", scope: ofRaft, after: []ID{split, empty}, check: facts.explained},
 		{id: "learner", scope: ofSettings, check: facts.learners},
 		{id: "node", scope: ofNode, check: facts.nodeFindings},

@@ -32,6 +32,7 @@ func Unchecked(o *cluster.Observation) (notes []string) {
 	for _, n := range o.ControlPlane.Value {
 		note("why the API server on "+n.Name+" is not ready", n.Refused.Reason)
 	}
+	note("whether the cluster has started empty", o.Founding.Reason)
 	note("whether each control plane node has its member", o.ControlPlane.Reason)
 	note("whether the API server's revision fits etcd's", o.Cache.Reason)
 	for _, node := range slices.Sorted(maps.Keys(o.Caches)) {

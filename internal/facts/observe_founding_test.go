@@ -1,0 +1,51 @@
+package facts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+)
+
+func TestServerThatStartedEmpty(t *testing.T) {
+	t.Parallel()
+	const month = 30 * 24 * time.Hour
+	sources := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()
+	for name, test := range map[string]struct {
+		distro, issuer string
+		ca, objects    time.Duration // their ages
+		annotation     string
+		warns          bool
+	}{
+		"k3s":               {"k3s", "k3s", month, time.Minute, "other", true},
+		"RKE2":              {"rke2", "rke2", month, time.Hour, "other", true},
+		"a new cluster":     {"rke2", "rke2", 20 * time.Minute, time.Minute, "other", false},
+		"a rotated CA":      {"k3s", "k3s", time.Minute, 24 * time.Hour, "other", false},
+		"the user's CA":     {"k3s", "company", month, time.Minute, "other", false},
+		"it was long ago":   {"k3s", "k3s", 2 * month, month, "other", false},
+		"it was on purpose": {"k3s", "k3s", month, time.Minute, cluster.AcceptedNew, false},
+	} {
+		authority := etcdtest.NewAuthority(t, fmt.Sprint(test.issuer, "-server-ca@", time.Now().Add(-test.ca).Unix()))
+		system, root := &corev1.Namespace{}, &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(authority.PEM)}}
+		system.CreationTimestamp, system.Annotations = metav1.NewTime(time.Now().Add(-test.objects)), map[string]string{test.annotation: "true"}
+		etcdtest.Put(t, sources[0].Client.Raw(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system)))
+		etcdtest.Put(t, sources[0].Client.Raw(), "/registry/configmaps/kube-system/"+rootCAName, string(registrytest.Stored(t, root)))
+
+		c := &connect.Cluster{Cluster: discover.Cluster{Distro: test.distro}, Transport: connect.Relay, Members: []*connect.Member{{Source: sources[0]}}}
+		seen := Observer{Cluster: c, Timeout: time.Minute}.Observe(t.Context(), etcd.Observe(t.Context(), sources, time.Minute), cluster.Causes)
+		if v := rules.Evaluate(seen).Verdict(seen.Verdict); strings.Contains(v.Summary, "started empty") != test.warns {
+			t.Errorf("%s: %s (%+v)", name, v.Summary, seen.Founding)
+		}
+	}
+}
