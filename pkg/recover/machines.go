@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
@@ -159,4 +160,15 @@ func (j *Journal) gone(silent []string) (names []string) {
 		}
 	}
 	return names
+}
+
+// unfit returns the nodes on which a test pod would prove nothing. Kubernetes takes them for ready at first.
+func (j *Journal) unfit(ctx context.Context, own etcd.Source) []string {
+	ctx, cancel := context.WithTimeout(ctx, kubeletLimit)
+	defer cancel()
+	var silent []string
+	if own.Err == nil {
+		silent, _, _ = silentNodes(ctx, own.Client.Raw(), j.Node.prefix(), j.NewRevision) // the proof reads them again, and reports an error
+	}
+	return slices.Concat(j.State.Plan.Lost, j.gone(silent))
 }

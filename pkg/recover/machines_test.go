@@ -86,3 +86,14 @@ func TestMachinesAreKept(t *testing.T) {
 	p.recover(Options{Snapshot: snapshot}, Options{})
 	wantNodes(t, first.open(), "former 10.244.1.0/24 true", today[0], "node1 <nil> true", "sold 10.244.2.0/24 false")
 }
+
+func TestPodsAvoidWhatIsMissing(t *testing.T) {
+	t.Parallel()
+	own := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()[0]
+	write(t, own.Client.Raw(), leaseKeys+"sold", leaseKeys+"slow", leaseKeys+"deleted-by-accident")
+	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, State: State{Plan: &Plan{Lost: []string{"lost"}}}, NewRevision: 3} // only the last has reported
+	j.machines.Nodes = []machines.Change{{Node: "sold", Fate: machines.Left}, {Node: "deleted-by-accident", Fate: machines.Left}}
+	if got := j.unfit(t.Context(), own); !slices.Equal(got, []string{"lost", "sold"}) {
+		t.Errorf("the test pod avoids %q", got)
+	}
+}

@@ -66,7 +66,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 	}
 	client, err := j.Node.kubernetes()
 	if err == nil {
-		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute, j.State.Bare, j.State.Plan.Lost...)
+		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute, j.State.Bare, j.unfit(ctx, members[0])...)
 	}
 	if err != nil {
 		p.Problems = append(p.Problems, err.Error())
