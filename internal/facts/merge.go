@@ -39,7 +39,7 @@ func mergeCluster(answers []Answer, name string) recording.Cluster {
 		switch at := slices.IndexFunc(a.Clusters, func(c recording.Cluster) bool { return c.Name == name }); {
 		case a.Reason != "":
 			visits = append(visits, visit)
-		case at >= 0:
+		case at >= 0 && !slices.ContainsFunc(views, func(view recording.Cluster) bool { return isSameNode(view, a.Clusters[at]) }):
 			visit.Seen = cluster.Known(a.Clusters[at].Facts.Observation)
 			views, visits = append(views, a.Clusters[at]), append(visits, visit)
 			notes.Add(visit.Name(), a.Clusters[at].Notes...)
@@ -56,6 +56,12 @@ func mergeCluster(answers []Answer, name string) recording.Cluster {
 		addNode(&whole.Facts, view.Facts)
 	}
 	return whole
+}
+
+// isSameNode reports whether two logins have led to one machine.
+func isSameNode(a, b recording.Cluster) bool {
+	x, y := a.Facts.Observation.Node, b.Facts.Observation.Node
+	return x != nil && y != nil && x.MemberName == y.MemberName && x.Process.PID == y.Process.PID && slices.Equal(x.Addresses, y.Addresses)
 }
 
 // addOwnMember adds what only a member's own node can read. What the checks compare stays, because one node has read it

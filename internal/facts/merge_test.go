@@ -1,0 +1,40 @@
+package facts
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+)
+
+// answerOf returns the answer of a node that knows only its own settings and API server.
+func answerOf(name string, healthy int) Answer {
+	found := health.Facts{Kubernetes: &health.Kubernetes{Servers: []health.APIServer{{Node: name}}}}
+	found.Observation = &cluster.Observation{Own: name, Node: &nodestate.State{LocalCluster: discover.LocalCluster{MemberName: name}}}
+	found.Observation.Verdict.Healthy = healthy
+	for _, source := range []string{"a", "b"} {
+		found.Members = append(found.Members, health.Member{View: etcd.MemberView{Source: source}, Settings: health.Known(map[string]string{"read on": name})})
+	}
+	return Answer{Login: name, Clusters: []recording.Cluster{{Name: "main", Notes: []string{"a note"}, Facts: found}}}
+}
+
+func TestMerge(t *testing.T) {
+	merged := Merge([]Answer{{Login: "c", Reason: "no route"}, answerOf("a", 0), answerOf("b", 2), answerOf("a", 0)})
+	if len(merged) != 1 || !slices.Equal(merged[0].Notes, []string{"on a and b: a note"}) {
+		t.Fatalf("got %+v", merged)
+	}
+	found := merged[0].Facts
+	if seen := found.Observation; seen.Own != "b" || len(seen.Visits) != 3 || seen.Visits[0].Seen.Reason != "no route" || len(found.Kubernetes.Servers) != 2 {
+		t.Errorf("seen from %s, with %+v and %+v", seen.Own, seen.Visits, found.Kubernetes.Servers)
+	}
+	for _, m := range found.Members {
+		if m.Settings.Value["read on"] != m.View.Source {
+			t.Errorf("%s has the settings %v", m.View.Source, m.Settings.Value)
+		}
+	}
+}
