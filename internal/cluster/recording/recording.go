@@ -35,7 +35,7 @@ const mostMembers = 100
 
 // The errors of [Read].
 var (
-	ErrNotRecording = errors.New("it is not a recording of kubectl etcd health")
+	ErrNotRecording = errors.New("it is not a recording")
 	ErrDamaged      = errors.New("the recording is damaged")
 	ErrNewer        = errors.New("the recording has a newer format")
 	ErrTooLarge     = errors.New("it is too large for a recording")

@@ -82,7 +82,7 @@ func (t *Temporary) Remove(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeLimit)
 	defer cancel()
-	if err := t.Shell(ctx, "rm -rf "+t.dir+" || exit; rmdir "+Home+" 2>/dev/null || true", nil, io.Discard); err != nil {
+	if err := t.Shell(ctx, "rm -rf "+command.Quote(t.dir)+" || exit; rmdir "+Home+" 2>/dev/null || true", nil, io.Discard); err != nil {
 		return fmt.Errorf("delete %s: %w", t.dir, err)
 	}
 	return nil
