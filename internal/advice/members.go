@@ -27,6 +27,12 @@ func AddMember(name string, peers []string) Action {
 	return say("add it to the cluster: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", strings.Join(peers, ",")))
 }
 
+// AddVoter is for a cluster that has too few members.
+func AddVoter() Action {
+	return say("add one more member, with the name and IP address of a new machine: %s",
+		command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380"))
+}
+
 // AddNode is for a control plane Node without a member. Only the user knows whether it still has a machine.
 func AddNode(node string, peers []string) Action {
 	return bySite(func(s Site) Action {

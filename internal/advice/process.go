@@ -64,7 +64,7 @@ func StopMember(machine string) Action {
 		if s.System.ID == distro.RKE2 {
 			return say("stop etcd on %s (this kills all pods of that node, and removes its pod network): %s", machine, s.System.Halt())
 		}
-		return say("stop etcd on %s%s: %s", machine, s.System.Guess(), s.System.Halt())
+		return say("stop etcd on %s%s: %s", machine, s.guess(), s.System.Halt())
 	})
 }
 
@@ -75,7 +75,7 @@ func RestartMember(machine string) Action {
 		if s.System.ID == distro.RKE2 { // a restart of the service leaves an unchanged pod running
 			restart = command.Join([]string{"pkill", "-f", "^etcd --config-file=" + s.System.Data() + "/config"})
 		}
-		return say("restart etcd on %s%s: %s", machine, s.System.Guess(), restart)
+		return say("restart etcd on %s%s: %s", machine, s.guess(), restart)
 	})
 }
 
@@ -126,4 +126,19 @@ func StartUnlessLost(m etcd.MemberView) Action {
 	return bySite(func(s Site) Action {
 		return StartMember(s.Machine(m), false).Unless(Condition{"if it is lost"}, ReplaceMember(m))
 	})
+}
+
+// ReadPodLogs is ReadLog that needs no login if etcd runs in pods.
+func ReadPodLogs() Action {
+	return bySite(func(s Site) Action {
+		if s.System.Podless() || s.Access == OnNode {
+			return ReadLog()
+		}
+		return say("read etcd's log%s: kubectl logs -n kube-system -l component=etcd --tail=100", s.guess())
+	})
+}
+
+// CheckLoad is for members that answer too late.
+func CheckLoad() Action {
+	return say("etcd may be overloaded: check the load on its nodes and their disks; if it is only slow, raise --timeout")
 }

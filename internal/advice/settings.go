@@ -20,7 +20,7 @@ func tune(words string, manual Action, args ...string) Action {
 		if !s.applies() {
 			return manual
 		}
-		return say("%s%s: %s", words, s.System.Guess(), command.New(command.Kubernetes, append([]string{"tune", "--apply"}, args...)...))
+		return say("%s%s: %s", words, s.guess(), command.New(command.Kubernetes, append([]string{"tune", "--apply"}, args...)...))
 	})
 }
 
@@ -81,7 +81,7 @@ func LowerQuota() Action {
 // ApplyPending restarts a member whose settings have changed.
 func ApplyPending() Action {
 	return bySite(func(s Site) Action {
-		return say("its new settings don't apply yet: restart it, on its machine%s: %s", s.System.Guess(), s.System.Restart())
+		return say("its new settings don't apply yet: restart it, on its machine%s: %s", s.guess(), s.System.Restart())
 	})
 }
 

@@ -74,3 +74,11 @@ func (s Site) place() string {
 	}
 	return s.System.Place()
 }
+
+// guess marks the command for a system that is not recognised. It comes before the colon.
+func (s Site) guess() string {
+	if s.System.ID == distro.Unknown {
+		return ", with kubeadm"
+	}
+	return ""
+}

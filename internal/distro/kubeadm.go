@@ -16,8 +16,8 @@ func (s System) ForStaticPod(name string) System {
 	return s
 }
 
-// Guess returns " (kubeadm)" if s is not recognised. It follows a file, or comes before the colon of a command.
-func (s System) Guess() string {
+// guess returns " (kubeadm)" if s is not recognised. It follows the name of a file.
+func (s System) guess() string {
 	if s.ID == Unknown {
 		return " (kubeadm)"
 	}

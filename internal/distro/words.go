@@ -19,7 +19,7 @@ func (s System) Config() string { return cmp.Or(s.File, rows[s.ID].file) }
 func (s System) Place() string {
 	switch {
 	case !s.Known():
-		return s.Config() + s.Guess()
+		return s.Config() + s.guess()
 	case s.Rancher():
 		return "etcd-arg in " + s.Config()
 	case s.ID == Kubespray:
@@ -98,7 +98,7 @@ func (s System) reload() string {
 func (s System) APIPlace() string {
 	switch {
 	case !s.Known():
-		return manifestDir + "kube-apiserver.yaml" + s.Guess()
+		return manifestDir + "kube-apiserver.yaml" + s.guess()
 	case s.Rancher():
 		return "kube-apiserver-arg in " + s.Config()
 	case s.ID == Kubespray:

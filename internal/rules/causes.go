@@ -5,9 +5,6 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -85,7 +82,7 @@ func (f facts) explained() []Finding {
 	}
 	causes := f.causes(suspects())
 	if !slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() }) {
-		causes = append(causes, f.byState())
+		causes = append(causes, f.causes(states())...)
 	}
 	for _, c := range slices.Backward(causes) {
 		if c.text != "" {
@@ -97,37 +94,4 @@ func (f facts) explained() []Finding {
 		found.Text = cmp.Or(c.headline, found.Text)
 	}
 	return []Finding{found}
-}
-
-// byState returns what etcd's state alone suggests, if no suspect has a fix.
-func (f facts) byState() (c cause) {
-	v, full := f.Verdict, fullness.Of(f.Overview, f.Contents)
-	own, ownDown := f.ownDown()
-	allSilent := v.State == etcd.Unknown && len(f.silentOthers()) == len(f.Members)
-	switch {
-	case ownDown:
-		c.text, c.fix = f.fixForOwn(own)
-		c.explains = memberChecks
-	case allSilent && f.Node == nil && !f.Kubernetes && !f.System.Known() && !slices.ContainsFunc(f.Members, badCertificate):
-		c.fix = advice.ReachAny()
-	case v.State == etcd.Down, allSilent && f.System.Known() && len(f.Members) > 0:
-		c.fix, c.explains = f.regainQuorum(), []string{"H02", "H10"}
-	case v.State == etcd.Degraded:
-		c.text, c.fix = f.bringBack()
-	case v.Topic == topic.Certificate:
-		c.fix = advice.Renew()
-	case v.Topic == topic.LargeQuota && slices.ContainsFunc(f.Members, NeedsLargeQuota):
-		c.fix = advice.Shrink()
-	case v.Topic == topic.LargeQuota:
-		c.fix = advice.LowerQuota()
-	case full != fullness.None && (v.State == etcd.ReadOnly || v.State == etcd.AtRisk && v.Level == etcd.LevelWarning):
-		c.text, c.fix = fullness.Explain(full, f.Overview, f.Contents, TuneFlags(f.Observation)...)
-		c.explains = []string{"H21"}
-	}
-	return c
-}
-
-// NeedsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
-func NeedsLargeQuota(m etcd.MemberView) bool {
-	return m.Status != nil && quota.For(m.Status.DBSize) > quota.Largest
 }

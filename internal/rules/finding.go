@@ -46,11 +46,14 @@ func (f *Finding) offer(ways []command.Text) {
 // avoid drops the ways that another rule blocks. If the fix is among them, that rule's takes its place.
 func (f *Finding) avoid(all Findings) {
 	others := slices.DeleteFunc(slices.Clone(all), func(other Finding) bool { return other.rule.id == f.rule.id })
-	if first, blocked := others.Obstacle(f.Fix); blocked {
+	if first, blocked := others.obstacle(f.Fix); blocked {
 		f.offer(first.ways())
+		if f.isCheck() {
+			f.Causes = []string{"this comes first: " + first.Text}
+		}
 	}
 	f.Alternatives = slices.DeleteFunc(f.Alternatives, func(way command.Text) bool {
-		_, blocked := others.Obstacle(way)
+		_, blocked := others.obstacle(way)
 		return blocked
 	})
 }
@@ -107,22 +110,12 @@ func (all Findings) Blocking(op Operation) Findings {
 	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.blocking || f.rule.blocks != op })
 }
 
-// Obstacle returns a finding that blocks one of the commands in a fix.
-func (all Findings) Obstacle(fix command.Text) (Finding, bool) {
+// obstacle returns a finding that blocks one of the commands in a fix.
+func (all Findings) obstacle(fix command.Text) (Finding, bool) {
 	for value := range fix.Commands() {
 		c, _ := value.(command.Command) // any other has no operation
 		if blocking := all.Blocking(operationOf(c)); len(blocking) > 0 {
 			return blocking[0], true
-		}
-	}
-	return Finding{}, false
-}
-
-// Explaining returns the finding that has the cause of what a check of health sees.
-func (all Findings) Explaining(check string) (Finding, bool) {
-	for _, f := range all {
-		if slices.Contains(f.explains, check) {
-			return f, true
 		}
 	}
 	return Finding{}, false

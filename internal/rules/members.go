@@ -46,7 +46,7 @@ const catchUpTime = 10 * time.Minute
 // learners finds learners that wait for their vote, or that don't catch up.
 func (f facts) learners() (all []Finding) {
 	for _, m := range f.Members {
-		if m.Member == nil || !m.Healthy || !m.Status.Learner || !f.hasQuorum() {
+		if m.Member == nil || m.Lag == nil || !m.Healthy || !m.Status.Learner || !f.hasQuorum() {
 			continue
 		}
 		caughtUp := *m.Lag <= m.Status.RaftIndex/9 // etcd promotes from 90% of the leader's index on

@@ -1,7 +1,7 @@
 // Package rules decides what is wrong with a cluster, why, and which changes must wait. It does no I/O.
 //
-// [Evaluate] runs every rule on an observation. status shows the [Findings.Verdict], health lets its checks defer to
-// the findings, and a command that changes something refuses on those that are [Findings.Blocking].
+// [Evaluate] runs every rule on an observation. status shows the [Findings.Verdict], health adds its checks to
+// the rules, and a command that changes something refuses on those that are [Findings.Blocking].
 //
 // The order of the rules means nothing. A rule names those that it has to wait for.
 package rules
@@ -35,6 +35,7 @@ const (
 	ofNode
 	ofSettings
 	ofKubernetes
+	ofCheck // it comes first only if its level is worse, so that health has the verdict of status
 )
 
 type rule struct {
@@ -42,6 +43,7 @@ type rule struct {
 	scope  scope
 	after  []ID      // a critical finding of these is fixed first, however urgent this one is
 	blocks Operation // what its findings may block
+	deep   bool      // as in Check
 	check  func(facts) []Finding
 }
 
@@ -76,14 +78,29 @@ type facts struct{ *cluster.Observation }
 
 // Evaluate returns the findings of all rules, beginning with the one to fix first. There is always one for etcd itself.
 // No fix names a command that another finding blocks.
-func Evaluate(o *cluster.Observation) Findings {
-	if len(o.Visits) > 0 {
-		return evaluateVisits(o)
+func Evaluate(o *cluster.Observation, checks ...Check) Findings {
+	var more []rule
+	for _, c := range checks {
+		more = append(more, c.rule())
 	}
-	return evaluate(facts{o}, allRules())
+	if len(o.Visits) > 0 {
+		return evaluateVisits(o, more)
+	}
+	return evaluate(facts{o}, append(allRules(), more...))
 }
 
-func evaluate(f facts, rules []rule) (all Findings) {
+func evaluate(f facts, rules []rule) Findings {
+	all := f.find(rules)
+	own, _ := f.own()
+	unlisted := own.Status != nil && own.Member == nil  // it runs, and may count as lost only because the list was not read
+	if f.Verdict.State != etcd.Attention && !unlisted { // a fault that has stopped a member is as serious as the loss of that member
+		all = slices.DeleteFunc(slices.Clone(all), func(found Finding) bool { return !found.isCheck() && all.nameAsCause(found.Text) })
+	}
+	return f.reconcile(all)
+}
+
+// find runs rules, and words their fixes.
+func (f facts) find(rules []rule) (all Findings) {
 	site := SiteOf(f.Observation)
 	for _, r := range rules {
 		for _, found := range r.check(f) {
@@ -92,11 +109,11 @@ func evaluate(f facts, rules []rule) (all Findings) {
 			all = append(all, found)
 		}
 	}
-	own, _ := f.own()
-	unlisted := own.Status != nil && own.Member == nil  // it runs, and may count as lost only because the list was not read
-	if f.Verdict.State != etcd.Attention && !unlisted { // a fault that has stopped a member is as serious as the loss of that member
-		all = slices.DeleteFunc(slices.Clone(all), func(found Finding) bool { return all.nameAsCause(found.Text) })
-	}
+	return all
+}
+
+// reconcile sorts findings, and makes their fixes agree.
+func (f facts) reconcile(all Findings) Findings {
 	for i, found := range all {
 		all[i].waits = f.mustWait(found, all)
 	}
@@ -104,6 +121,7 @@ func evaluate(f facts, rules []rule) (all Findings) {
 	for i := range all {
 		all[i].avoid(all)
 	}
+	all.shareFixes(SiteOf(f.Observation))
 	return all
 }
 
@@ -122,6 +140,7 @@ func byUrgency(a, b Finding) int {
 	states := []etcd.State{etcd.Down, etcd.Unknown, etcd.AtRisk, etcd.ReadOnly, etcd.Degraded, etcd.Attention, etcd.Healthy}
 	return cmp.Or(
 		slices.Index(levels, a.Level)-slices.Index(levels, b.Level),
+		order.FalseFirst(a.isCheck(), b.isCheck()),
 		order.FalseFirst(a.waits, b.waits),
 		slices.Index(states, a.State)-slices.Index(states, b.State),
 		cmp.Compare(a.rule.scope, b.rule.scope),

@@ -21,7 +21,7 @@ type view struct {
 
 // evaluateVisits judges what several nodes have observed. The node that sees most decides on the quorum, and the node
 // of a member that fails on the cause.
-func evaluateVisits(o *cluster.Observation) (all Findings) {
+func evaluateVisits(o *cluster.Observation, checks []rule) (all Findings) {
 	var views []view
 	for _, visit := range o.Visits {
 		if visit.Seen.Known() {
@@ -38,14 +38,7 @@ func evaluateVisits(o *cluster.Observation) (all Findings) {
 	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
 		all = append(all, strangers(views)...)
 	}
-	for i, found := range all {
-		all[i].waits = facts{o}.mustWait(found, all)
-	}
-	slices.SortStableFunc(all, byUrgency)
-	for i := range all {
-		all[i].avoid(all)
-	}
-	return all
+	return facts{o}.reconcile(append(all, facts{o}.find(checks)...))
 }
 
 func viewFrom(visit cluster.Visit, widest *cluster.Observation) view {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -77,7 +76,7 @@ type Result struct {
 type Report struct {
 	At     time.Time     `json:"at"`
 	Sample time.Duration `json:"sample"` // between the two measurements of the metrics; 0 if there was only one
-	Level  Level         `json:"level"`  // of the worst result; Unmeasured if nothing was measured
+	Level  Level         `json:"level"`  // of the worst finding; Unmeasured if nothing was measured
 	// State, Summary and Fix are the verdict. It is the same as in kubectl etcd status, unless a
 	// check found something worse.
 	State   etcd.State   `json:"state"`
@@ -92,20 +91,19 @@ type Report struct {
 	NotApplicable map[string]string `json:"notApplicable,omitempty"`
 }
 
-// Judge runs checks on the collected facts.
+// Judge runs checks on the collected facts, together with the rules of kubectl etcd status. If checks are left out, those
+// rules raise the report's level only for an etcd that doesn't answer.
 func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	report := Report{At: facts.At, Sample: facts.Sample, Level: Unmeasured, Counts: map[Level]int{}, NotApplicable: map[string]string{}}
-	var found rules.Findings
-	if facts.Observation != nil {
-		found = rules.Evaluate(facts.Observation)
-	}
+	var judged []rules.Check
 	for _, check := range checks {
 		if why := facts.inapplicable(check); why != "" {
 			report.NotApplicable[check.ID] = why
 			continue
 		}
 		result := check.run(facts, limits)
-		result.deferTo(found)
+		level := cmp.Or(map[Level]etcd.Level{Warning: etcd.LevelWarning, Critical: etcd.LevelCritical}[result.Level], etcd.LevelOK)
+		judged = append(judged, rules.Check{ID: rules.ID(check.ID), Level: level, Text: result.Summary, Fix: result.Remedy, Deep: facts.Deep})
 		report.Results = append(report.Results, result)
 		report.Counts[result.Level]++
 		if result.Level.AtLeast(report.Level) {
@@ -115,61 +113,16 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	slices.SortStableFunc(report.Results, func(a, b Result) int {
 		return cmp.Or(b.Level.rank()-a.Level.rank(), cmp.Compare(a.ID, b.ID))
 	})
-	report.conclude(facts.Overview.Verdict)
-	report.leadOn(facts.Deep, facts.System)
+	all := rules.Evaluate(facts.observed(), judged...)
+	for i, result := range report.Results {
+		found := all.Of(rules.ID(result.ID))
+		report.Results[i].Remedy, report.Results[i].Evidence = found.Fix, append(result.Evidence, found.Causes...)
+	}
+	first := all[0]
+	report.State, report.Summary, report.Fix, report.Alternatives = first.State, first.Text, first.Fix, first.Alternatives
+	counts := len(checks) == len(Checks()) || facts.Overview.Verdict.HasQuorum == nil
+	if counts && report.Level != Unmeasured && Level(first.Level).AtLeast(report.Level) {
+		report.Level = Level(first.Level)
+	}
 	return report
-}
-
-// deferTo gives a result the fix of the finding that has its cause, or that blocks its remedy.
-func (r *Result) deferTo(found rules.Findings) {
-	if cause, ok := found.Explaining(r.ID); ok && r.Level.AtLeast(Warning) {
-		r.Remedy, r.Evidence = cause.Fix, append(r.Evidence, cause.Causes...)
-	} else if first, blocked := found.Obstacle(r.Remedy); blocked {
-		r.Remedy, r.Evidence = first.Fix, append(r.Evidence, "this comes first: "+first.Text)
-	}
-}
-
-// runsHealth reports whether a fix runs health for nothing that a run with or without --deep has not shown.
-func runsHealth(fix command.Text, deep bool) bool {
-	for value := range fix.Commands() {
-		if c, ok := value.(command.Command); ok && len(c.Args) > 0 && c.Args[0] == "health" && (deep || len(c.Args) == 1) {
-			return true
-		}
-	}
-	return false
-}
-
-// leadOn replaces a fix that only says to run health, as was just done, by the remedy of the worst finding.
-func (r *Report) leadOn(deep bool, system distro.System) {
-	repeats := func(fix command.Text) bool { return runsHealth(fix, deep) }
-	if !repeats(r.Fix) {
-		return
-	}
-	r.Fix = command.Textf("read etcd's log; with kubeadm: kubectl logs -n kube-system -l component=etcd --tail=100")
-	if system.Known() {
-		r.Fix = command.Textf("read etcd's log: %s", system.Log())
-	}
-	if r.State == etcd.Unknown {
-		r.Fix = command.Textf("etcd may be overloaded: check the load on its nodes and their disks, or allow it more time with --timeout")
-	}
-	for _, result := range r.Results {
-		if result.Level.AtLeast(Warning) && !result.Remedy.IsZero() && !repeats(result.Remedy) {
-			r.Fix = result.Remedy
-			return
-		}
-	}
-}
-
-// conclude sets the verdict to that of status, or to the worst result if that is worse.
-func (r *Report) conclude(v etcd.Verdict) {
-	r.State, r.Summary, r.Fix, r.Alternatives = v.State, v.Summary, v.Fix, v.Alternatives
-	seen := map[etcd.Level]Level{etcd.LevelOK: OK, etcd.LevelWarning: Warning, etcd.LevelCritical: Critical}[v.Level]
-	if len(r.Results) == 0 || !r.Level.AtLeast(Warning) || seen.AtLeast(r.Level) {
-		return
-	}
-	worst := r.Results[0]
-	r.State, r.Summary, r.Fix, r.Alternatives = etcd.Attention, worst.Summary, worst.Remedy, nil
-	if worst.Level == Critical {
-		r.State = etcd.AtRisk
-	}
 }

@@ -8,34 +8,60 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 func TestFixIsNotHealthAgain(t *testing.T) {
 	again := command.Textf("find the cause: %s", command.New(command.Cluster, "health"))
-	for want, results := range map[string][]Result{
-		"etcd's log": {{Level: Info, Remedy: command.Textf("this can wait")}},
-		"do this":    {{Level: Critical, Remedy: again}, {Level: Warning, Remedy: command.Textf("do this")}},
+	finds := func(id string, level Level, fix command.Text) Check {
+		return Check{ID: id, judge: func(_ *Facts, _ Limits, o *outcome) { o.say(level, "found"); o.remedy = fix }}
+	}
+	for want, checks := range map[string][]Check{
+		"etcd's log": {finds("a", Info, command.Textf("this can wait"))},
+		"do this":    {finds("a", Critical, again), finds("b", Warning, command.Textf("do this"))},
 	} {
-		report := Report{Fix: again, Results: results}
-		if report.leadOn(false, distro.System{}); !strings.Contains(report.Fix.String(), want) {
+		facts := healthy(3)
+		facts.Overview.Verdict.Level, facts.Overview.Verdict.Fix = etcd.LevelCritical, again
+		if report := Judge(facts, checks, DefaultLimits()); !strings.Contains(report.Fix.String(), want) {
 			t.Errorf("%q, want %q", report.Fix, want)
 		}
 	}
 }
 
-// In every state of the tables, no check advises a change of members while etcd is empty.
+// In every state of the tables, on every distribution, a check gives one step, and none that a finding blocks.
 func TestNoRemedyIsBlocked(t *testing.T) {
 	t.Parallel()
-	changes := regexp.MustCompile(`etcd member (add|remove|replace)`)
-	empty := &cluster.Observation{Overview: healthy(3).Overview, Empty: cluster.Known(true)}
+	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
+	blocking := &cluster.Observation{Overview: healthy(3).Overview, Empty: cluster.Known(true)}
+	blocking.Flags = map[string]cluster.Fact[map[string]string]{"": cluster.Known(map[string]string{"force-new-cluster": "true"})}
 	for _, c := range allCases() {
-		facts := healthy(3)
+		if !c.level.AtLeast(Info) {
+			continue
+		}
+		facts, check := healthy(3), checkOf(t, c.id)
 		c.change(facts)
-		facts.Observation = empty
-		for _, r := range Judge(facts, []Check{checkOf(t, c.id)}, DefaultLimits()).Results {
-			if changes.MatchString(r.Remedy.String()) {
-				t.Errorf("%s, %s: %s", c.id, c.name, r.Remedy)
+		if facts.Observation != nil {
+			blocking.Objects = facts.Observation.Objects
+		}
+		facts.Observation = blocking
+		for _, id := range append([]distro.ID{distro.Kubeadm, distro.Unknown}, systems...) {
+			facts.System.ID, blocking.System.ID, blocking.Kubeadm, blocking.Kubernetes = id, id, id == distro.Kubeadm, facts.throughKubernetes()
+			for _, r := range Judge(facts, []Check{check}, DefaultLimits()).Results {
+				if forbidden.MatchString(r.Remedy.String()) {
+					t.Errorf("%s, %s, %s: %s", id, c.id, c.name, r.Remedy)
+				}
 			}
+		}
+	}
+}
+
+func TestTheRulesOfStatusCountForAWholeRun(t *testing.T) {
+	facts := healthy(3)
+	facts.Overview.Verdict.Level = etcd.LevelOK
+	facts.Observation.Overview, facts.Observation.Empty = facts.Overview, cluster.Known(true)
+	for want, checks := range map[Level][]Check{Critical: Checks(), OK: Checks()[:1]} {
+		if report := Judge(facts, checks, DefaultLimits()); report.Level != want || report.State != etcd.AtRisk {
+			t.Errorf("%d checks: %s, %s", len(checks), report.Level, report.State)
 		}
 	}
 }

@@ -21,7 +21,7 @@ func shapeChecks() []Check {
 			ID: "H01", Title: "number of voters", Category: Shape, judge: judgeVoters,
 			Measures: "voting members in the member list",
 			Source:   "etcd FAQ (odd numbers, at most 7); " + kubeClusters + " (five in production)",
-			Remedy:   command.Textf("add one more member, with the name and IP address of a new machine: %s", command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380")),
+			action:   advice.AddVoter(),
 		},
 		{
 			ID: "H02", Title: "quorum margin", Category: Shape, judge: judgeMargin,
@@ -166,17 +166,14 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	case !*v.HasQuorum:
 		o.critical("quorum is lost: writes are refused")
 		o.fix("%s", etcd.RegainQuorum(f.Overview.Members))
-		if v.State == etcd.Down && slices.ContainsFunc(f.Members, func(m Member) bool { return m.View.Status == nil }) {
-			o.fix("%s", v.Fix)
-		}
 	case notAsked > 0 && v.Healthy+notAsked == v.Voters: // the margin is not known, and no member is known to be down
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))
 		o.fix("some of them run, but can't be reached from here; log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "status", "--on-node"))
 	case margin == 0 && v.Voters > 1:
 		o.warn("no further voter may fail")
-		if !v.Fix.IsZero() && v.State == etcd.Degraded && !runsHealth(v.Fix, false) {
-			o.fix("%s", v.Fix)
+		if v.Healthy == v.Voters {
+			o.advise(advice.AddVoter())
 		}
 	case margin == 0:
 		o.ok("the only voter is healthy")

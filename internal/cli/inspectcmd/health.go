@@ -259,37 +259,25 @@ func (o *healthOptions) report(r recording.Recording) error {
 			return errorOf(c.Refused)
 		}
 	}
-	byChecks := o.verdict(clusters)
-	for i, c := range clusters {
-		clusters[i].Level = o.withVerdict(c)
-	}
 	if err := o.print(clusters); err != nil {
 		return err
 	}
 	if o.level == "" {
 		return nil
 	}
+	byChecks := slices.ContainsFunc(clusters, func(c clusterHealth) bool {
+		return len(c.Results) > 0 && (c.Level == health.Unmeasured || c.Results[0].Level.AtLeast(o.level))
+	})
 	for i, c := range r.Clusters { // a few checks pass without a login, which must not look like health
-		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 && c.Obstacle != nil && (byChecks == nil || c.NeedsLogin) {
+		if clusters[i].State == etcd.Unknown && clusters[i].Counts[health.Unmeasured] > 0 && c.Obstacle != nil && (!byChecks || c.NeedsLogin) {
 			return errorOf(c.Obstacle)
 		}
 	}
-	return cmp.Or(byChecks, o.verdict(clusters))
-}
-
-// withVerdict returns the level of the checks, or that of status if it is worse. With --check or --skip, only an etcd that
-// doesn't answer counts.
-func (o *healthOptions) withVerdict(c clusterHealth) health.Level {
-	counts := len(o.checks)+len(o.skip) == 0 || c.verdict.HasQuorum == nil
-	if level := health.Level(c.verdict.Level); counts && c.Level != health.Unmeasured && level.AtLeast(c.Level) {
-		return level
-	}
-	return c.Level
+	return o.verdict(clusters)
 }
 
 func (o *healthOptions) judge(c recording.Cluster) clusterHealth {
 	found, seen, flags := &c.Facts, c.Facts.Observation, hintFlags(o.Session, c)
-	found.Overview.Verdict = rules.Evaluate(seen).Verdict(seen.Verdict)
 	report := health.Judge(found, o.chosen, o.limits)
 	for i, result := range report.Results {
 		report.Results[i].Remedy = result.Remedy.With(flags)
@@ -298,7 +286,7 @@ func (o *healthOptions) judge(c recording.Cluster) clusterHealth {
 	report.Alternatives = advice.WithFlags(report.Alternatives, flags)
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: connect.Transport(c.Way),
-		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: found.Overview.Verdict,
+		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), rules.Unchecked(seen)), verdict: rules.Evaluate(seen).Verdict(seen.Verdict),
 	}
 }
 

@@ -53,6 +53,8 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 		for _, reason := range c.verdict.Reasons {
 			s.Item(reason, render.Plain)
 		}
+	} else if c.verdict.Level == etcd.LevelWarning { // a check has found something worse
+		s.Item(c.verdict.Summary, render.Plain)
 	}
 	views.Fix(s, c.Fix, c.Alternatives...)
 	s.Text(0, healthCounts(c.Report), render.Plain)

@@ -1,0 +1,83 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// states are what etcd's state alone suggests, if no suspect has a fix. Those of one depth exclude each other.
+func states() []suspect {
+	return []suspect{
+		{"own member", machine, facts.ownMemberDown},
+		{"no endpoint", symptom, facts.noEndpointAnswers},
+		{"no quorum", symptom, facts.quorumLost},
+		{"other member", symptom, facts.otherMemberDown},
+		{"expiry", symptom, facts.certificateEnds},
+		{"large quota", symptom, facts.largeQuota},
+		{"full", symptom, facts.full},
+	}
+}
+
+func (f facts) ownMemberDown() (cause, bool) {
+	own, down := f.ownDown()
+	if !down {
+		return cause{}, false
+	}
+	return memberCause(f.fixForOwn(own)), true
+}
+
+func (f facts) allSilent() bool {
+	return f.Verdict.State == etcd.Unknown && len(f.silentOthers()) == len(f.Members)
+}
+
+func (f facts) noEndpointAnswers() (cause, bool) {
+	return cause{fix: advice.ReachAny()},
+		f.allSilent() && f.Node == nil && !f.Kubernetes && !f.System.Known() && !slices.ContainsFunc(f.Members, badCertificate)
+}
+
+func (f facts) quorumLost() (cause, bool) {
+	if f.Verdict.State == etcd.Down || f.allSilent() && f.System.Known() && len(f.Members) > 0 {
+		return cause{fix: f.regainQuorum(), explains: []string{"H02", "H10"}}, true
+	}
+	return cause{}, false
+}
+
+func (f facts) otherMemberDown() (cause, bool) {
+	if f.Verdict.State != etcd.Degraded {
+		return cause{}, false
+	}
+	text, fix := f.bringBack()
+	return cause{text: text, fix: fix}, true
+}
+
+func (f facts) certificateEnds() (cause, bool) {
+	return cause{fix: advice.Renew()}, f.Verdict.Topic == topic.Certificate
+}
+
+func (f facts) largeQuota() (cause, bool) {
+	fix := advice.LowerQuota()
+	if slices.ContainsFunc(f.Members, NeedsLargeQuota) {
+		fix = advice.Shrink()
+	}
+	return cause{fix: fix}, f.Verdict.Topic == topic.LargeQuota
+}
+
+// NeedsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
+func NeedsLargeQuota(m etcd.MemberView) bool {
+	return m.Status != nil && quota.For(m.Status.DBSize) > quota.Largest
+}
+
+func (f facts) full() (cause, bool) {
+	v, filler := f.Verdict, fullness.Of(f.Overview, f.Contents)
+	nearly := v.State == etcd.AtRisk && v.Level == etcd.LevelWarning && v.Topic == topic.Other
+	if filler == fullness.None || v.State != etcd.ReadOnly && !nearly {
+		return cause{}, false
+	}
+	text, fix := fullness.Explain(filler, f.Overview, f.Contents, TuneFlags(f.Observation)...)
+	return cause{text: text, fix: fix, explains: []string{"H20", "H21"}}, true
+}
