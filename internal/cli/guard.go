@@ -30,6 +30,9 @@ func (g *Guard) AddFlag(flags *pflag.FlagSet, op judge.Operation) {
 	flags.Var(g, "overrule", "continue despite these `FINDINGS`, at the risk of losing data: "+strings.Join(judge.Guards(op), ", "))
 }
 
+// Only leaves the part of its operation that this run carries out.
+func (g *Guard) Only(op judge.Operation) { g.op &= op }
+
 // Set implements [pflag.Value].
 func (g *Guard) Set(list string) error {
 	for id := range strings.SplitSeq(list, ",") {
@@ -46,7 +49,7 @@ func (g *Guard) Type() string { return "string" }
 
 func (g *Guard) String() string { return strings.Join(g.overruled, ",") }
 
-// Refusals returns why the operation must wait. It prints a warning for each finding that the user has overruled.
+// Refusals returns why the operation must wait. It prints a warning for each finding that is only a risk, or overruled.
 func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, overview etcd.Overview) (refusals []maintain.Refusal) {
 	if g.op == 0 {
 		return nil
@@ -56,7 +59,11 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 		needs = cluster.Hashes
 	}
 	seen := facts.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: true}.Observe(ctx, overview, needs)
-	blocking := judge.Evaluate(seen).Blocking(g.op)
+	all := judge.Evaluate(seen)
+	for _, found := range all.Warning(g.op) {
+		t.NoticeWrapped("warning: %s", found.Text)
+	}
+	blocking := all.Blocking(g.op)
 	var ids []string
 	for _, found := range blocking {
 		ids = append(ids, string(found.Rule()))

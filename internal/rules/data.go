@@ -24,7 +24,10 @@ func (f facts) emptiness() []Finding {
 		found = newFinding(etcd.Attention, etcd.LevelWarning, "it is not known whether the cluster's objects are in etcd: "+f.Empty.Reason,
 			advice.AllowReading())
 	}
-	found.blocking = true
+	found.blocks = ChangeMembers | Compact // if the objects were deleted, only the history has them
+	if !f.Empty.Known() {
+		found.allow(Compact)
+	}
 	return []Finding{found}
 }
 
@@ -103,7 +106,7 @@ var minorVersion = regexp.MustCompile(`^\d+\.\d+`)
 func (f facts) differentData() []Finding {
 	groups := f.byHash()
 	if len(groups) < 2 {
-		return nil
+		return f.differentRevisions()
 	}
 	odd := groups[len(groups)-1][0]
 	text := odd.Name + " has other data than the majority"
@@ -111,7 +114,19 @@ func (f facts) differentData() []Finding {
 		odd.Agreement, text = etcd.Disputed, etcd.Disputed.Err().Error()
 	}
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, advice.Worded(odd.Repair()))
-	found.blocking, found.explains = true, []string{"H20", "H40", "H48"}
+	found.blocks, found.explains = DisarmCorrupt|Defragment|Compact, []string{"H20", "H40", "H48"}
+	return []Finding{found}
+}
+
+// differentRevisions only blocks, because etcd's own verdict reports such a member. A defragmentation could make it the
+// leader, and a compaction deletes the history that shows which writes differ.
+func (f facts) differentRevisions() []Finding {
+	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement != etcd.Agrees })
+	if len(odd) == 0 {
+		return nil
+	}
+	found := newFinding(etcd.AtRisk, etcd.LevelOK, "the data of "+odd[0].Name+" differs from that of other members", advice.Worded(odd[0].Repair()))
+	found.blocks = Defragment | Compact
 	return []Finding{found}
 }
 

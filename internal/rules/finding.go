@@ -21,7 +21,8 @@ type Finding struct {
 	action   advice.Action // what its rule advises; Evaluate words it
 	also     []string      // lesser problems that the same rule has found
 	explains []string      // the checks of health that see only its symptoms
-	blocking bool          // the operation of its rule must wait
+	blocks   Operation     // these must wait
+	warns    Operation     // these are risky, but may go on
 	waits    bool          // another finding has to be fixed first
 	rule     rule
 }
@@ -61,20 +62,30 @@ func (f *Finding) avoid(all Findings) {
 // Rule returns the ID of the rule that has found it.
 func (f Finding) Rule() ID { return f.rule.id }
 
-// Operation is a change that a finding can block.
+// Operation is a change that a finding can block, or several joined by |. recover is none: it is the fix for
+// these findings, and has its own obstacles.
 type Operation int
 
 // The operations.
 const (
-	ChangeMembers Operation = iota + 1 // add, remove or replace one; the steps set a machine's data aside
+	ChangeMembers Operation = 1 << iota // add, remove or replace one; the steps set a machine's data aside
 	DisarmCorrupt
 	Restart
+	Defragment
+	Compact
 )
 
 // operationOf returns what one of our commands does, or 0 if nothing blocks that.
 func operationOf(c command.Command) Operation {
 	switch {
-	case len(c.Args) < 2:
+	case len(c.Args) == 0:
+	case c.Args[0] == "defrag" && slices.Contains(c.Args, "--compact"):
+		return Defragment | Compact
+	case c.Args[0] == "defrag":
+		return Defragment
+	case c.Args[0] == "compact":
+		return Compact
+	case len(c.Args) == 1:
 	case c.Args[0] == "member" && slices.Contains([]string{"add", "remove", "replace"}, c.Args[1]):
 		return ChangeMembers
 	case c.Args[0] == "alarm" && slices.Contains(c.Args, "--disarm-corrupt"):
@@ -107,8 +118,16 @@ func (all Findings) Verdict(v etcd.Verdict) etcd.Verdict {
 
 // Blocking returns the findings for which an operation must be refused.
 func (all Findings) Blocking(op Operation) Findings {
-	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.blocking || f.rule.blocks != op })
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.blocks&op == 0 })
 }
+
+// Warning returns the findings that make an operation risky, and don't block it.
+func (all Findings) Warning(op Operation) Findings {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.warns&op == 0 })
+}
+
+// allow turns the blocking of an operation into a warning.
+func (f *Finding) allow(op Operation) { f.blocks, f.warns = f.blocks&^op, f.warns|f.blocks&op }
 
 // obstacle returns a finding that blocks one of the commands in a fix.
 func (all Findings) obstacle(fix command.Text) (Finding, bool) {

@@ -83,7 +83,9 @@ func (f facts) unsafeRestarts() (all []Finding) {
 		}
 	}
 	for i := range all {
-		all[i].blocking = all[i].Level == etcd.LevelCritical
+		if all[i].Level == etcd.LevelCritical { // the kubelet restarts a member that pauses for too long
+			all[i].blocks = Restart | Defragment
+		}
 	}
 	return all
 }

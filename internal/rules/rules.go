@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -49,14 +50,14 @@ type rule struct {
 
 func allRules() []rule {
 	return []rule{
-		{id: split, scope: ofData, blocks: ChangeMembers, check: facts.separateClusters},
-		{id: empty, scope: ofData, blocks: ChangeMembers, after: []ID{split}, check: facts.emptiness},
-		{id: differentData, scope: ofData, blocks: DisarmCorrupt, after: []ID{split, empty}, check: facts.differentData},
+		{id: split, scope: ofData, blocks: ChangeMembers | Compact, check: facts.separateClusters},
+		{id: empty, scope: ofData, blocks: ChangeMembers | Compact, after: []ID{split}, check: facts.emptiness},
+		{id: differentData, scope: ofData, blocks: DisarmCorrupt | Defragment | Compact, after: []ID{split, empty}, check: facts.differentData},
 		{id: "refounded", scope: ofData, check: facts.refounded},
 		{id: "etcd", scope: ofRaft, after: []ID{split, empty}, check: facts.explained},
 		{id: "learner", scope: ofSettings, check: facts.learners},
 		{id: "node", scope: ofNode, check: facts.nodeFindings},
-		{id: unsafeRestart, scope: ofSettings, blocks: Restart, check: facts.unsafeRestarts},
+		{id: unsafeRestart, scope: ofSettings, blocks: Restart | Defragment, check: facts.unsafeRestarts},
 		{id: "placement", scope: ofSettings, after: []ID{unsafeRestart}, check: facts.placement},
 		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},
 		{id: "stale-cache", scope: ofKubernetes, check: facts.staleCache},
@@ -66,7 +67,7 @@ func allRules() []rule {
 // Guards returns the IDs of the rules that may block an operation.
 func Guards(op Operation) (ids []string) {
 	for _, r := range allRules() {
-		if r.blocks == op {
+		if r.blocks&op != 0 {
 			ids = append(ids, string(r.id))
 		}
 	}
@@ -116,6 +117,9 @@ func (f facts) find(rules []rule) (all Findings) {
 func (f facts) reconcile(all Findings) Findings {
 	for i, found := range all {
 		all[i].waits = f.mustWait(found, all)
+		if fullness.Alarmed(f.Overview) { // etcd takes no writes until it has room
+			all[i].allow(Defragment | Compact)
+		}
 	}
 	slices.SortStableFunc(all, byUrgency)
 	for i := range all {

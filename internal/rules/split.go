@@ -48,7 +48,7 @@ func (f facts) leftBehind() (Finding, bool) {
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical,
 		fmt.Sprintf("%s is a cluster of its own at revision %d; %s has later data, up to revision %d, but no quorum",
 			nodesOf(working), served, nodeOf(survivor), survivor.Status.Revision), advice.Recover(f.machineOf(survivor)))
-	found.blocking = true
+	found.blocks = ChangeMembers
 	if len(working) > 1 { // with --ssh, recover takes a majority for the cluster
 		found.action = advice.RecoverOn(f.machineOf(survivor))
 	}
@@ -67,6 +67,7 @@ func (f facts) separateClusters() []Finding {
 	if !apart {
 		return nil
 	}
+	found.blocks |= Compact // a revision of one cluster means another time in the other
 	found.explains = append([]string{"H07", "H08", "H40"}, memberChecks...)
 	return []Finding{found}
 }

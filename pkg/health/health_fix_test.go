@@ -31,7 +31,7 @@ func TestFixIsNotHealthAgain(t *testing.T) {
 // In every state of the tables, on every distribution, a check gives one step, and none that a finding blocks.
 func TestNoRemedyIsBlocked(t *testing.T) {
 	t.Parallel()
-	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
+	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|compact|defrag|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
 	blocking := &cluster.Observation{Overview: healthy(3).Overview, Empty: cluster.Known(true)}
 	blocking.Flags = map[string]cluster.Fact[map[string]string]{"": cluster.Known(map[string]string{"force-new-cluster": "true"})}
 	for _, c := range allCases() {

@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -43,6 +44,7 @@ watch would have to start again.`
 type compactOptions struct {
 	cli.Target
 	cli.UpkeepFlags
+	guard    cli.Guard
 	until    string
 	revision int64 // of --until
 	keep     time.Duration
@@ -76,7 +78,8 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.physical, "physical", false, "wait until the database has finished")
 	o.AddConsent(flags)
 	o.AddFlags(flags)
-	s.Declare(c, "keep physical until "+cli.ConsentFlags, cli.Connecting("", nil)...)
+	o.guard.AddFlag(flags, rules.Compact)
+	s.Declare(c, "keep overrule physical until "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }
 
@@ -146,6 +149,9 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 		revision = found.Moment.Revision
 	}
 	done.Kubernetes, done.Plan = found.Kubernetes, maintain.PlanCompact(found, revision, o.physical)
+	if !done.Plan.Idle && len(done.Plan.Refusals) == 0 { // --overrule would not help against those
+		done.Plan.Refusals = o.guard.Refusals(ctx, &o.Target, c, overview)
+	}
 	return done, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -58,6 +59,7 @@ type defragOptions struct {
 	cli.Target
 	cli.ArchiveFlags
 	cli.UpkeepFlags
+	guard                       cli.Guard
 	minFree, minShare, minQuota string
 	diskSpeed                   string
 	settle, healthyWithin       time.Duration
@@ -100,7 +102,8 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	o.AddConsent(flags)
 	o.AddPlace(flags)
 	o.AddFlags(flags)
-	s.Declare(c, "archive auto compact disk-speed force healthy-within max-pause min-fragmentation min-free min-quota-usage settle "+cli.ConsentFlags,
+	o.guard.AddFlag(flags, rules.Defragment|rules.Compact)
+	s.Declare(c, "archive auto compact disk-speed force healthy-within max-pause min-fragmentation min-free min-quota-usage overrule settle "+cli.ConsentFlags,
 		append(cli.Connecting("", nil), cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name ca-file"})...)
 	return c
 }
@@ -151,6 +154,12 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	done := defragmentation{
 		Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes,
 		Plan: maintain.PlanDefrag(found, o.plan),
+	}
+	if !o.plan.Compact {
+		o.guard.Only(rules.Defragment)
+	}
+	if !done.Plan.Empty() && len(done.Plan.Refusals) == 0 { // --overrule would not help against those
+		done.Plan.Refusals = o.guard.Refusals(ctx, &o.Target, c, found.Overview)
 	}
 	if includes(done.Plan, maintain.ActionDisarm) && !o.Given("settle") { // no lease can be renewed in a full etcd
 		o.settle = 0

@@ -37,7 +37,7 @@ const (
 
 // Of returns the cause that the worst member has. contents may be nil.
 func Of(o etcd.Overview, contents *Contents) Cause {
-	alarm, cause := alarmed(o), None
+	alarm, cause := Alarmed(o), None
 	for _, m := range o.Members {
 		if m.Status != nil {
 			cause = max(cause, causeOf(m, alarm, contents))
@@ -46,7 +46,8 @@ func Of(o etcd.Overview, contents *Contents) Cause {
 	return cause
 }
 
-func alarmed(o etcd.Overview) bool {
+// Alarmed reports whether the alarm NOSPACE is raised.
+func Alarmed(o etcd.Overview) bool {
 	return slices.ContainsFunc(o.Alarms, func(a etcd.Alarm) bool { return a.Type == "NOSPACE" }) ||
 		slices.ContainsFunc(o.Members, func(m etcd.MemberView) bool { return slices.Contains(m.Alarms, "NOSPACE") })
 }
