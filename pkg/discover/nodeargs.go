@@ -8,12 +8,14 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 )
 
 // nodeArgs are the flags of a server of k3s or RKE2, with those from its config files, and its variables. The node's
 // kubelet can write them, so they never choose a path.
 type nodeArgs struct {
-	flags []option
+	flags argv.Flags
 	env   map[string]string // without the prefix K3S_ or RKE2_
 }
 
@@ -24,7 +26,7 @@ func readNodeArgs(node *corev1.Node) (nodeArgs, bool) {
 		if node == nil || json.Unmarshal([]byte(node.Annotations[program+".io/node-args"]), &words) != nil {
 			continue
 		}
-		args, env := nodeArgs{flags: parseFlags(joinValues(words)), env: map[string]string{}}, map[string]string{}
+		args, env := nodeArgs{flags: argv.Parse(argv.JoinPassed(words)), env: map[string]string{}}, map[string]string{}
 		_ = json.Unmarshal([]byte(node.Annotations[program+".io/node-env"]), &env) // it is optional
 		for name, value := range env {
 			args.env[strings.TrimPrefix(name, strings.ToUpper(program)+"_")] = value
@@ -34,30 +36,12 @@ func readNodeArgs(node *corev1.Node) (nodeArgs, bool) {
 	return nodeArgs{}, false
 }
 
-// joinValues joins each flag such as --etcd-arg with its value, which may begin with dashes. k3s splits each word that
-// does so at its first "=".
-func joinValues(words []string) (joined []string) {
-	for i := 0; i < len(words); i++ {
-		word := words[i]
-		if strings.HasPrefix(word, "-") && strings.HasSuffix(word, "-arg") && i+1 < len(words) {
-			i++
-			word += "=" + words[i]
-			if !strings.Contains(words[i], "=") && i+1 < len(words) && !strings.HasPrefix(words[i+1], "--") {
-				i++
-				word += "=" + words[i]
-			}
-		}
-		joined = append(joined, word)
-	}
-	return joined
-}
-
 // value returns the last value of a flag that has these names, or "".
 func (a nodeArgs) value(names ...string) (value string) {
 	for _, f := range a.flags {
 		for _, name := range names {
-			if f.name == name {
-				value = f.value
+			if f.Name == name {
+				value = f.Value
 			}
 		}
 	}
@@ -71,8 +55,11 @@ func (a nodeArgs) isTrue(name string) bool {
 // passed returns the flags that a flag such as --etcd-arg passes on.
 func (a nodeArgs) passed(name string) (flags []option) {
 	for _, f := range a.flags {
-		if inner, value, ok := strings.Cut(strings.TrimLeft(f.value, "-"), "="); ok && f.name == name {
-			flags = append(flags, option{inner, value})
+		if f.Name != name || !strings.Contains(f.Value, "=") {
+			continue
+		}
+		for _, inner := range argv.Passed([]string{f.Value}) {
+			flags = append(flags, option{inner.Name, inner.Value})
 		}
 	}
 	return flags
@@ -91,8 +78,8 @@ func (a nodeArgs) home() string {
 // which by default is that of the node's address.
 func (a nodeArgs) loopback(nodeIP string) string {
 	for _, f := range a.flags {
-		if f.name == "service-cidr" {
-			nodeIP, _, _ = strings.Cut(f.value, ",")
+		if f.Name == "service-cidr" {
+			nodeIP, _, _ = strings.Cut(f.Value, ",")
 			break
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 )
 
 // rank orders files by how much a rebuild needs them. The lowest get the room first.
@@ -108,17 +110,9 @@ func (list mounts) onHost(inside string) string {
 type argument struct{ flag, path string }
 
 func argumentsOf(c corev1.Container) (list []argument) {
-	flag := ""
-	for word := range strings.FieldsSeq(strings.Join(slices.Concat(c.Command, c.Args), " ")) { // an argument may be a script
-		value := word
-		if strings.HasPrefix(word, "-") {
-			flag, value, _ = strings.Cut(strings.TrimLeft(word, "-"), "=")
-		}
-		for _, p := range pathsIn(value) {
-			list = append(list, argument{strings.TrimPrefix(flag, "experimental-"), p})
-		}
-		if value != "" || strings.HasSuffix(word, "=") {
-			flag = ""
+	for _, f := range argv.Split(strings.Fields(strings.Join(slices.Concat(c.Command, c.Args), " "))) { // an argument may be a script
+		for _, p := range pathsIn(f.Value) {
+			list = append(list, argument{strings.TrimPrefix(f.Name, "experimental-"), p})
 		}
 	}
 	for _, variable := range c.Env {

@@ -27,12 +27,23 @@ var (
 
 // Parse returns the flags among words.
 func Parse(words []string) (flags Flags) {
+	for _, f := range Split(words) {
+		if f.Name != "" {
+			flags = append(flags, f)
+		} else if f.Value == "--" && f.to < len(words) && strings.HasPrefix(words[f.to], "-") {
+			break
+		}
+	}
+	return flags
+}
+
+// Split is like [Parse], but ignores nothing. A word that belongs to no flag is a value without a name.
+func Split(words []string) (flags Flags) {
 	for i := 0; i < len(words); i++ {
 		name, value, joined := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(words[i], "-"), "-"), "=")
 		switch {
-		case words[i] == "--" && i+1 < len(words) && strings.HasPrefix(words[i+1], "-"):
-			return flags
 		case !strings.HasPrefix(words[i], "-") || !flagName.MatchString(name):
+			flags = append(flags, Flag{"", words[i], i, i + 1})
 		case joined:
 			flags = append(flags, Flag{name, value, i, i + 1})
 		case i+1 < len(words) && (!strings.HasPrefix(words[i+1], "-") || negative.MatchString(words[i+1])):
@@ -45,6 +56,14 @@ func Parse(words []string) (flags Flags) {
 	return flags
 }
 
+// Word returns f as one word.
+func (f Flag) Word() string {
+	if f.Name == "" {
+		return f.Value
+	}
+	return "--" + f.Name + "=" + f.Value
+}
+
 // Passed returns the flags in the values of a flag such as k3s's --etcd-arg, where the dashes are optional.
 func Passed(values []string) Flags {
 	words := make([]string, len(values))
@@ -52,6 +71,24 @@ func Passed(values []string) Flags {
 		words[i] = "-" + strings.TrimLeft(value, "-")
 	}
 	return Parse(words)
+}
+
+// JoinPassed joins each flag such as --etcd-arg with its value, which may begin with dashes. In a node's annotation,
+// k3s splits each word that does so at its first "=".
+func JoinPassed(words []string) (joined []string) {
+	for i := 0; i < len(words); i++ {
+		word := words[i]
+		if strings.HasPrefix(word, "-") && strings.HasSuffix(word, "-arg") && i+1 < len(words) {
+			i++
+			word += "=" + words[i]
+			if !strings.Contains(words[i], "=") && i+1 < len(words) && !strings.HasPrefix(words[i+1], "--") {
+				i++
+				word += "=" + words[i]
+			}
+		}
+		joined = append(joined, word)
+	}
+	return joined
 }
 
 // Map returns the last value of each flag.
@@ -85,4 +122,28 @@ func Replace(words *[]string, name string, with ...string) (removed []string) {
 		}
 	}
 	return removed
+}
+
+// Edit changes each value of a flag, also inside a word that is a script. An empty result removes the flag.
+func Edit(words []string, name string, edit func(string) string) (edited []string) {
+	inWord := regexp.MustCompile(`(^|\s)(--?` + regexp.QuoteMeta(name) + `(?:=|[ \t]+)["']?)([^\s"']+)(["']?)`)
+	change := func(found string) string {
+		groups := inWord.FindStringSubmatch(found)
+		if value := edit(groups[3]); value != "" {
+			return groups[1] + groups[2] + value + groups[4]
+		}
+		return ""
+	}
+	for _, f := range Split(words) {
+		own := words[f.from:f.to]
+		if f.Name == name {
+			own = []string{strings.Join(own, "=")}
+		}
+		for _, word := range own {
+			if changed := inWord.ReplaceAllStringFunc(word, change); changed != "" || word == "" {
+				edited = append(edited, changed)
+			}
+		}
+	}
+	return edited
 }

@@ -43,3 +43,18 @@ func TestPassed(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestEdit(t *testing.T) {
+	for line, want := range map[string]string{
+		"etcd|--a=1|--ab=1":        "etcd|--a=2|--ab=1",
+		"etcd|-a|1|--b|1|":         "etcd|-a=2|--b|1|",
+		"etcd|--a|-1|--b":          "etcd|--b",
+		"sh|-c|etcd --a '1' --b=1": "sh|-c|etcd --a '2' --b=1",
+		"wrapper|--|--a|1":         "wrapper|--|--a=2",
+	} {
+		edited := Edit(strings.Split(line, "|"), "a", func(old string) string { return map[string]string{"1": "2"}[old] })
+		if got := strings.Join(edited, "|"); got != want {
+			t.Errorf("%s: %s, want %s", line, got, want)
+		}
+	}
+}

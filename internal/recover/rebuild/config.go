@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
@@ -141,13 +142,8 @@ func (p *Plan) kubeletFlags(o *old) (flags []argument) {
 		words = strings.Fields(string(line[1]))
 	}
 	words = append(words, p.extraArgs(o)...)
-	for i := 0; i < len(words); i++ {
-		word := words[i]
-		if !strings.Contains(word, "=") && i+1 < len(words) && !strings.HasPrefix(words[i+1], "-") {
-			i++
-			word += "=" + words[i]
-		}
-		name, value, hasValue := strings.Cut(strings.TrimPrefix(word, "--"), "=")
+	for _, f := range argv.Split(words) {
+		name, value, word := f.Name, f.Value, f.Word()
 		switch {
 		case slices.Contains([]string{"hostname-override", "container-runtime-endpoint", "image-service-endpoint", "pod-infra-container-image"}, name): // kubeadm sets them
 		case !plainFlag.MatchString(word):
@@ -160,8 +156,6 @@ func (p *Plan) kubeletFlags(o *old) (flags []argument) {
 			}
 		case name == "address":
 			flags = append(flags, argument{name, p.moveHost(value)})
-		case !hasValue:
-			flags = append(flags, argument{name, "true"})
 		default:
 			flags = append(flags, argument{name, value})
 		}

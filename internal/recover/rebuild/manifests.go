@@ -2,7 +2,6 @@ package rebuild
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
@@ -16,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
@@ -248,28 +248,7 @@ func (p *Plan) moveURLs(list string) string {
 // editFlag changes the value of a flag: in one word, in two, in a script, or in a variable of etcd. An empty value removes
 // the flag.
 func editFlag(c *corev1.Container, flag string, edit func(string) string) {
-	inWord := regexp.MustCompile(fmt.Sprintf(`(^|\s)(--?%s(?:=|[ \t]+)["']?)([^\s"']+)(["']?)`, flag))
-	for _, words := range []*[]string{&c.Command, &c.Args} {
-		var edited []string
-		for i := 0; i < len(*words); i++ {
-			word := (*words)[i]
-			if (word == "--"+flag || word == "-"+flag) && i+1 < len(*words) && !strings.HasPrefix((*words)[i+1], "-") {
-				i++
-				word += "=" + (*words)[i]
-			}
-			changed := inWord.ReplaceAllStringFunc(word, func(found string) string {
-				groups := inWord.FindStringSubmatch(found)
-				if value := edit(groups[3]); value != "" {
-					return groups[1] + groups[2] + value + groups[4]
-				}
-				return ""
-			})
-			if changed != "" || word == "" {
-				edited = append(edited, changed)
-			}
-		}
-		*words = edited
-	}
+	c.Command, c.Args = argv.Edit(c.Command, flag, edit), argv.Edit(c.Args, flag, edit)
 	for i, v := range c.Env {
 		if v.Name == "ETCD_"+strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) && v.Value != "" {
 			c.Env[i].Value = edit(v.Value)
