@@ -52,7 +52,7 @@ func rules(minor Minor) []flag {
 		{name: "metrics", defaults: []since{{oldest, "basic"}},
 			source: "etcd.io/docs configuration", judge: always("extensive adds the latency of each gRPC method (grpc_server_handling_seconds)")},
 		{name: "listen-metrics-urls", own: true,
-			source: "kubeadm's static pod", judge: judgeMetricsURLs},
+			source: "etcd.io/docs monitoring", judge: judgeMetricsURLs},
 		{name: "unsafe-no-fsync", defaults: []since{{oldest, "false"}}, normal: truth,
 			source: "etcd.io/docs configuration, Unsafe", judge: must("false", LevelCritical, "with it, what was acknowledged is lost when the power goes")},
 		{name: "force-new-cluster", defaults: []since{{oldest, "false"}}, normal: truth,
@@ -214,7 +214,7 @@ func judgeFiles(_ *adviser, value string) ruling {
 
 func judgeMetricsURLs(_ *adviser, value string) ruling {
 	if value == "" {
-		return ruling{LevelSuggest, "http://127.0.0.1:2381", "without it metrics and health need a client certificate; kubeadm sets this one"}
+		return ruling{LevelSuggest, "http://127.0.0.1:2381", "without it metrics and health need a client certificate"}
 	}
 	for text := range strings.SplitSeq(value, ",") {
 		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && !loopback(u.Hostname()) {
@@ -256,7 +256,7 @@ func judgeGates(a *adviser, value string) ruling {
 		switch {
 		case isTrue(gates[gate.name]), on > 0 && on+unread == len(a.facts.Members):
 		case set > 0:
-			off = append(off, fmt.Sprintf("replace --%s with the gate %s=true in each manifest", gate.former, gate.name))
+			off = append(off, fmt.Sprintf("replace --%s with the gate %s=true on each member", gate.former, gate.name))
 		default:
 			gates[gate.name], missing = "true", append(missing, gate.name+"=true")
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -168,20 +167,10 @@ func suggestedFlags(advice tune.Advice) rollout.Flags {
 	return flags
 }
 
-// withoutKubeadm rewords the few reasons of package tune that name kubeadm, because it knows no distribution.
-var withoutKubeadm = strings.NewReplacer("; kubeadm sets this one", "", "in each manifest", "on each member", "kubeadm's static pod", "etcd.io/docs monitoring")
-
 // newOwnersReport is newTuneReport for a distribution with its own configuration.
 func newOwnersReport(found tune.Facts, system distro.System) tuneReport {
 	heartbeat, election := system.Timing()
 	r := tuneReport{Advice: tune.Advise(found, tune.Options{Usual: tune.Timing{Heartbeat: heartbeat, Election: election}}), system: system}
-	for i, item := range r.Items {
-		r.Items[i].Reason, r.Items[i].Source = withoutKubeadm.Replace(item.Reason), withoutKubeadm.Replace(item.Source)
-	}
-	for i, reason := range r.Reasons {
-		r.Reasons[i] = withoutKubeadm.Replace(reason)
-	}
-	r.Summary = withoutKubeadm.Replace(r.Summary)
 	if flags := suggestedFlags(r.Advice); len(flags) > 0 {
 		r.Patch = new(system.Patch(flags.Settings()))
 	}
