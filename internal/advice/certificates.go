@@ -20,9 +20,10 @@ func RenewOne(name string, client bool) Action {
 		case s.System.Known():
 			return Renew()
 		case client:
-			return say("on a control plane node, run: kubeadm certs renew %s; if you use a copy, copy %s and .key again", name, s.System.Certificates().Cert)
+			return say("on a control plane node, run: kubeadm certs renew %s; if you use a copy, copy %s and .key again",
+				command.Quote(name), s.System.Certificates().Cert)
 		}
-		return say("on its node, run: kubeadm certs renew %s; then restart etcd: %s", name, s.System.Restart())
+		return say("on its node, run: kubeadm certs renew %s; then restart etcd: %s", command.Quote(name), s.System.Restart())
 	})
 }
 

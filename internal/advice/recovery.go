@@ -73,8 +73,9 @@ func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this n
 
 // ReplaceOrRestore is for a member without data, if it is not known whether there are others.
 func ReplaceOrRestore(member string) Action {
+	name := cmp.Or(member, "NAME")
 	return ifRecovers(RestoreBackup().after("if there are other members, replace this one, as root on another control plane node: %s; otherwise ",
-		command.New(command.Nothing, "member", "replace", cmp.Or(member, "NAME"), "--on-node")))
+		command.New(command.Nothing, "member", "replace", name, "--on-node")))
 }
 
 // FindData is for an etcd that has started anew, on a node that has no other data.

@@ -15,13 +15,17 @@ func (s Site) applies() bool {
 }
 
 // tune returns a change that tune --apply makes. Where it can't, manual does.
-func tune(words string, manual Action, args ...string) Action {
+func tune(words string, manual Action, apply command.Command) Action {
 	return bySite(func(s Site) Action {
 		if !s.applies() {
 			return manual
 		}
-		return say("%s%s: %s", words, s.guess(), command.New(command.Kubernetes, append([]string{"tune", "--apply"}, args...)...))
+		return say("%s%s: %s", words, s.guess(), apply)
 	})
+}
+
+func applySetting(setting string) command.Command {
+	return command.New(command.Kubernetes, "tune", "--apply", "--set", setting)
 }
 
 // ByHand returns a without tune --apply, for a change that it would refuse.
@@ -46,7 +50,7 @@ func RemoveSetting(members, setting string) Action {
 // UnsetEverywhere is RemoveSetting if all members may be restarted.
 func UnsetEverywhere(members, setting string) Action {
 	flag, _, _ := strings.Cut(setting, "=")
-	return tune("remove it from all members", RemoveSetting(members, setting), "--unset", flag)
+	return tune("remove it from all members", RemoveSetting(members, setting), command.New(command.Kubernetes, "tune", "--apply", "--unset", flag))
 }
 
 // AgreeOn gives all members the same value of a flag, which the user chooses.
@@ -54,7 +58,7 @@ func AgreeOn(flag string) Action {
 	manual := bySite(func(s Site) Action {
 		return say("give all members the same %s, one after the other, in %s", s.System.Spell(flag), s.System.Apply(s.System.Place()))
 	})
-	return tune("set --"+flag+" to it on all members", manual, "--set", "FLAG=VALUE").after("choose one of these values, and ")
+	return tune("set --"+flag+" to it on all members", manual, applySetting("FLAG=VALUE")).after("choose one of these values, and ")
 }
 
 // MatchOthers gives one member the value that the others have.
@@ -67,7 +71,7 @@ func MatchOthers(member, flag, value string) Action {
 	case flag == "auth-token": // the paths in its value have lost their capitals
 		return manual
 	}
-	return tune(words, manual, "--set", flag+"="+value)
+	return tune(words, manual, applySetting(flag+"="+value))
 }
 
 // LowerQuota sets the largest quota that etcd is made for.
@@ -75,7 +79,7 @@ func LowerQuota() Action {
 	manual := bySite(func(s Site) Action {
 		return say("on one machine after the other, %s; use less than these 8 GiB if a machine has less memory", s.System.Set("quota-backend-bytes", "8589934592"))
 	})
-	return tune("set --quota-backend-bytes to 8 GiB (less if a node has less memory)", manual, "--set", "quota-backend-bytes=8GiB")
+	return tune("set --quota-backend-bytes to 8 GiB (less if a node has less memory)", manual, applySetting("quota-backend-bytes=8GiB"))
 }
 
 // ApplyPending restarts a member whose settings have changed.

@@ -47,7 +47,8 @@ func RaiseQuota(bytes int64, nodes []string) Action {
 		case len(nodes) == 0:
 			return say("raise the quota: restart one member after the other with --quota-backend-bytes=%d", bytes).Then(Disarm())
 		}
-		return say("raise the quota: %s", command.New(command.Kubernetes, append([]string{"tune", "--apply", "--set", setting}, nodes...)...))
+		raise := append([]string{"tune", "--apply", "--set", setting}, nodes...)
+		return say("raise the quota: %s", command.New(command.Kubernetes, raise...))
 	})
 }
 

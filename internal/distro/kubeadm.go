@@ -11,7 +11,7 @@ const manifestDir = "/etc/kubernetes/manifests/"
 // ForStaticPod returns the system of the etcd whose pod has this name in its manifest, such as "etcd-events".
 func (s System) ForStaticPod(name string) System {
 	if s.ID == Kubeadm && name != "" && name != "etcd" {
-		s.File = manifestDir + name + ".yaml"
+		s.File = manifestDir + command.Quote(name) + ".yaml"
 	}
 	return s
 }
@@ -26,11 +26,11 @@ func (s System) guess() string {
 
 // moveManifest is control for a static pod. The kubelet runs whatever is in its folder.
 func (s System) moveManifest(verb string) string {
-	switch name := command.Quote(path.Base(s.Config())); verb {
+	switch name := path.Base(s.Config()); verb {
 	case "stop": // the steps of member add and member replace expect the manifest there
 		return "mkdir -p /etc/kubernetes/manifests.held && mv " + command.Quote(s.Config()) + " /etc/kubernetes/manifests.held/"
 	case "restart":
-		return "cd /etc/kubernetes && mv manifests/" + name + " . && sleep 30 && mv " + name + " manifests/"
+		return "cd /etc/kubernetes && mv manifests/" + command.Quote(name) + " . && sleep 30 && mv " + command.Quote(name) + " manifests/"
 	}
 	return ""
 }

@@ -136,7 +136,8 @@ func (f facts) mayHaveQuorum() bool {
 
 // badCertificate reports whether a member runs, but its certificate or ours is refused.
 func badCertificate(m etcd.MemberView) bool {
-	return slices.ContainsFunc([]error{etcd.ErrExpired, etcd.ErrUntrusted, etcd.ErrServerName, etcd.ErrClientCert}, func(err error) bool { return errors.Is(m.Err, err) })
+	return slices.ContainsFunc([]error{etcd.ErrExpired, etcd.ErrUntrusted, etcd.ErrServerName, etcd.ErrClientCert},
+		func(err error) bool { return errors.Is(m.Err, err) })
 }
 
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.

@@ -109,7 +109,8 @@ func (f facts) placement() (all []Finding) {
 		}
 		// A member publishes its name and client URLs when it starts. Only on the node is the manifest sure to be current.
 		name := pod.Settings["name"].Value
-		if f.Node != nil && f.Node.Live && m.Healthy && (differ(m.Member.ClientURLs, pod.ClientURLs) || name != "" && !strings.Contains(name, "$") && name != m.Member.Name) {
+		if f.Node != nil && f.Node.Live && m.Healthy &&
+			(differ(m.Member.ClientURLs, pod.ClientURLs) || name != "" && !strings.Contains(name, "$") && name != m.Member.Name) {
 			all = append(all, newFinding(etcd.Attention, etcd.LevelWarning,
 				fmt.Sprintf("this node's etcd runs as %s at %s, which is not what its manifest says", m.Member.Name, strings.Join(m.Member.ClientURLs, ",")),
 				advice.RereadManifest()))
@@ -154,7 +155,8 @@ func (f facts) withoutVolume(m etcd.MemberView) Finding {
 func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
 	flags := f.Flags[m.Source].Value
 	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
-	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) || peers[0] == "" || wanted.IsLoopback() {
+	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) ||
+		peers[0] == "" || wanted.IsLoopback() {
 		return all
 	}
 	found := f.misplaced(m, peers)

@@ -164,7 +164,8 @@ func TestJudge(t *testing.T) {
 		{"a wiped majority has started anew", 3, func(f *facts) {
 			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 900}
-		}, critical, "node0+node2 is a cluster of its own at revision 50; node1 has later data", "left, on node1: kubectl etcd recover --on-node --from-this-node; if the others were taken back on purpose, stop etcd on node1"},
+		}, critical, "node0+node2 is a cluster of its own at revision 50; node1 has later data",
+			"left, on node1: kubectl etcd recover --on-node --from-this-node; if the others were taken back on purpose, stop etcd on node1"},
 		{"a member that was left out of a recovery", 3, func(f *facts) {
 			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 40}

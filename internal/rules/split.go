@@ -122,7 +122,8 @@ func nodesOf(members []etcd.MemberView) string {
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f facts) rejoin(stray, main etcd.MemberView) advice.Action {
-	listed := stray.Status.ClusterID == main.Status.ClusterID || slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Status == nil && m.Name == stray.Name })
+	listed := stray.Status.ClusterID == main.Status.ClusterID ||
+		slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Status == nil && m.Name == stray.Name })
 	stopped := stray
 	stopped.Status = nil
 	next := advice.ReplaceMember(stopped)

@@ -264,7 +264,8 @@ func TestFindingsAgree(t *testing.T) {
 			f.Members[0].Quota, f.ControlPlane.Value = 100<<20, append(f.ControlPlane.Value, cluster.ControlNode{Name: "outside"})
 			test.change(f)
 			all, backward := Evaluate(f.Observation), allRules()
-			if len(all.Blocking(test.blocks)) == 0 || slices.ContainsFunc(all, func(one Finding) bool { return strings.Contains(fmt.Sprint(one.ways()), test.forbidden) }) {
+			if len(all.Blocking(test.blocks)) == 0 ||
+				slices.ContainsFunc(all, func(one Finding) bool { return strings.Contains(fmt.Sprint(one.ways()), test.forbidden) }) {
 				t.Errorf("%s, %+v: %+v", name, trouble.node, all)
 			}
 			slices.Reverse(backward)

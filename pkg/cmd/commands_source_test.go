@@ -168,6 +168,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["bringBack"] = []string{"undelete", "configmaps/settings", "-n", "tenant"}
 	values["m.Argument()"], values["stray.Argument()"] = []string{member.Name}, []string{member.Name}
 	values["hosts"], values[`strings.Join(peers, ",")`] = []string{"root@127.0.0.1"}, []string{"https://10.0.0.3:2380"}
+	values["s.Hosts"], values["flag"] = values["hosts"], []string{"enable-v2"}
 	values["USER@NODE"] = []string{"root@127.0.0.1"}
 	values["--rebuild"] = []string{"--rebuild", "--archive", dir + "/archive"} // an agent's key file has the location
 	values["n.Member"] = []string{member.Name}

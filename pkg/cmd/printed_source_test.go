@@ -27,7 +27,6 @@ var harmless = map[string]string{
 	"cmd: cli.CommandName":            "a constant",
 	"cmd: path":                       "it is behind the command",
 	"etcd: strings.Join(args, \" \")": "ours, for an error",
-	"health: c.renew":                 "a constant",
 	"maintain: active":                "quoted before",
 	"maintain: away":                  "quoted before",
 	"maintain: made":                  "quoted before",

@@ -28,7 +28,8 @@ func (p Podless) Fix() command.Text {
 	if !p.Missing {
 		return command.Textf("check it from a machine that can reach it: %s", check)
 	}
-	return command.Textf("put its manifest back into the kubelet's folder of static pods, on each control plane node; or, if it is a system service, check it there: %s", check)
+	return command.Textf("put its manifest back into the kubelet's folder of static pods, on each control plane node; "+
+		"if it is a system service, check it there: %s", check)
 }
 
 // podless returns the etcds in the API servers' flags that are not among clusters. A static pod disappears with its

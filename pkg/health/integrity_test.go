@@ -168,7 +168,8 @@ func driftCases() []checkCase {
 	return []checkCase{
 		{id: "H44", name: "same", change: resize(3), level: OK, says: "3 members run with the same settings"},
 		{id: "H44", name: "heartbeats", change: with(1, "heartbeat-interval=200"), level: Critical, says: `--heartbeat-interval differs: "100" of etcd-node0, etcd-node2; "200" of etcd-node1`, fix: "tune --apply --set heartbeat-interval=100"},
-		{id: "H44", name: "heartbeats, without Kubernetes", level: Critical, says: "differs", fix: "give etcd-node1 the value of the others: set --heartbeat-interval=100 in",
+		{id: "H44", name: "heartbeats, without Kubernetes", level: Critical, says: "differs",
+			fix:    "give etcd-node1 the value of the others: set --heartbeat-interval=100 in",
 			change: both(with(1, "heartbeat-interval=200"), func(f *Facts) { f.Kubernetes = nil })},
 		{id: "H44", name: "elections", change: with(1, "election-timeout=2000"), level: Critical, says: `"2000" of etcd-node1`},
 		{id: "H44", name: "etcd's default is the same", level: OK, change: with(1, "heartbeat-interval=100", "election-timeout=1s", "pre-vote=true", "quota-backend-bytes=0", "auto-compaction-retention=0")},
