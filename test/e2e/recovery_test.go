@@ -31,7 +31,7 @@ func TestRecovery(t *testing.T) {
 		lose(t, node(t, name))
 	}
 	eventuallyAlone(t, survivor)
-	lost := pluginOnNode(t, survivor, "status", "--on-node", "--timeout", "3s")
+	lost := pluginOnNode(t, survivor, "status", "--on-node", "--timeout", "3s", "-o", "wide")
 	lost.wantExit(t, 3)
 	lost.wantStdout(t, "quorum lost", "kubectl etcd recover --ssh root@")
 

@@ -264,7 +264,7 @@ func regainsQuorum(service, data string) func(*testing.T, *operator) {
 			shell(t, n, fmt.Sprintf("systemctl stop %s && rm -r %s", service, data))
 		}
 		eventually(t, time.Minute, "status says what to do", func() error {
-			if got := approach("node0").try(t, "status"); !strings.Contains(unwrapped(got.stdout), "kubectl etcd recover --ssh") {
+			if got := approach("node0").try(t, "status -o wide"); !strings.Contains(unwrapped(got.stdout), "kubectl etcd recover --ssh") {
 				return errors.New(got.stdout + got.stderr)
 			}
 			return nil
