@@ -102,7 +102,7 @@ func RestoreOrAccept(annotation string) Action {
 			restore = fromBackup
 		}
 		return say("if your objects are missing, restore a backup from before that: %s", restore).
-			Unless(Condition{"if they aren't"}, say("end this warning: kubectl annotate namespace kube-system %s=true", annotation))
+			Unless(Condition{"if they aren't"}, say("end this warning: kubectl annotate namespace kube-system %s=true", command.Quote(annotation)))
 	})
 }
 
