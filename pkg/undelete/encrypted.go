@@ -68,16 +68,16 @@ func OwnerNames(namespace string, owners []metav1.OwnerReference) (names []regis
 }
 
 // guess chooses the encrypted objects that probably belonged to the target: they were deleted just after it, in a
-// namespace where it has a possible owner. It returns the others. If their time is unknown, the plan leaves them instead,
-// except for the records of Helm, which have no owner.
+// namespace where it has a likely owner. It returns the others of those namespaces. If their time is unknown, or the owner
+// is possible but not likely, the plan leaves them instead, except for the records of Helm, which have no owner.
 func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err error) {
 	found := w.belong()
-	places := map[string]bool{} // "" stands for all namespaces
+	likely, possible := places{}, places{}
 	for _, o := range found {
-		places[o.Namespace] = places[o.Namespace] || o.mayOwn()
+		likely[o.Namespace], possible[o.Namespace] = likely[o.Namespace] || o.mayOwn(), true
 	}
 	candidates := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
-		return !o.opaque() || o.stored.Now != nil || w.back[o.Object] != nil || !places[o.Namespace] && !places[""]
+		return !o.opaque() || o.stored.Now != nil || w.back[o.Object] != nil || !possible.have(o)
 	})
 	if len(candidates) == 0 {
 		return nil, nil
@@ -88,19 +88,32 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		return nil, err
 	}
 	for _, o := range candidates {
-		if len(periods) == 0 && !strings.HasPrefix(o.Name, "sh.helm.release.v1.") {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
-			continue
-		}
-		if w.guessed[o.stored.Key], err = wentDuring(ctx, history, o.stored.KeyValue, periods); err != nil && !errors.Is(err, past.ErrForgotten) {
+		together, err := wentDuring(ctx, history, o.stored.KeyValue, periods)
+		if err != nil && !errors.Is(err, past.ErrForgotten) {
 			return nil, err
 		}
-		if !w.guessed[o.stored.Key] {
+		doubtful := (together || len(periods) == 0 || err != nil) && !strings.HasPrefix(o.Name, "sh.helm.release.v1.")
+		if doubtful && !likely.have(o) && o.Namespace != "" { // if its namespace is gone, that explains it
+			if doubtful, err = w.hasNamespace(ctx, o.Namespace); err != nil {
+				return nil, err
+			}
+		}
+		switch {
+		case together && likely.have(o):
+			w.guessed[o.stored.Key] = true
+		case doubtful:
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
+		case likely.have(o):
 			others = append(others, *o)
 		}
 	}
 	return others, nil
 }
+
+// places is a set of namespaces, in which "" stands for all.
+type places map[string]bool
+
+func (p places) have(o *Object) bool { return p[o.Namespace] || p[""] }
 
 // period is the revisions after before, up to end.
 type period struct{ before, end int64 }

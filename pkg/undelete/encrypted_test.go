@@ -69,6 +69,43 @@ func TestEncryptedObjectsOfAnOwner(t *testing.T) {
 	}
 }
 
+// Such a Secret may also have been deleted on purpose, so the user decides.
+func TestEncryptedObjectsOfAnUnlikelyOwner(t *testing.T) {
+	for owner, want := range map[string][]string{
+		"secrets/shop/owner": {"tls"}, "namespaces/owner": {"elsewhere", "tls"}, "persistentvolumes/owner": {"elsewhere", "tls"},
+	} {
+		t.Run(owner, func(t *testing.T) {
+			c := newCluster(t)
+			for _, namespace := range []string{"shop", "other", "gone", "owner"} {
+				c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: meta("", namespace)})
+			}
+			c.put("persistentvolumes/owner", &corev1.PersistentVolume{ObjectMeta: meta("", "owner")})
+			together := []string{"secrets/shop/tls", "secrets/shop/sh.helm.release.v1.web.v1", "secrets/other/elsewhere", "secrets/gone/inside"}
+			for _, path := range append(together, "secrets/shop/owner", "secrets/shop/later") {
+				c.putValue(path, sealed+path)
+			}
+			c.tick(0)
+			c.delete(owner)
+			c.delete(append(together, "namespaces/gone")...)
+			for seconds := 10; seconds < 100; seconds += 10 {
+				c.tick(seconds)
+			}
+			c.delete("secrets/shop/later")
+			c.tick(100)
+
+			target, _ := registry.ParseKey([]byte("/registry/" + owner))
+			plan := c.plan(undelete.NewTarget("/registry", "", target))
+			var left []string
+			for _, l := range plan.StillDeleted(undelete.Outcome{}) {
+				left = append(left, l.Name)
+			}
+			if !slices.Equal(names(plan.Objects), []string{"owner"}) || !slices.Equal(left, want) {
+				t.Errorf("%v come back, and %v count as still deleted, want %v", names(plan.Objects), left, want)
+			}
+		})
+	}
+}
+
 // Whatever is lost counts, but not what would be gone anyway.
 func TestStillDeleted(t *testing.T) {
 	c := newCluster(t)

@@ -222,11 +222,6 @@ func (s *story) addEncryption(d dice) {
 	if !takesSecret(s.deletions[0].thing) { // it would only cost a minute
 		s.keyChange = ""
 	}
-	for _, secret := range secrets { // a known limit: without the keys, the program doesn't guess that these types own a Secret
-		s.passesKeys = s.passesKeys || slices.ContainsFunc(secret.owners, func(o *thing) bool {
-			return o.kind.is("Secret", "Namespace", "ClusterRole", "PersistentVolume") && o.name != secret.namespace
-		})
-	}
 }
 
 func newThings(d dice, seed uint64) (things []*thing) {
