@@ -1,7 +1,9 @@
 package tunnel
 
 import (
+	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
@@ -113,13 +116,34 @@ func TestLoginByOIDCRefreshesOnce(t *testing.T) {
 		config.AuthConfigPersister, config.AuthProvider = &saved, &api.AuthProviderConfig{Name: "oidc", Config: map[string]string{
 			"idp-issuer-url": issuer.URL, "client-id": t.Name(), "refresh-token": "first",
 		}}
-		other := alternative(config, must(url.Parse(strings.Replace(config.Host, "127.0.0.1", "localhost", 1))))
-		for _, c := range []*rest.Config{config, other.config} {
+		other, renewing := must(url.Parse(strings.Replace(config.Host, "127.0.0.1", "localhost", 1))), kubelogin.Renewing(config)
+		for _, c := range []*rest.Config{renewing, alternative(renewing, other).config, config, alternative(config, other).config} {
 			if err := use(c); err != nil || refreshes.Load() != 1 || saved["refresh-token"] != "second" {
 				t.Errorf("%s: %v, %d refreshes, saved %v", c.Host, err, refreshes.Load(), saved)
 			}
 		}
 	})
+}
+
+func TestLoginByOIDCEndsWithItsRequest(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	issuer := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		cancel()
+		select {
+		case <-t.Context().Done():
+		case <-time.After(time.Minute):
+		}
+	}))
+	t.Cleanup(issuer.Close)
+	config := kubelogin.Renewing(&rest.Config{Host: "https://127.0.0.1:1", AuthProvider: &api.AuthProviderConfig{Name: "oidc", Config: map[string]string{
+		"idp-issuer-url": issuer.URL, "client-id": t.Name(), "refresh-token": "first",
+	}}})
+	request := must(http.NewRequestWithContext(ctx, http.MethodGet, config.Host, nil))
+	_, err := must(rest.HTTPClientFor(config)).Do(request) //nolint:bodyclose // there is no response
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "the kubeconfig's login") {
+		t.Error(err)
+	}
 }
 
 func TestLoginThroughAProxy(t *testing.T) {

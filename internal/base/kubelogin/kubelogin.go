@@ -39,26 +39,62 @@ func loginOf(config *rest.Config) transport.WrapperFunc {
 // down. Unless ctx has ended, the error is Kubernetes' Unauthorized.
 func Await(ctx context.Context, config *rest.Config) error {
 	login := loginOf(config)
+	if login == nil && config.WrapTransport != nil {
+		own, _ := config.WrapTransport(http.DefaultTransport).(bounded) // [Renewing] has taken the provider's place
+		login = own.login
+	}
 	if login == nil {
 		return nil
 	}
+	_, err := authorization(ctx, login)
+	return err
+}
+
+// authorization returns the value of the header that a login adds. Its errors are those of [Await].
+func authorization(ctx context.Context, login transport.WrapperFunc) (string, error) {
+	var header string
 	errReady, ended := errors.New("ready to send"), make(chan error, 1)
 	go func() { // neither a plugin nor a provider takes a context
-		nowhere := roundTripper(func(*http.Request) (*http.Response, error) { return nil, errReady })
+		nowhere := roundTripper(func(r *http.Request) (*http.Response, error) {
+			header = r.Header.Get("Authorization")
+			return nil, errReady
+		})
 		_, err := login(nowhere).RoundTrip(&http.Request{Header: http.Header{}}) //nolint:bodyclose // there is no response
 		ended <- err
 	}()
 	select {
 	case err := <-ended:
 		if errors.Is(err, errReady) {
-			return nil
+			return header, nil
 		}
-		return apierrors.NewUnauthorized("the kubeconfig's login has failed: " + err.Error())
+		return "", apierrors.NewUnauthorized("the kubeconfig's login has failed: " + err.Error())
 	case <-time.After(loginLimit):
-		return apierrors.NewUnauthorized(fmt.Sprintf("the kubeconfig's login has not ended in %s", loginLimit))
+		return "", apierrors.NewUnauthorized(fmt.Sprintf("the kubeconfig's login has not ended in %s", loginLimit))
 	case <-ctx.Done():
-		return fmt.Errorf("wait for the kubeconfig's login: %w", ctx.Err())
+		return "", fmt.Errorf("wait for the kubeconfig's login: %w", ctx.Err())
 	}
+}
+
+// bounded adds an auth provider's token to requests. The provider itself would wait for its issuer without a limit.
+type bounded struct {
+	login transport.WrapperFunc
+	next  http.RoundTripper
+}
+
+// WrappedRoundTripper lets client-go find the transport.
+func (t bounded) WrappedRoundTripper() http.RoundTripper { return t.next }
+
+func (t bounded) RoundTrip(request *http.Request) (*http.Response, error) {
+	header, err := authorization(request.Context(), t.login)
+	if err != nil {
+		if request.Body != nil {
+			_ = request.Body.Close() // a RoundTripper must
+		}
+		return nil, err
+	}
+	request = request.Clone(request.Context())
+	request.Header.Set("Authorization", header)
+	return t.next.RoundTrip(request)
 }
 
 // At returns a copy of config for another API server of its cluster. client-go would give that host a provider of its
@@ -75,12 +111,19 @@ func At(config *rest.Config, host string) *rest.Config {
 
 // Renewing returns a config that sends a request once more, with new credentials, if those of its exec plugin are rejected.
 // They may expire earlier than the plugin has said. client-go then lets that request fail, and every port-forward and exec.
+//
+// With an auth provider, a request keeps its deadline while the token is renewed.
 func Renewing(config *rest.Config) *rest.Config {
 	login := loginOf(config)
-	if login == nil || config.ExecProvider == nil {
+	if login == nil {
 		return config
 	}
 	c := rest.CopyConfig(config)
+	if c.AuthProvider != nil {
+		c.AuthProvider = nil // client-go would ask it before any wrapper
+		c.Wrap(func(next http.RoundTripper) http.RoundTripper { return bounded{login, next} })
+		return c
+	}
 	c.Wrap(func(next http.RoundTripper) http.RoundTripper { return renewing{login, next} })
 	return c
 }
