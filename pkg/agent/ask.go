@@ -11,11 +11,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -142,9 +145,51 @@ func hasCondition(pod corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
 }
 
-// Prove makes an agent run the proof now, and waits for its result. The agent must be the writer.
+// Prove makes an agent run the proof now, and waits for its result. The agent must be the writer. The wait ends if
+// the agent stops answering, or after two hours.
 func (a Agent) Prove(ctx context.Context, dial Dial) (Proof, error) {
-	return call[Proof](ctx, dial, a, http.MethodPost, ProvePath)
+	return awaitWork[Proof](ctx, dial, a, ProvePath)
+}
+
+const (
+	// workLimit is how long a full backup or a proof may take. That allows for 8 GiB at 10 Mbit/s.
+	workLimit = 2 * time.Hour
+	// Meanwhile the agent is asked for its report at each pulse, and may miss some in a row.
+	pulse      = 20 * time.Second
+	mostMissed = 3
+)
+
+// awaitWork makes an agent do something that takes long. The connection is idle meanwhile, so it doesn't show a lost node.
+func awaitWork[T Report | Proof](ctx context.Context, dial Dial, a Agent, path string) (T, error) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	working, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	watching.Go(func() { giveUp(a.watch(working, dial)) })
+	answer, err := call[T](working, dial, a, http.MethodPost, path)
+	if err != nil && ctx.Err() == nil {
+		err = cmp.Or(context.Cause(working), err)
+	}
+	return answer, err
+}
+
+// watch returns when an agent's work is not worth waiting for any more, and says why.
+func (a Agent) watch(ctx context.Context, dial Dial) error {
+	for began, missed := time.Now(), 0; time.Since(began) < workLimit; {
+		if err := wait.Sleep(ctx, pulse); err != nil {
+			return err
+		}
+		asking, cancel := context.WithTimeout(ctx, max(pulse, deadline.Timeout(ctx)))
+		_, err := call[Report](asking, dial, a, http.MethodGet, ReportPath)
+		cancel()
+		missed++
+		if err == nil {
+			missed = 0
+		} else if missed == mostMissed {
+			return fmt.Errorf("it has stopped answering: %w", err)
+		}
+	}
+	return fmt.Errorf("it has not finished in %.0f hours; the log of pod %s/%s may say why", workLimit.Hours(), a.Namespace, a.Pod)
 }
 
 // call requests one of an agent's pages.

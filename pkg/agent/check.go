@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -85,7 +84,7 @@ func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.Daemo
 }
 
 func (in *Installer) proveOnce(ctx context.Context, p *Plan, set *appsv1.DaemonSet, writer Agent, result *Result) (*Report, error) {
-	if _, err := call[Report](ctx, in.Dial, writer, http.MethodPost, BasePath); err != nil {
+	if _, err := awaitWork[Report](ctx, in.Dial, writer, BasePath); err != nil {
 		return nil, fmt.Errorf("the agent on %s: %w", writer.Node, err)
 	}
 	if !writer.Report.Proofs.Off {
