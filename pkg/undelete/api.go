@@ -32,7 +32,7 @@ type API struct {
 	Servers Servers // all API servers that Client may reach
 }
 
-// Create creates copies of objects, with new UIDs, IPs and ports. Owners must come before their dependents. The owner
+// Create creates copies of objects, with new UIDs. Owners must come before their dependents. The owner
 // references of the copies refer to the new owners. If an object can't be created, Create continues with the others. It
 // stops only if the API server doesn't answer.
 func (a API) Create(ctx context.Context, objects []Object) (Outcome, error) {
@@ -87,8 +87,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 			return "", err
 		}
 	}
-	clean(object)
-	made, err := client.Create(ctx, object, metav1.CreateOptions{FieldManager: FieldManager})
+	made, err := createCopy(ctx, client, object)
 	switch {
 	case apierrors.IsAlreadyExists(err): // for example because a controller has created it
 		if made, err = client.Get(ctx, object.GetName(), metav1.GetOptions{}); err != nil {
@@ -106,6 +105,21 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 		a.Mapper.Reset()
 	}
 	return reason, err
+}
+
+// createCopy creates an object anew. A Service keeps its addresses and ports, unless the API server refuses one of them.
+func createCopy(ctx context.Context, client dynamic.ResourceInterface, old *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	object, options := old.DeepCopy(), metav1.CreateOptions{FieldManager: FieldManager}
+	clean(object)
+	if object.GetAPIVersion() == "v1" && object.GetKind() == "Service" {
+		same := object.DeepCopy()
+		same.Object["spec"] = old.Object["spec"]
+		made, err := client.Create(ctx, same, options)
+		if !apierrors.IsInvalid(err) && !apierrors.IsInternalError(err) { // the latter is for a health check's port
+			return made, err
+		}
+	}
+	return client.Create(ctx, object, options)
 }
 
 // resource returns the client for a kind.

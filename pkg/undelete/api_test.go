@@ -227,7 +227,19 @@ func TestCreatedClean(t *testing.T) {
 	}
 	mapper.Add(schema.GroupVersionKind{Group: "batch", Version: "v1", Kind: "Job"}, apimeta.RESTScopeNamespace)
 	client := fake.NewSimpleDynamicClient(scheme.Scheme)
+	var refused string // the first try of the Service
+	client.PrependReactor("create", "services", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		if refused != "" {
+			return false, nil, nil
+		}
+		text, err := json.Marshal(action.(clienttesting.CreateAction).GetObject())
+		refused = string(text)
+		return true, nil, errors.Join(err, apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", nil))
+	})
 	done, err := undelete.API{Client: client, Mapper: served{mapper}}.Create(t.Context(), c.plan(shop).Objects)
+	if !strings.Contains(refused, "10.96.0.7") || !strings.Contains(refused, "30080") {
+		t.Errorf("the Service doesn't ask for its address and its port: %s", refused)
+	}
 	if err != nil || done.Written != 5 || len(done.Conflict) != 1 || done.Conflict[0].Name != "done" {
 		t.Errorf("got %+v, %v", done, err)
 	}
@@ -239,6 +251,10 @@ func TestCreatedClean(t *testing.T) {
 		text, err := json.Marshal(create.GetObject())
 		if err != nil {
 			t.Fatal(err)
+		}
+		if string(text) == refused {
+			refused = ""
+			continue
 		}
 		for _, old := range []string{`"old"`, "b2xk", "10.96.0.7", "3008", `"uid"`, "serviceaccounts/shop/robot"} {
 			if strings.Contains(string(text), old) {

@@ -29,9 +29,14 @@ func (w *Waited) blockers(ctx context.Context, live past.Source, going []past.Ke
 	discovery := slices.ContainsFunc(going, func(kv past.KeyValue) bool {
 		return hasCondition(kv.Value, "NamespaceDeletionDiscoveryFailure", "True")
 	})
+	foreground := slices.ContainsFunc(going, func(kv past.KeyValue) bool { // it also waits for what it owns elsewhere
+		object, err := registry.Metadata(kv.Value)
+		return err == nil && slices.Contains(object.Finalizers, "foregroundDeletion")
+	})
+	awaited := func(o registry.Object, key string) bool { return w.target.contains(o) || foreground && w.owned[key] }
 	want := func(kv past.KeyValue) bool {
 		o, ok := w.target.parse(kv.Key)
-		return ok && (w.target.contains(o) || discovery && o.Resource == apiServices)
+		return ok && (awaited(o, kv.Key) || discovery && o.Resource == apiServices)
 	}
 	w.other = nil
 	filled := map[registry.Object]bool{} // a namespace or a definition goes only after its objects
@@ -40,7 +45,7 @@ func (w *Waited) blockers(ctx context.Context, live past.Source, going []past.Ke
 			return nil, err
 		}
 		o, _ := w.target.parse(kv.Key)
-		if !w.target.contains(o) {
+		if !awaited(o, kv.Key) {
 			if w.held[kv.Key] && hasCondition(kv.Value, "Available", "False") {
 				found = append(found, Blocker{Object: o, now: kv})
 			}

@@ -89,6 +89,28 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 	}
 }
 
+func TestForegroundDeletionThatWaitsForAnObjectElsewhere(t *testing.T) {
+	c := newCluster(t)
+	const role = `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole","metadata":{"name":"a","uid":"a",` +
+		`"ownerReferences":[{"uid":"namespaces/shop"}],"finalizers":["example.com/cleanup"]%s}}`
+	namespace := &corev1.Namespace{ObjectMeta: meta("", "shop")}
+	c.put("namespaces/shop", namespace)
+	c.putValue("clusterroles/a", fmt.Sprintf(role, ""))
+	namespace.DeletionTimestamp, namespace.Finalizers = new(metav1.Now()), []string{metav1.FinalizerDeleteDependents}
+	c.put("namespaces/shop", namespace)
+	c.putValue("clusterroles/a", fmt.Sprintf(role, deleting))
+	live, said := past.Live{Client: c.client}, ""
+	_, err := undelete.Await(c.Context(), live, shop, undelete.Wait{Agree: func() error { return nil }, Say: func(text string) {
+		if strings.HasPrefix(text, "still waiting") {
+			said = text
+			c.delete("namespaces/shop")
+		}
+	}})
+	if err != nil || !strings.Contains(said, "kubectl patch clusterroles/a") {
+		t.Errorf("%q, %v", said, err)
+	}
+}
+
 func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	c := newCluster(t)
 	const service = `{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService","metadata":{"name":%q,"uid":%[1]q},"status":{"conditions":[{"type":"Available","status":%q}]}}`

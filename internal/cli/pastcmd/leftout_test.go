@@ -223,6 +223,15 @@ func TestUndatedEncryptedObject(t *testing.T) {
 	s.says(1, "undelete deploy/web -n default --from-file "+file+atOnce, "still deleted: secrets default/password: it is encrypted", "undelete secrets/password -n default --from-file")
 }
 
+// A finalizer may hold it, with a mark that can't be read.
+func TestNamedEncryptedObjectThatExists(t *testing.T) {
+	s := newStage(t)
+	s.put("configmaps/default/a")
+	s.putValue("secrets/default/b", "k8s:enc:aescbc:v1:key1:b")
+	s.remove("configmaps/default/a")
+	s.says(1, "undelete cm/a secret/b -n default"+atOnce, "not known whether it is being deleted", "--encryption-config FILE")
+}
+
 // The last write of an encrypted object may be the mark of its deletion, or a new password.
 func TestSkippedWriteIsNamed(t *testing.T) {
 	s := newStage(t)

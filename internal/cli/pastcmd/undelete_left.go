@@ -74,10 +74,13 @@ func (u *undeleter) stillDeleted(plan *undelete.Plan, done undelete.Outcome) err
 
 // nextSteps returns a hint for each kind of reason for which objects stay deleted.
 func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints []command.Text) {
+	said := map[string]bool{}
+	if first := left[0]; first.Reason == reason.Replaced && first.Volume == "" { // the error names it, and it may own the omitted ones
+		hints, said[first.Reason] = append(hints, u.revertHint(plan, first)), true
+	}
 	if len(u.omitted) > 0 {
 		hints = append(hints, u.restHint())
 	}
-	said := map[string]bool{}
 	for _, o := range u.omitted {
 		said[o.Reason] = true
 	}

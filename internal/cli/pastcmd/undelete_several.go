@@ -194,6 +194,10 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 		if u.choice != nil && len(u.choice.Unknown) > 0 {
 			name = u.choice.Unknown[0]
 		}
+		if now, _ := u.client.Newest(ctx, []string{name.Key}); u.config == "" && registry.EncryptionKey(now[name.Key].Value) != "" {
+			return cli.WithHint(fmt.Errorf("%s exists and is encrypted, so it is not known whether it is being deleted; nothing was changed", name),
+				"leave it out, or pass the API server's keys: %s", rerun.Set("--encryption-config", rerun.File))
+		}
 		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions.Nearest(name.Name)))
 	}
 	return cli.WithHints(err, append(u.meantHint(), command.Textf("see what was deleted: %s", u.again()), older)...)
