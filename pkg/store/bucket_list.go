@@ -105,6 +105,17 @@ func (b *Bucket) listFolder(ctx context.Context, folder string, progress func(),
 		if err != nil {
 			return fmt.Errorf("list the archive: %w", err)
 		}
+		if entry.Mode()&fs.ModeSymlink != 0 { // reading follows it too
+			switch target, err := os.Stat(filepath.Join(dir, entry.Name())); {
+			case errors.Is(err, fs.ErrNotExist), err == nil && folder == "": // at the top, it may be an archive's second name
+			case err == nil:
+				entry = target
+			case folder == "":
+				denied = fmt.Errorf("list the archive: %w", err)
+			default:
+				return fmt.Errorf("list the archive: %w", err)
+			}
+		}
 		if entry.IsDir() {
 			has, err := hasFile(filepath.Join(dir, entry.Name()))
 			if err != nil && folder == "" && folderPattern.MatchString(entry.Name()) { // not lost+found
