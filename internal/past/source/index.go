@@ -43,6 +43,9 @@ func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []I
 		if err != nil {
 			return all, err
 		}
+		for _, cause := range c.Damaged {
+			s.notice("warning: left out: %v", cause)
+		}
 		if writer.Signer == nil && isSigned(c) {
 			return all, ErrNoSigner
 		}
