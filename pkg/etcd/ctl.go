@@ -75,7 +75,7 @@ func (c *Ctl) Health(ctx context.Context) error {
 		Error  string
 	}
 	if err := c.read(ctx, &answers, "endpoint", "health"); err != nil {
-		return err
+		return untriedError{err}
 	}
 	if len(answers) != 1 {
 		return fmt.Errorf("etcdctl endpoint health: %d answers, want one", len(answers))
@@ -89,6 +89,11 @@ func (c *Ctl) Health(ctx context.Context) error {
 	}
 	return fmt.Errorf("linearizable read: %s", answer.Error)
 }
+
+// untriedError means that etcdctl has not reported on its read, which says nothing about the member.
+type untriedError struct{ error }
+
+func (e untriedError) Unwrap() error { return e.error }
 
 // ctlReadPassed reports whether etcdctl's error occurred after its read had succeeded, when it asked
 // for alarms (etcdctl/ctlv3/command, epHealthCommandFunc). For ErrUserEmpty see Client.Health.

@@ -29,6 +29,8 @@ func describe(r *reading) string {
 		return ErrProxy.Error()
 	case r.status.Leader == 0:
 		return "knows no leader"
+	case r.untried():
+		return "answers, but its reads could not be checked: " + explainShortly(r.health, r.timeout)
 	case r.health != nil:
 		return "answers, but a linearizable read failed: " + explainShortly(r.health, r.timeout)
 	}

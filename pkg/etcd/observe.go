@@ -108,7 +108,12 @@ func (r *reading) readRest(ctx context.Context) {
 // failed reports whether linearizable reads through this member fail. A timeout doesn't count, because
 // the read may only have been slow.
 func (r *reading) failed() bool {
-	return r.status != nil && (r.status.Leader == 0 || r.health != nil && !errors.Is(r.health, context.DeadlineExceeded))
+	return r.status != nil && (r.status.Leader == 0 || r.health != nil && !errors.Is(r.health, context.DeadlineExceeded) && !r.untried())
+}
+
+// untried reports whether etcdctl could not be run for the linearizable read.
+func (r *reading) untried() bool {
+	return errors.As(r.health, &untriedError{}) && !errors.Is(r.health, context.DeadlineExceeded)
 }
 
 // deadlineError returns context.DeadlineExceeded if err is context.Canceled although the deadline has passed.
@@ -174,7 +179,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	if v.Status != nil {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
 		v.Lag = &lag
-		v.passed, v.failed = r.reading.passed, r.reading.failed()
+		v.passed, v.failed, v.untried = r.reading.passed, r.reading.failed(), r.reading.untried()
 		v.Healthy = r.reading.health == nil && v.Member != nil && !v.unstarted() &&
 			v.Status.Leader != 0 && !v.has("CORRUPT")
 	}

@@ -72,6 +72,7 @@ type MemberView struct {
 	// Whether a linearizable read through the member succeeded or failed. Both are false if
 	// none was tried or it timed out, which says nothing about etcd.
 	passed, failed bool
+	untried        bool // etcdctl could not be run for that read
 
 	waited time.Duration // how long its status was waited for, if that time ran out
 }

@@ -246,6 +246,8 @@ func RegainQuorum(members []MemberView) command.Text {
 
 func (j *judgement) judgeQuorum(members []MemberView) {
 	switch {
+	case j.HasQuorum == nil && slices.ContainsFunc(members, func(m MemberView) bool { return m.untried }):
+		j.add(Unknown, LevelCritical, PastKubelet(), "members answer, but the quorum is not known, because etcdctl in their pods has failed")
 	case j.HasQuorum == nil && j.reached:
 		j.add(Unknown, LevelCritical, seeHealth, "members answer, but reads do not come back in time")
 	case j.HasQuorum == nil:
