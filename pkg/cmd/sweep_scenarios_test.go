@@ -3,7 +3,9 @@
 package cmd
 
 import (
+	"runtime"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -17,7 +19,25 @@ type (
 
 // situations returns what is swept. Those in which something is wrong matter most: only there does a dropped error show.
 func situations() []sweep.Situation {
-	return slices.Concat(backupSituations(), pastSituations(), agentSituations(), memberSituations())
+	return slices.Concat(withFolders(backupSituations()), pastSituations(), agentSituations(), memberSituations())
+}
+
+// withFolders repeats each scenario that reads or writes a bucket, with a folder.
+func withFolders(all []sweep.Situation) []sweep.Situation {
+	if runtime.GOOS != "linux" { // it takes links, and hard links to them
+		return all
+	}
+	for i, in := range all {
+		for _, c := range in.Scenarios {
+			if strings.Contains(c.Line, "{store}") && !strings.HasPrefix(c.Line, "agent") && in.Given != nil {
+				c.Line = strings.ReplaceAll(c.Line, "{store}", "{folder}")
+				all[i].Scenarios = append(all[i].Scenarios, c)
+			}
+		}
+	}
+	return append(all, sweep.Situation{Name: "linked backups", Given: givens{sweep.FullBackup, sweep.Linked}, Scenarios: scenarios{
+		{Line: "verify --archive {folder}", Shows: "is complete"},
+	}})
 }
 
 const sweptKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
@@ -42,7 +62,10 @@ func backupSituations() []sweep.Situation {
 			{Line: "prune --archive {store} --keep-last 1 --yes", Shows: "deleted 1 object"},
 		}},
 		{Name: "damaged backups", Given: givens{sweep.OldBackups, sweep.Damaged}, Scenarios: scenarios{
-			{Line: "prune --archive {store} --keep-last 1 --yes", Code: 5, Shows: "damaged", Guard: true},
+			{
+				Line: "prune --archive {store} --keep-last 1 --yes", Code: 5, Shows: "damaged", Guard: true,
+				Despite: "folder .*base.* empty", // that one doesn't count, so none is too many
+			},
 		}},
 		{Name: "no index", Given: givens{sweep.ArchivedAccident, sweep.Unindexed}, Scenarios: scenarios{
 			{Line: "index --archive {store}", Shows: "ok: "},

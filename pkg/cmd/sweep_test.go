@@ -19,10 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
 )
 
-const (
-	asksNothing = "it sends no request"
-	needsRoot   = "it runs as root on a node's own /etc/kubernetes; pkg/recover, test/onnode and the drills spoil its files and peers"
-)
+const asksNothing = "it sends no request"
 
 // unswept says why a command has no scenario.
 var unswept = map[string]string{
@@ -30,20 +27,25 @@ var unswept = map[string]string{
 	"emergency": asksNothing, "events-etcd": asksNothing, "recovery": asksNothing, "recovery-by-hand": asksNothing,
 	"": asksNothing, "agent": asksNothing, "alarm": asksNothing, "completion": asksNothing, "member": asksNothing, "snapshot": asksNothing,
 	"snapshot save": "it is backup", "snapshot restore": "it is restore",
-	"agent run": "it has no result, and tries again until it is stopped; test/archive lets its store and its etcd fail",
-	"relay":     "it only passes bytes on",
-	"recover":   needsRoot, "recover serve": needsRoot, "recover status": needsRoot, "recover undo": needsRoot, "rollout": needsRoot,
+	"agent run":     "it has no result, and tries again until it is stopped; test/archive lets its store and its etcd fail",
+	"relay":         "it only passes bytes on",
+	"recover serve": "recover --ssh runs it", "rollout": "tune --apply runs it",
 }
 
 func TestEveryCommandIsSwept(t *testing.T) {
 	t.Parallel()
 	s, _, _ := clitest.NewSession(nil)
 	root, swept := newRootCommand(s), map[*cobra.Command]bool{}
+	var all scenarios
 	for _, in := range situations() {
-		for _, scenario := range in.Scenarios {
-			c, _, _ := root.Find(strings.Fields(scenario.Line))
-			swept[c] = true
-		}
+		all = append(all, in.Scenarios...)
+	}
+	for _, in := range sweep.NodeSituations() {
+		all = append(all, in.Scenarios...)
+	}
+	for _, scenario := range all {
+		c, _, _ := root.Find(strings.Fields(scenario.Line))
+		swept[c] = true
 	}
 	eachCommand(root, func(c *cobra.Command) {
 		if swept[c] == (unswept[pathOf(c)] != "") {
@@ -53,13 +55,13 @@ func TestEveryCommandIsSwept(t *testing.T) {
 }
 
 // Each request of each command fails in turn. Package sweep has the rules.
-func TestSweep(t *testing.T) { runSweep(t, sweep.Quick) }
+func TestSweep(t *testing.T) { runSweep(t, sweep.Quick, situations()) }
 
-func runSweep(t *testing.T, depth sweep.Depth) {
+func runSweep(t *testing.T, depth sweep.Depth, in []sweep.Situation) {
 	t.Setenv("KUBECONFIG", os.DevNull)
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	(&sweep.Sweep{Program: sweptProgram, Depth: depth}).Run(t, situations())
+	(&sweep.Sweep{Program: sweptProgram, Depth: depth}).Run(t, in)
 }
 
 func sweptProgram(ctx context.Context, args []string, patient bool) (code int, output string) {

@@ -30,8 +30,8 @@ type request struct {
 	name       string
 	changes    bool // it writes or deletes
 	canBeEmpty bool
-	long       bool // it takes longer with more data, so its limit can't be waited out
-	isFile     bool
+	long       bool   // it takes longer with more data, so its limit can't be waited out
+	file       string // its path, if it is a file or a folder
 }
 
 // failure makes a request fail, after it has worked skip times on a server.
@@ -82,8 +82,15 @@ func (g *gate) admits(r request, counts map[request]int) bool {
 	if r == g.failure.request && (nth == 1 || nth > 1 && nth <= lasting && g.failure.fault != silent) {
 		return false
 	}
-	if r.changes && !slices.Contains(g.changes, r.name) {
-		g.changes = append(g.changes, r.name)
+	if r.changes {
+		g.noteChange(r.name)
 	}
 	return true
+}
+
+// noteChange needs the lock.
+func (g *gate) noteChange(name string) {
+	if !slices.Contains(g.changes, name) {
+		g.changes = append(g.changes, name)
+	}
 }

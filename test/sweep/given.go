@@ -129,6 +129,16 @@ func Damaged(w *World) {
 	}
 }
 
+// Linked moves each full backup out of the archive's folder, and leaves a link to it.
+func Linked(w *World) {
+	for _, name := range filesIn(w.Bucket) {
+		if strings.Contains(name, "/base") {
+			file, moved := filepath.Join(w.Bucket, name), filepath.Join(w.T.TempDir(), "moved")
+			must(w.T, errors.Join(os.Rename(file, moved), os.Symlink(moved, file)))
+		}
+	}
+}
+
 // Unindexed deletes the archive's index.
 func Unindexed(w *World) {
 	for _, name := range filesIn(w.Bucket) {

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,7 +29,8 @@ func admits(usual, got outcome, f failure) bool {
 	for line := range strings.Lines(got.output) {
 		says := doubt.MatchString(line) || f.fault == empty && emptiness.MatchString(line) ||
 			f.name == `etcd Range "health"` && strings.Contains(line, "quorum") || // that read is the test for it
-			f.isFile && strings.Contains(line, strings.TrimPrefix(f.name, "file "))
+			filepath.Ext(f.file) == ".service" && strings.Contains(line, "no unit "+filepath.Base(f.file)) || // only systemd reads it
+			f.file != "" && strings.Contains(filepath.ToSlash(line), f.file)
 		if says && !strings.Contains(known, numbers.ReplaceAllString(line, "")) {
 			return true
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"io/fs"
 	"log"
 	"maps"
 	"net"
@@ -15,7 +14,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +47,10 @@ func (w *World) try(t *testing.T, line string, f failure) outcome {
 	if strings.Contains(line, "{node}") {
 		g.prepareDisk(t, filepath.Join(dir, "node"), words)
 	}
+	noteChanges := func() {}
+	if strings.Contains(line, "{folder}") {
+		noteChanges = g.prepareFolder(t, filepath.Join(bucket, "etcd"))
+	}
 	ctx, cancel := context.WithCancel(t.Context()) // without a deadline, like that of the program
 	defer cancel()
 	defer time.AfterFunc(runLimit, cancel).Stop()
@@ -56,35 +58,8 @@ func (w *World) try(t *testing.T, line string, f failure) outcome {
 	output = strings.NewReplacer(dir, "{dir}", filepath.Base(bucket), "bucket").Replace(output)
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	noteChanges()
 	return outcome{code, output, ctx.Err() != nil, maps.Clone(g.seen), slices.Clone(g.changes)}
-}
-
-// prepareDisk counts each file of a node as a request, and spoils the one that is to fail.
-func (g *gate) prepareDisk(t *testing.T, root string, words *strings.Replacer) {
-	for _, name := range filesIn(root) {
-		file := filepath.Join(root, name)
-		text, err := os.ReadFile(file)
-		must(t, err)
-		must(t, os.Remove(file))
-		switch {
-		case g.admits(request{name: "file " + name, canBeEmpty: true, isFile: true}, map[request]int{}):
-			must(t, os.WriteFile(file, []byte(words.Replace(string(text))), 0o600))
-		case g.failure.fault == empty, runtime.GOOS == "windows":
-			must(t, os.WriteFile(file, nil, 0o600))
-		default: // no mode would stop root
-			must(t, os.Symlink(filepath.Base(file), file))
-		}
-	}
-}
-
-func filesIn(dir string) (names []string) {
-	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error { // the test has just written them
-		if err == nil && !entry.IsDir() {
-			names = append(names, name)
-		}
-		return err
-	})
-	return names
 }
 
 // serve starts the servers of one run behind a gate. It returns what the words of a [World] stand for.
@@ -113,8 +88,11 @@ func (w *World) serve(g *gate, dir, bucket string) (words *strings.Replacer, sto
 	store.Bucket = filepath.Base(bucket)
 	store.Endpoint, _ = listen(g.before(storeProtocol(filesIn(bucket)), store.Handler()))
 	api.words = strings.NewReplacer("{store}", store.URL("etcd"))
-	apiURL, _ := listen(g.before(apiProtocol(), api.handler()))
-	words = strings.NewReplacer("{etcd}", first, "{store}", store.URL("etcd"), "{dir}", dir,
+	kubernetes := http.NewServeMux()
+	kubernetes.Handle("/", g.before(apiProtocol(), api.handler()))
+	kubernetes.Handle("/api/v1/namespaces/{namespace}/pods/{name}/exec", w.execHandler(g))
+	apiURL, _ := listen(kubernetes)
+	words = strings.NewReplacer("{etcd}", first, "{store}", store.URL("etcd"), "{dir}", dir, "{folder}", filepath.Join(bucket, "etcd"),
 		"{kube}", "--server "+apiURL+" --cache-dir "+dir, "{direct}", "--endpoints "+first, "{node}", "--on-node --node-root "+dir+"/node")
 	return words, func() {
 		for _, s := range servers {

@@ -1,5 +1,6 @@
 // Package sweep lets each request of a command fail in turn: those to the API server, to etcd, to an agent and to the
-// store, and the reading of each file on a node.
+// store, each call of etcdctl in a pod, and the reading of each file on a node or in an archive's folder. Commands that
+// need whole nodes have a [NodeSituation].
 //
 // A [Scenario] first runs undisturbed, which shows its requests. Then it runs once for each request and each way to fail.
 // These are the rules:
@@ -55,6 +56,8 @@ const (
 	Full
 	// Waiting leaves each request unanswered, and waits out the command's limits.
 	Waiting
+	// Etcdctl lets each call of etcdctl fail in every way, from its first time on.
+	Etcdctl
 )
 
 // Sweep tries the commands of a program.
@@ -91,7 +94,7 @@ func (s *Sweep) Run(t *testing.T, situations []Situation) {
 }
 
 // each runs a subtest for each item, up to limit at a time. With t.Parallel, there would be only one for each core.
-func each[T Situation | Scenario | failure](t *testing.T, items []T, limit int, name func(T) string, test func(*testing.T, T)) {
+func each[T Situation | NodeSituation | Scenario | failure](t *testing.T, items []T, limit int, name func(T) string, test func(*testing.T, T)) {
 	var group errgroup.Group
 	group.SetLimit(limit)
 	for _, item := range items {
@@ -118,11 +121,14 @@ func (s *Sweep) sweep(t *testing.T, c Scenario, try func(*testing.T, string, fai
 	if !c.isTrue(usual) || c.Shows == "" || len(usual.seen) == 0 {
 		t.Fatalf("want a request, exit code %d, and %q", c.Code, c.Shows)
 	}
+	if strings.Contains(c.Line, "{folder}") { // the scenario with {store} has the others
+		maps.DeleteFunc(usual.seen, func(r request, _ int) bool { return r.file == "" })
+	}
 	each(t, s.Depth.failures(t.Name(), usual.seen), -1, failure.String, func(t *testing.T, f failure) {
 		got := try(t, c.Line, f)
 		t.Logf("exit code %d\n%s", got.code, got.output)
 		if rule := c.brokenRule(usual, got, f); rule != "" {
-			t.Fatal(rule)
+			t.Fatalf("%s\nits changes: %q\nundisturbed: %q", rule, got.changes, usual.changes)
 		}
 		// A command with the flag sends fewer requests, and under load a real wait may hit another one.
 		isComparable := f.skip == 0 && f.fault != silent
@@ -136,7 +142,7 @@ func (s *Sweep) sweep(t *testing.T, c Scenario, try func(*testing.T, string, fai
 func (d Depth) failures(seed string, seen map[request]int) (all []failure) {
 	for _, r := range slices.SortedFunc(maps.Keys(seen), func(a, b request) int { return strings.Compare(a.name, b.name) }) {
 		faults := []fault{refused, forbidden, late}
-		if r.isFile {
+		if r.file != "" {
 			faults = faults[:1]
 		}
 		if r.canBeEmpty {
@@ -146,14 +152,15 @@ func (d Depth) failures(seed string, seen map[request]int) (all []failure) {
 		switch {
 		case d == Quick:
 			all = append(all, failure{r, faults[turn%len(faults)], 0})
-		case d == Full:
+		case d == Etcdctl && !strings.HasPrefix(r.name, "etcdctl "):
+		case d == Full, d == Etcdctl:
 			for _, f := range faults {
 				all = append(all, failure{r, f, 0})
 			}
-			for skip := 1; skip < seen[r]; skip++ {
+			for skip := 1; skip < seen[r] && d == Full; skip++ {
 				all = append(all, failure{r, faults[(turn+skip)%len(faults)], skip})
 			}
-		case !r.isFile && !r.long:
+		case r.file == "" && !r.long:
 			all = append(all, failure{r, silent, 0})
 		}
 	}

@@ -30,7 +30,8 @@ const agentPod = "agent-a"
 //
 // In command lines, objects and manifests, these words stand for the places of one run: {etcd} is the URL of member a,
 // {store} is the bucket's location, and {dir} the folder. {dir}/node is the disk of node a.
-// A command line may also have {kube}, {direct} and {node}, which are the flags for the three ways to etcd.
+// A command line may also have {kube}, {direct} and {node}, which are the flags for the three ways to etcd, and
+// {folder}, which is {store} as a folder.
 type World struct {
 	T    *testing.T
 	Etcd *etcdtest.Cluster
@@ -43,7 +44,8 @@ type World struct {
 	// Dir and Bucket are folders. Each run gets a copy of both.
 	Dir, Bucket string
 
-	sweep *Sweep
+	sweep   *Sweep
+	etcdctl string // the program in the pods, or ""
 }
 
 func (s *Sweep) newWorld(t *testing.T, members int) *World {
@@ -73,14 +75,11 @@ func (w *World) Other() *World { return w.sweep.newWorld(w.T, 1) }
 
 // AddMember adds the node and the static pods of a member.
 func (w *World) AddMember(m *etcdtest.Member) {
-	const pki = "/etc/kubernetes/pki/etcd/"
 	_, closedPort, _ := strings.Cut(etcdtest.FreeAddr(w.T), ":")
 	w.Put(Node(m.Name))
 	for _, pod := range []*corev1.Pod{
 		staticPod(m.Name, "kube-apiserver", "--etcd-servers="+m.ClientURL, "--advertise-address=127.0.0.1", "--secure-port="+closedPort),
-		staticPod(m.Name, "etcd", "--name="+m.Name, "--data-dir=/var/lib/etcd", "--listen-client-urls="+m.ClientURL, "--advertise-client-urls="+m.ClientURL,
-			"--initial-advertise-peer-urls="+m.PeerURL, "--initial-cluster="+m.Name+"="+m.PeerURL,
-			"--trusted-ca-file="+pki+"ca.crt", "--cert-file="+pki+"server.crt", "--key-file="+pki+"server.key"),
+		etcdPod(m, m.ClientURL),
 	} {
 		w.Put(pod)
 		if m.Name == "a" {
@@ -88,6 +87,15 @@ func (w *World) AddMember(m *etcdtest.Member) {
 			w.Write("node/etc/kubernetes/manifests/"+pod.Name+".yaml", []byte(strings.ReplaceAll(encode(pod), m.ClientURL, "{etcd}")))
 		}
 	}
+}
+
+func etcdPod(m *etcdtest.Member, url string, flags ...string) *corev1.Pod {
+	const pki = "/etc/kubernetes/pki/etcd/"
+	return staticPod(m.Name, append([]string{
+		"etcd", "--name=" + m.Name, "--data-dir=/var/lib/etcd", "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
+		"--initial-advertise-peer-urls=" + m.PeerURL, "--initial-cluster=" + m.Name + "=" + m.PeerURL,
+		"--trusted-ca-file=" + pki + "ca.crt", "--cert-file=" + pki + "server.crt", "--key-file=" + pki + "server.key",
+	}, flags...)...)
 }
 
 // Node returns a control plane node that is ready.

@@ -1,0 +1,131 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/remotecommand"
+	"k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
+)
+
+// NoCertificate returns what lets etcd's pods say that they need TLS, so {kube} has only their etcdctl. That is the real
+// program, from the cache: call it before the environment changes.
+func NoCertificate(t *testing.T) func(*World) {
+	dir, err := binaries.Ensure(t.Context(), t.Output(), binaries.Etcd37)
+	must(t, err)
+	return func(w *World) {
+		w.etcdctl = filepath.Join(dir, "etcdctl")
+		for _, m := range w.Etcd.Members {
+			w.Put(etcdPod(m, "https://"+m.Addr(), "--listen-metrics-urls="+m.ClientURL))
+		}
+	}
+}
+
+// execHandler serves exec in etcd's pods. It speaks only SPDY, to which clients fall back.
+func (w *World) execHandler(g *gate) http.HandlerFunc {
+	gated := g.before(protocol{describe: describeExec, fail: failExec}, http.HandlerFunc(w.runEtcdctl))
+	return func(out http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost || w.etcdctl == "" {
+			http.Error(out, "no such protocol", http.StatusBadRequest)
+			return
+		}
+		gated.ServeHTTP(out, r)
+	}
+}
+
+func (w *World) runEtcdctl(out http.ResponseWriter, r *http.Request) {
+	at := slices.IndexFunc(w.Etcd.Members, func(m *etcdtest.Member) bool { return "etcd-"+m.Name == r.PathValue("name") })
+	if at < 0 || w.Etcd.Members[at].Server == nil {
+		http.Error(out, `container not found ("etcd")`, http.StatusInternalServerError)
+		return
+	}
+	args := slices.DeleteFunc(r.URL.Query()["command"][1:], func(arg string) bool {
+		name, _, _ := strings.Cut(arg, "=")
+		return slices.Contains([]string{"--endpoints", "--cacert", "--cert", "--key"}, name)
+	})
+	args = append([]string{"--endpoints=" + w.Etcd.Members[at].ClientURL, "--dial-timeout=30s"}, args...)
+	serveExec(out, r, func(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) bool {
+		c := exec.CommandContext(ctx, w.etcdctl, args...)
+		c.Stdin, c.Stdout, c.Stderr, c.Env = stdin, stdout, stderr, []string{"GOMAXPROCS=1"}
+		return c.Run() == nil
+	})
+}
+
+func describeExec(r *http.Request) request {
+	args := r.URL.Query()["command"]
+	words := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return strings.HasPrefix(arg, "-") || arg == "json" || arg == "protobuf" })
+	if slices.Contains(args, "--keys-only") { // a search makes many of these
+		words[2] = "keys"
+	}
+	name := varying.ReplaceAllString(strings.Join(words[:min(len(words), 3)], " "), "*")
+	changes := slices.ContainsFunc([]string{"defrag", "compaction", "move-leader", "disarm", "add", "remove", "promote"}, func(verb string) bool {
+		return slices.Contains(words, verb)
+	})
+	return request{name: name + " in " + r.PathValue("name"), changes: changes, canBeEmpty: slices.Contains(args, "-w")}
+}
+
+func failExec(w http.ResponseWriter, r *http.Request, f fault) {
+	if f == refused || f == forbidden {
+		apiProtocol().fail(w, r, f)
+		return
+	}
+	serveExec(w, r, func(_ context.Context, _ io.Reader, _, stderr io.Writer) bool {
+		if f == late {
+			_, _ = fmt.Fprintln(stderr, "Error:", context.DeadlineExceeded) // the client may be gone
+		}
+		return f == empty
+	})
+}
+
+// serveExec answers as a kubelet does. run is the container's command, and reports whether it has succeeded.
+func serveExec(w http.ResponseWriter, r *http.Request, run func(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) bool) {
+	if _, err := httpstream.Handshake(r, w, []string{remotecommand.StreamProtocolV4Name}); err != nil {
+		return // Handshake has answered
+	}
+	opened := make(chan httpstream.Stream, 4)
+	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, replied <-chan struct{}) error {
+		go func() { <-replied; opened <- s }()
+		return nil
+	})
+	if conn == nil {
+		return
+	}
+	defer conn.Close() //nolint:errcheck // the client has closed it
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() { <-conn.CloseChan(); cancel() }()
+	streams, wanted := map[string]httpstream.Stream{}, 3
+	if r.URL.Query().Get("stdin") == "true" {
+		wanted++
+	}
+	for len(streams) < wanted {
+		select {
+		case s := <-opened:
+			streams[s.Headers().Get(corev1.StreamType)] = s
+		case <-ctx.Done():
+			return
+		}
+	}
+	status := &metav1.Status{Status: metav1.StatusSuccess}
+	if !run(ctx, streams[corev1.StreamTypeStdin], streams[corev1.StreamTypeStdout], streams[corev1.StreamTypeStderr]) {
+		status.Status, status.Reason = metav1.StatusFailure, remotecommand.NonZeroExitCodeReason
+		status.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: remotecommand.ExitCodeCauseType, Message: "1"}}}
+	}
+	_, _ = io.WriteString(streams[corev1.StreamTypeError], encode(status)) // the client may be gone
+	for _, s := range streams {
+		_ = s.Close()
+	}
+	<-ctx.Done()
+}
