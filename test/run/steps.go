@@ -62,7 +62,8 @@ func releaseSteps() []step {
 	return []step{
 		rare("slow", "the mutants, the memory of at, and every failure of every request",
 			only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants")),
-			only("^TestSweep(InFull|WithoutAnswers)$", tagged("slow", "./pkg/cmd"))),
+			only("^TestSweep(InFull|WithoutAnswers|OfEtcdctl)$", tagged("slow", "./pkg/cmd")),
+			call{flags: []string{"-tags=slow", "-short"}, packages: []string{"./test/sweep"}, cluster: true}),
 		rare("versions", "every version of etcd",
 			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./internal/tune/rollout"))),
 		rare("stores", "the store's contract on MinIO, SeaweedFS and Ceph, and a month in a locked bucket",
