@@ -141,17 +141,23 @@ linters:
             - golang.org/x/sync/errgroup
             - google.golang.org/protobuf
             - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
+            - github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay
+            - github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
         below-snapshot: # what they import, every user of snapshot imports
           list-mode: strict
-          files: ["**/internal/base/pipeline/**", "**/pkg/tmpfile/**", "!$test"]
+          files: ["**/internal/base/pipeline/**", "**/internal/restore/overlay/**", "**/internal/restore/pages/**", "**/pkg/tmpfile/**", "!$test"]
           allow:
             - $gostd
             - golang.org/x/sync/errgroup
             - golang.org/x/sys
+            - github.com/klauspost/compress/s2
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
         segment-is-pure:
           list-mode: strict
           files: ["**/pkg/segment/**", "!$test"]

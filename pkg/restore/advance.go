@@ -1,11 +1,10 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
@@ -27,33 +26,41 @@ func Advance(ctx context.Context, base *snapshot.File, revision int64, changes C
 	if last := base.Contents.Revision; changes == nil && (revision == last || revision == 0) {
 		return &Advanced{base, &Moment{Revision: last, Base: last}, &Proof{Voters: voters, Reason: noHashes}}, nil
 	}
-	if err := checkFloor(base, revision); err != nil {
+	if err := checkFloor(base.Contents.CompactRevision, revision); err != nil {
 		return nil, err
 	}
 	file, err := base.Unseal()
 	if err != nil {
 		return nil, fmt.Errorf("open the base: %w", err)
 	}
-	if changes == nil {
-		changes = noChanges
-	}
-	next, stop := changes.Ahead()
+	next, stop := orNone(changes).Ahead()
 	a := &Advanced{}
-	a.Moment, err = replay(ctx, base, revision, next, file)
+	a.Moment, err = replayIn(ctx, file, revision, next)
 	if stop(); err != nil {
 		return nil, err
 	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	var syncing errgroup.Group
+	syncing.Go(file.Sync) // so that the caller's sync has only the sha256 left
+	err = a.verify(ctx, file, info.Size(), voters, func(ctx context.Context) (*snapshot.File, error) { return snapshot.OpenSealed(ctx, file) })
+	return a, cmp.Or(err, syncing.Wait())
+}
+
+// verify sets File with open, and meanwhile the Proof of the same database.
+func (a *Advanced) verify(ctx context.Context, database io.ReaderAt, size int64, voters int, open func(context.Context) (*snapshot.File, error)) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(file.Sync) // so that the caller's sync has only the sha256 left
 	group.Go(func() (err error) {
-		a.File, err = snapshot.OpenSealed(ctx, file)
+		a.File, err = open(ctx)
 		return err
 	})
 	group.Go(func() (err error) {
-		a.Proof, err = Prove(ctx, file, a.Moment.Attestations, voters)
+		a.Proof, err = proveIn(ctx, database, size, a.Moment.Attestations, voters)
 		return err
 	})
-	return a, group.Wait()
+	return group.Wait()
 }
 
 // Ahead returns the same changes, which another goroutine reads a little in advance. stop waits for it to end.
@@ -61,20 +68,12 @@ func (c Changes) Ahead() (_ Changes, stop func()) {
 	return pipeline.Ahead(c, func(r segment.Record) int { return int(sizeOf(r)) })
 }
 
-// replay changes the base's database in file to the state at a revision.
-func replay(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	m := &Moment{Revision: revision, Base: base.Contents.Revision}
-	err := base.ListFreePages(file)
-	if err == nil {
-		err = m.write(ctx, file, floor(base), LeaveRoom(changes, filepath.Dir(file.Name())))
+func orNone(changes Changes) Changes {
+	if changes == nil {
+		return func() (segment.Record, error) { return nil, io.EOF }
 	}
-	if err != nil {
-		return nil, fmt.Errorf("write revision %d: %w", revision, err)
-	}
-	return m, nil
+	return changes
 }
-
-func noChanges() (segment.Record, error) { return nil, io.EOF }
 
 // sizeOf estimates the bytes of a record, in memory or in a database.
 func sizeOf(record segment.Record) int64 {

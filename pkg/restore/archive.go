@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -22,25 +22,37 @@ import (
 // FetchBase writes a base of an archive into an empty file, and verifies it. If the size in the base's .info exceeds
 // the free space, it returns ErrNoSpace and writes nothing.
 func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID, b store.Base, file *os.File) (*snapshot.File, error) {
-	if err := CheckBaseSpace(b, filepath.Dir(file.Name())); err != nil {
-		return nil, err
-	}
-	r, err := a.ReadBase(ctx, timeline, b)
+	var s *snapshot.File
+	err := fetchBase(ctx, a, timeline, b, file, func(ctx context.Context) (err error) {
+		if s, err = snapshot.OpenFile(ctx, file, b.Info.SHA256); err != nil { // the store compares the sha256
+			return fmt.Errorf("read base of revision %d: %w", b.Revision, err)
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // reading it to its end has checked it
-	if err := pipeline.Copy(ctx, r, file); err != nil {
-		return nil, err
-	}
-	s, err := snapshot.OpenFile(ctx, file, b.Info.SHA256) // ReadBase has compared the sha256 while it was read
-	if err == nil && segment.Revision(s.Contents.Revision) != b.Info.Last {
-		err = fmt.Errorf("%w: it ends at revision %d, but its .info file says %d", store.ErrDamaged, s.Contents.Revision, b.Info.Last)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read base of revision %d: %w", b.Revision, err)
 	}
 	return s, nil
+}
+
+// fetchBase is [store.Archive.FetchBase] with the checks of the free space and of the base's revision.
+func fetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID, b store.Base, file *os.File, examine func(context.Context) error) error {
+	if err := CheckBaseSpace(b, filepath.Dir(file.Name())); err != nil {
+		return err
+	}
+	return a.FetchBase(ctx, timeline, b, file, func(ctx context.Context) error {
+		d, err := snapshot.OpenDatabase(ctx, file, b.Info.Size)
+		if err != nil {
+			_, exact := snapshot.OpenFile(ctx, file, b.Info.SHA256) // it says what the file is instead
+			err = cmp.Or(exact, err)
+		} else if segment.Revision(d.Revision) != b.Info.Last {
+			err = fmt.Errorf("%w: it ends at revision %d, but its .info file says %d", store.ErrDamaged, d.Revision, b.Info.Last)
+		}
+		if err != nil {
+			return fmt.Errorf("read base of revision %d: %w", b.Revision, err)
+		}
+		return examine(ctx)
+	})
 }
 
 // CheckBaseSpace returns ErrNoSpace if the size in a base's .info exceeds the free space in dir.

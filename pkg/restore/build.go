@@ -94,17 +94,19 @@ func readIdentity(path string) (identity, error) {
 	return found, errors.Join(err, db.Close())
 }
 
-// edit turns the copy of a snapshot into the database of the new cluster, in one transaction. Its
-// pages were checked when the snapshot was opened.
-func edit(path string, plan *Plan, id identity) error {
+// listFreePages spares bbolt a pass over an unchanged copy of the snapshot.
+func (p *Plan) listFreePages(path string) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(plan.Snapshot.ListFreePages(file), file.Close()); err != nil {
-		return err
-	}
-	// The list stays for verifyLog, which drops it as etcd does.
+	return errors.Join(p.Snapshot.ListFreePages(file), file.Close())
+}
+
+// edit turns the copy of a snapshot into the database of the new cluster, in one transaction. Its
+// pages were checked when the snapshot was opened.
+func edit(path string, plan *Plan, id identity) error {
+	// The list of free pages stays for verifyLog, which drops it as etcd does.
 	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistArrayType})
 	if err != nil {
 		return err
@@ -246,12 +248,10 @@ func verifyLog(dir string) (err error) {
 }
 
 func proveDatabase(ctx context.Context, path string, plan *Plan, taken tally) error {
-	return plan.readBack(ctx, path, func(d *snapshot.Database) error {
-		if plan.trims() {
-			return proveTrimmed(ctx, d, plan.Snapshot.Contents, taken)
-		}
-		return plan.proveCopied(ctx, d)
-	})
+	if plan.trims() {
+		return plan.proveTrimmed(ctx, path, taken)
+	}
+	return plan.readBack(ctx, path, func(d *snapshot.Database) error { return plan.proveCopied(ctx, d) })
 }
 
 // readBack opens a database, checks its revision, and leaves the rest to prove.

@@ -1,20 +1,21 @@
 package restore
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 var (
@@ -49,42 +50,39 @@ type Moment struct {
 // maxAttestations is how many of the newest hashes are kept. A forged segment may contain any number.
 const maxAttestations = 100_000
 
-// batchBytes is how much one transaction writes to the database.
-const batchBytes = 2 << 20
-
 // SnapshotAt writes the snapshot of the source at a revision into an empty file. It copies the
 // base, and removes later records or adds the changes up to the revision, byte for byte as the
 // source's database had them. Revision 0 means the last captured one. The file is a normal etcd
 // snapshot with its sha256.
 //
-// It needs a few MiB of memory, plus 60 bytes for each key with a lease. Errors are ErrGap,
+// It needs a few MiB of memory, plus 60 bytes for each key with a lease and 100 for each lease. Errors are ErrGap,
 // ErrFork, ErrNotCaptured, and those of changes and of the file.
 func SnapshotAt(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	if err := checkFloor(base, revision); err != nil {
+	if err := checkFloor(base.Contents.CompactRevision, revision); err != nil {
 		return nil, err
 	}
 	if err := base.CopyDatabase(ctx, file); err != nil {
 		return nil, fmt.Errorf("copy the base: %w", err)
 	}
-	return replayTo(ctx, base, revision, changes, file)
+	return replayTo(ctx, revision, changes, file)
 }
 
 // SnapshotAtInPlace is SnapshotAt without a copy: it changes the file of the base itself. So the disk needs
 // room for only one database.
 func SnapshotAtInPlace(ctx context.Context, base *snapshot.File, revision int64, changes Changes) (*Moment, error) {
-	if err := checkFloor(base, revision); err != nil {
+	if err := checkFloor(base.Contents.CompactRevision, revision); err != nil {
 		return nil, err
 	}
 	file, err := base.Unseal()
 	if err != nil {
 		return nil, fmt.Errorf("open the base: %w", err)
 	}
-	return replayTo(ctx, base, revision, changes, file)
+	return replayTo(ctx, revision, changes, file)
 }
 
 // replayTo changes the base's database in file to the snapshot of a revision.
-func replayTo(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	m, err := replay(ctx, base, revision, changes, file)
+func replayTo(ctx context.Context, revision int64, changes Changes, file *os.File) (*Moment, error) {
+	m, err := replayIn(ctx, file, revision, changes)
 	if err != nil {
 		return nil, err
 	}
@@ -106,97 +104,101 @@ func LeaveRoom(changes Changes, dir string) Changes {
 	}
 }
 
-// floor returns the oldest revision that can be made from a base.
-func floor(base *snapshot.File) int64 { return max(base.Contents.CompactRevision, 1) }
-
-// checkFloor returns an error if a revision is older than the base's floor.
-func checkFloor(base *snapshot.File, revision int64) error {
-	if revision != 0 && revision < floor(base) {
-		return fmt.Errorf("%w: revision %d is before %d, the first in the full backup", ErrNotCaptured, revision, floor(base))
+// checkFloor returns an error if a revision is older than a base's last compaction.
+func checkFloor(compacted, revision int64) error {
+	if floor := max(compacted, 1); revision != 0 && revision < floor {
+		return fmt.Errorf("%w: revision %d is before %d, the first in the full backup", ErrNotCaptured, revision, floor)
 	}
 	return nil
 }
 
-func (m *Moment) write(ctx context.Context, file *os.File, floor int64, changes Changes) error {
-	db, err := bolt.Open(file.Name(), 0o600, &bolt.Options{
-		NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
-		// Open it again through the descriptor: the file may have no name any more. bbolt closes what it opened.
-		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return tmpfile.Dup(file) },
-	})
+// replayIn is replay for a real file.
+func replayIn(ctx context.Context, file *os.File, revision int64, changes Changes) (*Moment, error) {
+	info, err := file.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	w := &replayer{Moment: m, db: db, floor: floor, last: m.Base}
-	return errors.Join(w.run(ctx, changes), db.Close())
+	return replay(ctx, file, info.Size(), revision, LeaveRoom(orNone(changes), filepath.Dir(file.Name())))
+}
+
+// replay changes the base's database in file to the state at a revision. Changes come in the order of the database's own
+// keys, so their pages are appended, and no record of the base moves.
+func replay(ctx context.Context, file pages.File, size, revision int64, changes Changes) (*Moment, error) {
+	base, err := snapshot.OpenDatabase(ctx, file, size)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkFloor(base.CompactRevision, revision); err != nil {
+		return nil, err
+	}
+	w := &replayer{
+		Moment: &Moment{Revision: revision, Base: base.Revision}, base: base,
+		floor: max(base.CompactRevision, 1), last: min(cmp.Or(revision, base.Revision), base.Revision),
+	}
+	if err := w.run(ctx, file, changes); err != nil {
+		return nil, fmt.Errorf("write revision %d: %w", revision, err)
+	}
+	return w.Moment, nil
 }
 
 // replayer moves a base's database to another revision.
 type replayer struct {
 	*Moment
-	db      *bolt.DB
-	floor   int64             // the base's oldest revision
-	last    int64             // the last revision in the database
-	compact int64             // the source's last compaction; 0 if there was none after the base
-	listed  []segment.LeaseID // the last list of the source's leases; nil if there was none
-	granted map[int64]bool    // leases recorded after that list
-
-	tx      *bolt.Tx
-	pending int    // bytes written in tx
-	key     []byte // a buffer; bbolt copies keys
+	base    *snapshot.Database
+	floor   int64 // the base's oldest revision
+	last    int64 // the last revision in the database
+	compact int64 // the source's last compaction; 0 if there was none after the base
+	leases  *leases
+	records *pages.Tree
+	key     []byte // a buffer
 }
 
-func (w *replayer) run(ctx context.Context, changes Changes) error {
-	var err error
-	if w.Revision != 0 && w.Revision < w.Base {
-		err = w.rewind(ctx)
-	} else {
-		err = w.forward(ctx, changes)
-	}
+func (w *replayer) run(ctx context.Context, file pages.File, changes Changes) error {
+	stored, err := w.base.Entries(ctx, schema.Lease.String())
 	if err != nil {
 		return err
 	}
-	return w.db.Update(func(tx *bolt.Tx) error {
-		if w.compact > w.floor {
-			if err := tx.Bucket(schema.Meta.Name()).Put(schema.ScheduledCompactKeyName, revisionKey(w.compact)); err != nil {
-				return err
-			}
+	w.leases = newLeases(stored)
+	out, err := w.base.Continue(ctx, file, w.last, func(r snapshot.Record) {
+		if r.Revision > w.last { // a base has all records since its compaction, so it can do without them
+			w.Rewound++
+		} else {
+			w.leases.see(r)
 		}
-		return w.addStandIns(ctx, tx)
 	})
-}
-
-// rewind removes every record after the revision. A base has all records since its compaction.
-func (w *replayer) rewind(ctx context.Context) error {
-	after := revisionKey(w.Revision + 1)
-	for more := true; more; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		err := w.db.Update(func(tx *bolt.Tx) error {
-			bucket, size := tx.Bucket(schema.Key.Name()), 0
-			cursor := bucket.Cursor()
-			key, value := cursor.Seek(after)
-			for ; key != nil && size < batchBytes; key, value = cursor.Seek(after) {
-				size += len(key) + len(value)
-				w.Rewound++
-				if err := cursor.Delete(); err != nil {
-					return err
-				}
-			}
-			more = key != nil
-			return nil
-		})
-		if err != nil {
+	if err != nil {
+		return err
+	}
+	defer out.Abort()
+	w.records = out.Bucket(schema.Key.String())
+	if w.last == w.Base {
+		if err := w.forward(ctx, changes); err != nil {
 			return err
 		}
 	}
-	w.last = w.Revision
-	return nil
+	return w.commit(ctx, out)
+}
+
+// commit writes the leases and the source's compaction, and completes the database.
+func (w *replayer) commit(ctx context.Context, out *pages.Writer) error {
+	meta, err := w.base.Entries(ctx, schema.Meta.String())
+	if err != nil {
+		return err
+	}
+	if w.compact > w.floor {
+		meta[string(schema.ScheduledCompactKeyName)] = revisionKey(w.compact)
+	}
+	if w.StandIns, err = w.leases.finish(); err != nil {
+		return err
+	}
+	if err := cmp.Or(out.Bucket(schema.Lease.String()).PutAll(w.leases.bucket), out.Bucket(schema.Meta.String()).PutAll(meta)); err != nil {
+		return err
+	}
+	return out.Commit()
 }
 
 // forward adds the changes up to the revision.
 func (w *replayer) forward(ctx context.Context, changes Changes) error {
-	defer w.rollback()
 	for {
 		record, err := changes()
 		if errors.Is(err, io.EOF) {
@@ -208,7 +210,7 @@ func (w *replayer) forward(ctx context.Context, changes Changes) error {
 		if err != nil {
 			return err
 		}
-		done, err := w.take(record)
+		done, err := w.take(ctx, record)
 		if err != nil {
 			return err
 		}
@@ -220,21 +222,21 @@ func (w *replayer) forward(ctx context.Context, changes Changes) error {
 		return fmt.Errorf("%w: the changes end at revision %d", ErrNotCaptured, w.last)
 	}
 	w.Revision = w.last
-	return w.commit()
+	return nil
 }
 
 // take handles one record. It returns done if the record is after the wanted revision.
-func (w *replayer) take(record segment.Record) (done bool, err error) {
+func (w *replayer) take(ctx context.Context, record segment.Record) (done bool, err error) {
 	switch r := record.(type) {
 	case segment.Change:
 		if w.Revision != 0 && int64(r.Revision) > w.Revision {
 			return true, nil
 		}
-		return false, w.change(r)
+		return false, w.change(ctx, r)
 	case segment.Lease:
-		return false, w.putLease(int64(r.ID), r.TTL)
+		return false, w.leases.put(int64(r.ID), r.TTL)
 	case segment.Leases:
-		w.keepLeases(r.IDs)
+		w.leases.keep(r.IDs)
 	case segment.Compact:
 		if c := int64(r.Revision); c <= w.last {
 			w.compact = max(w.compact, c)
@@ -250,90 +252,46 @@ func (w *replayer) take(record segment.Record) (done bool, err error) {
 }
 
 // change adds a revision, or compares it if the base already has it.
-func (w *replayer) change(c segment.Change) error {
+func (w *replayer) change(ctx context.Context, c segment.Change) error {
 	revision := int64(c.Revision)
 	switch {
 	case revision <= w.Base:
-		return w.compare(c)
+		return w.compare(ctx, c)
 	case revision != w.last+1:
 		return fmt.Errorf("%w: after revision %d comes %d", ErrGap, w.last, revision)
 	}
-	bucket, err := w.bucket(schema.Key)
-	if err != nil {
-		return err
-	}
 	for sub, event := range c.Events {
 		w.key = segment.AppendBackendKey(w.key[:0], c.Revision, sub, event.Tombstone)
-		if err := bucket.Put(w.key, event.Record); err != nil {
+		r, err := snapshot.ParseRecord(w.key, event.Record)
+		if err != nil {
 			return err
 		}
-		w.pending += len(w.key) + len(event.Record)
+		if err := w.records.Put(w.key, event.Record); err != nil {
+			return err
+		}
+		w.leases.see(r)
 		w.Applied++
 	}
 	w.last, w.Lower, w.Upper = revision, c.Lower, c.Upper
-	return w.commitIfLarge()
+	return nil
 }
 
 // compare returns ErrFork if a change differs from the base. Revisions that the base has compacted
 // can't be compared.
-func (w *replayer) compare(c segment.Change) error {
+func (w *replayer) compare(ctx context.Context, c segment.Change) error {
 	if int64(c.Revision) <= w.floor {
 		return nil
 	}
-	bucket, err := w.bucket(schema.Key)
-	if err != nil {
-		return err
-	}
-	for sub, event := range c.Events {
-		have := bucket.Get(segment.AppendBackendKey(nil, c.Revision, sub, event.Tombstone))
-		if have == nil || string(have) != string(event.Record) {
-			return fmt.Errorf("%w: they differ at revision %d", ErrFork, c.Revision)
-		}
-	}
-	if bucket.Get(segment.AppendBackendKey(nil, c.Revision, len(c.Events), false)) != nil {
-		return fmt.Errorf("%w: they differ at revision %d", ErrFork, c.Revision)
-	}
-	return nil
-}
-
-// bucket returns a bucket of the current transaction, and starts one if necessary.
-func (w *replayer) bucket(of backend.Bucket) (*bolt.Bucket, error) {
-	if w.tx == nil {
-		tx, err := w.db.Begin(true)
-		if err != nil {
-			return nil, err
-		}
-		w.tx = tx
-	}
-	bucket, err := w.tx.CreateBucketIfNotExists(of.Name())
-	if err != nil {
-		return nil, err
-	}
-	bucket.FillPercent = 1 // keys are added in ascending order
-	return bucket, nil
-}
-
-func (w *replayer) commitIfLarge() error {
-	if w.pending < batchBytes {
+	same, n := true, 0
+	err := w.base.Records(ctx, int64(c.Revision), int64(c.Revision), func(r snapshot.Record, value []byte) error {
+		same = same && n < len(c.Events) && r.Sub == int64(n) && r.Tombstone == c.Events[n].Tombstone && bytes.Equal(value, c.Events[n].Record)
+		n++
 		return nil
+	})
+	if err == nil && (!same || n != len(c.Events)) {
+		err = fmt.Errorf("%w: they differ at revision %d", ErrFork, c.Revision)
 	}
-	return w.commit()
-}
-
-func (w *replayer) commit() error {
-	if w.tx == nil {
-		return nil
-	}
-	tx := w.tx
-	w.tx, w.pending = nil, 0
-	return tx.Commit()
-}
-
-func (w *replayer) rollback() {
-	if w.tx != nil {
-		_ = w.tx.Rollback() // the caller already returns an error
-		w.tx = nil
-	}
+	return err
 }
 
 // revisionKey returns the key under which etcd stores the first change of a revision.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -36,7 +37,11 @@ func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int
 	if err != nil {
 		return nil, err
 	}
-	d, err := snapshot.OpenDatabase(ctx, file, info.Size())
+	return proveIn(ctx, file, info.Size(), hashes, voters)
+}
+
+func proveIn(ctx context.Context, database io.ReaderAt, size int64, hashes []segment.Hash, voters int) (*Proof, error) {
+	d, err := snapshot.OpenDatabase(ctx, database, size)
 	if err != nil {
 		return nil, err
 	}
@@ -48,19 +53,27 @@ func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int
 				return nil, fmt.Errorf("%w: the source's members %s and %s had different hashes at revision %d", ErrHash, hash.Member, other.Member, hash.Revision)
 			}
 		}
-		got, err := d.ContentsAt(ctx, int64(hash.Revision), int64(hash.CompactRevision))
+		got, err := hashAt(ctx, d, hash)
 		switch {
 		case errors.Is(err, snapshot.ErrOutside):
 			proof.Reason = "the hashes that the source's members gave begin before the base"
 			continue
 		case err != nil:
 			return nil, err
-		case got.HashKV != hash.Hash:
-			return nil, fmt.Errorf("%w: %d at revision %d, and member %s had %d", ErrHash, got.HashKV, hash.Revision, hash.Member, hash.Hash)
+		case got != hash.Hash:
+			return nil, fmt.Errorf("%w: %d at revision %d, and member %s had %d", ErrHash, got, hash.Revision, hash.Member, hash.Hash)
 		}
 		return proof.by(group), nil
 	}
 	return proof, nil
+}
+
+// hashAt returns a database's own hash of the revisions that a member's hash covers, or snapshot.ErrOutside.
+func hashAt(ctx context.Context, d *snapshot.Database, hash segment.Hash) (uint32, error) {
+	if int64(hash.Revision) > d.Revision {
+		return 0, snapshot.ErrOutside
+	}
+	return d.HashKVWith(ctx, nil, int64(hash.Revision), int64(hash.CompactRevision))
 }
 
 func (p *Proof) by(group []segment.Hash) *Proof {

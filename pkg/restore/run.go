@@ -134,10 +134,13 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 		}
 	}
 	if b.plan.trims() {
-		b.taken, err = trim(ctx, first, b.plan, identity)
+		b.taken, err = trim(ctx, first, b.plan)
 	} else if err = b.takeSnapshot(ctx, first); err != nil {
 		return err
 	} else {
+		err = b.plan.listFreePages(first)
+	}
+	if err == nil {
 		err = edit(first, b.plan, identity)
 	}
 	if err != nil {

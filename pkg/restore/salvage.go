@@ -135,9 +135,9 @@ func (s *Salvaged) rewind(ctx context.Context, file *os.File, revision int64) er
 	if revision < floor {
 		return fmt.Errorf("%w: revision %d is before %d, the first in the database", ErrNotCaptured, revision, floor)
 	}
-	m := &Moment{Revision: revision, Base: s.Revision}
 	s.Revision = revision
-	return m.write(ctx, file, floor, nil)
+	_, err = replayIn(ctx, file, revision, nil)
+	return err
 }
 
 // checkStopped returns ErrRunning if an etcd has locked the database.

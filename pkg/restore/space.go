@@ -35,6 +35,9 @@ func checkSpace(plan *Plan) error {
 		bytes := plan.memberBytes()
 		if i == 0 && plan.consume && !plan.trims() {
 			bytes -= plan.Snapshot.Size
+			if over := plan.Snapshot.Overlay(); over != nil {
+				bytes += over.Appended()
+			}
 		}
 		if err := add(target.Dir, bytes); err != nil {
 			return err

@@ -1,17 +1,18 @@
 package restore
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
+	"os"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -36,96 +37,71 @@ func (p *Plan) databaseSize() int64 { return DatabaseSize(&p.Snapshot, p.Bump > 
 // trims reports whether the database is written anew, and not copied.
 func (p *Plan) trims() bool { return p.databaseSize() < p.Snapshot.Size }
 
-// trimBatchBytes is how much one transaction writes. Each writes the last leaf of the one before it again.
-const trimBatchBytes = 16 << 20
+// The pages of a trimmed database are those of snapshot's estimate, and the same on whichever machine a member is built. They
+// are as full as etcd's defragmentation makes them, which would otherwise enlarge the database.
+const (
+	trimmedPageSize = 4096
+	trimmedFill     = trimmedPageSize * 9 / 10
+)
 
-// trimmer writes the entries that a restore keeps into a new database.
-type trimmer struct {
-	db      *bolt.DB
-	tx      *bolt.Tx
-	buckets []string
-	pending int // bytes written in tx
-	records tally
-}
-
-// tally sums up the records of the bucket "key". A record's value has its key and its revisions.
+// tally sums up the records of the bucket "key".
 type tally struct {
 	count int64
 	sum   uint32
 }
 
-func (t *tally) add(value []byte) {
-	t.count, t.sum = t.count+1, crc32.Update(t.sum, crc32.IEEETable, value)
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (t *tally) add(key, value []byte) {
+	t.count, t.sum = t.count+1, crc32.Update(crc32.Update(t.sum, castagnoli, key), castagnoli, value)
 }
 
-// trim is a copy and edit in one, for a plan that trims. It returns the records that it has taken from the snapshot.
-func trim(ctx context.Context, path string, plan *Plan, id identity) (_ tally, err error) {
-	t := &trimmer{}
-	// The page size is that of snapshot's estimate, and the same on whichever machine a member is built.
-	if t.db, err = bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, PageSize: 4096}); err != nil {
-		return tally{}, err
-	}
-	defer func() { err = errors.Join(err, t.db.Close()) }()
-	if t.tx, err = t.db.Begin(true); err != nil {
-		return tally{}, err
-	}
-	defer func() {
-		if t.tx != nil {
-			_ = t.tx.Rollback() // it fails after a commit
-		}
-	}()
-	if err := plan.Snapshot.EachKept(ctx, plan.Bump == 0, t.bucket); err != nil {
-		return tally{}, err
-	}
-	for _, name := range t.buckets { // the empty ones
-		if _, err := t.tx.CreateBucketIfNotExists([]byte(name)); err != nil {
-			return tally{}, err
-		}
-	}
-	if err := plan.change(t.tx, id); err != nil {
-		return tally{}, err
-	}
-	return t.records, t.tx.Commit()
-}
-
-func (t *trimmer) bucket(name string) func(key, value []byte) error {
-	t.buckets = append(t.buckets, name)
-	var bucket *bolt.Bucket // of tx
-	return func(key, value []byte) (err error) {
-		if t.pending >= trimBatchBytes {
-			if err := t.tx.Commit(); err != nil {
-				return err
+// trim writes the entries that a restore keeps into a new database. It returns the records that it has taken from the snapshot.
+func trim(ctx context.Context, path string, plan *Plan) (taken tally, err error) {
+	err = newDatabase(path, func(file *os.File) error {
+		out := pages.Create(file, trimmedPageSize, trimmedFill)
+		defer out.Abort()
+		err := plan.Snapshot.EachKept(ctx, plan.Bump == 0, func(name string) func(key, value []byte) error {
+			bucket := out.Bucket(name)
+			if name != schema.Key.String() {
+				return bucket.Put
 			}
-			if t.tx, err = t.db.Begin(true); err != nil {
-				return err
+			return func(key, value []byte) error {
+				taken.add(key, value)
+				return bucket.Put(key, value)
 			}
-			bucket, t.pending = nil, 0
+		})
+		if err != nil {
+			return err
 		}
-		if bucket == nil {
-			if bucket, err = t.tx.CreateBucketIfNotExists([]byte(name)); err != nil {
-				return err
-			}
-			bucket.FillPercent = 0.9 // as etcd's defragmentation
-		}
-		if name == schema.Key.String() {
-			t.records.add(value)
-		}
-		t.pending += len(key) + len(value) + 128 // and bbolt's own memory
-		return bucket.Put(key, bytes.Clone(value))
-	}
+		return out.Commit()
+	})
+	return taken, err
 }
 
 // proveTrimmed checks a whole database, and that it has as many keys as the snapshot, in the records that were taken from it.
-func proveTrimmed(ctx context.Context, d *snapshot.Database, want etcd.Contents, taken tally) error {
-	got, err := d.ContentsAt(ctx, d.Revision, d.CompactRevision)
-	if err != nil {
-		return err
-	}
+func (p *Plan) proveTrimmed(ctx context.Context, path string, taken tally) error {
+	var got etcd.Contents
 	var found tally
-	err = d.Records(ctx, 0, want.Revision, func(_ snapshot.Record, value []byte) error {
-		found.add(value)
-		return nil
+	want := p.Snapshot.Contents
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		return p.readBack(ctx, path, func(d *snapshot.Database) (err error) {
+			got, err = d.ContentsAt(ctx, d.Revision, d.CompactRevision)
+			return err
+		})
 	})
+	group.Go(func() error {
+		return p.readBack(ctx, path, func(d *snapshot.Database) error {
+			var key []byte
+			return d.Records(ctx, 0, want.Revision, func(r snapshot.Record, value []byte) error {
+				key = segment.AppendBackendKey(key[:0], segment.Revision(r.Revision), int(r.Sub), r.Tombstone)
+				found.add(key, value)
+				return nil
+			})
+		})
+	})
+	err := group.Wait()
 	if err == nil && (got.Keys != want.Keys || found != taken) {
 		err = fmt.Errorf("it has %d keys in %d records with the hash %d, and should have %d in %d with %d", got.Keys, found.count, found.sum, want.Keys, taken.count, taken.sum)
 	}

@@ -315,20 +315,19 @@ func (v *verifier) run(ctx context.Context, span store.Span) error {
 		return err
 	}
 	defer tmpfile.Close(file) //nolint:errcheck // a scratch file
-	base, err := FetchBase(ctx, v.archive, v.contents.Timeline.ID, chain.Base, file)
+	plan := &ArchivePlan{Timeline: v.contents.Timeline, Revision: span.Last, Chain: chain}
+	result, err := plan.Fetch(ctx, v.archive, file, func() {})
 	if err != nil {
 		return err
 	}
-	reading := ReadChain(ctx, v.archive, v.contents.Timeline.ID, chain)
-	moment, err := SnapshotAtInPlace(ctx, base, int64(span.Last), reading.Next)
-	if err = errors.Join(err, reading.Close()); err != nil {
-		return err
-	}
-	voters := len(chain.Base.Info.Identity.Members)
-	for _, group := range groupHashes(moment.Attestations) {
-		proof, err := Prove(ctx, file, group, voters)
-		if err != nil {
-			return err
+	over := result.File.Overlay() // nil only without changes, and so without hashes
+	defer over.Close()            //nolint:errcheck // a scratch file
+	for _, group := range groupHashes(result.Moment.Attestations) {
+		proof := result.Proof
+		if proof.Revision != group[0].Revision || proof.From != group[0].CompactRevision {
+			if proof, err = proveIn(ctx, over, over.Size(), group, proof.Voters); err != nil {
+				return err
+			}
 		}
 		if proof.Revision > 0 {
 			v.out.Proofs = append(v.out.Proofs, *proof)

@@ -61,6 +61,7 @@ type bucket struct {
 type entry struct {
 	flags      uint32
 	key, value []byte
+	leaf       uint64 // its page
 }
 
 // openBolt finds the current meta page and checks that the file has all the pages that it mentions.

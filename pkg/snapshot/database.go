@@ -45,8 +45,9 @@ type Database struct {
 	// started, it may be a compaction that is scheduled but not done yet.
 	CompactRevision int64
 
-	finished int64 // the last compaction that was completed; -1 if there was none
-	measures bool  // a scan finds what a restore keeps
+	finished int64  // the last compaction that was completed; -1 if there was none
+	measures bool   // a scan finds what a restore keeps
+	end      []byte // if set, a scan reads only the records before this key
 	file     *boltFile
 	buckets  map[string]bucket
 	order    []string // names of the buckets in the order of the file

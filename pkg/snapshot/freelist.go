@@ -1,8 +1,9 @@
 package snapshot
 
 import (
-	"hash/fnv"
 	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 )
 
 // ListFreePages adds a list of its free pages to an unchanged copy of f's database, without the sha256. etcd stores none,
@@ -37,17 +38,7 @@ func (f *File) ListFreePages(database *os.File) error {
 
 // page returns the start of the page that has this meta. bbolt alternates between pages 0 and 1.
 func (m boltMeta) page() []byte {
-	b := make([]byte, pageHeaderSize, pageHeaderSize+metaSize)
-	putHeader(b, page{id: m.txid % 2, flags: flagMeta})
-	for _, v := range []uint32{boltMagic, boltVersion, m.pageSize, 0} {
-		b = bo.AppendUint32(b, v)
-	}
-	for _, v := range []uint64{m.root, 0, m.freelist, m.high, m.txid} { // etcd uses neither flags nor the root's sequence
-		b = bo.AppendUint64(b, v)
-	}
-	sum := fnv.New64a()
-	sum.Write(b[pageHeaderSize:])
-	return bo.AppendUint64(b, sum.Sum64())
+	return pages.Meta{PageSize: m.pageSize, Root: m.root, Freelist: m.freelist, Pages: m.high, Transaction: m.txid}.Page()
 }
 
 func putHeader(b []byte, p page) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"hash/maphash"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 // liveSet finds the latest live record of each key at a revision, from all records in order. It
@@ -170,12 +172,15 @@ func (d *Database) HashKVAs(ctx context.Context, f *File) (hashKV uint32, record
 type Later func(each func(key, value []byte) error) error
 
 // HashKVWith returns the HashKV that ContentsAt would find if the later entries were added to the database. It
-// changes nothing, and calls later several times. Errors are those of ContentsAt and of later.
+// changes nothing, reads only the records up to the revision, and calls later several times. later may be nil. Errors are
+// those of ContentsAt and of later.
 func (d *Database) HashKVWith(ctx context.Context, later Later, revision, compact int64) (uint32, error) {
 	if compact < d.finished {
 		return 0, fmt.Errorf("%w: from %d, of a database from %d", ErrOutside, compact, d.finished)
 	}
-	found, err := d.scan(ctx, revision, compact, later)
+	hashing := *d
+	hashing.end = segment.AppendBackendKey(nil, segment.Revision(revision)+1, 0, false)
+	found, err := hashing.scan(ctx, revision, compact, later)
 	if err != nil {
 		return 0, err
 	}

@@ -66,6 +66,9 @@ func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compac
 		}
 	}
 	s.hashKV = newKVHasher(revision, compact, settledBefore > 0 || s.recentKept.count > 0)
+	if d.end != nil {
+		return s, d.eachFrom(ctx, nil, later, s.record)
+	}
 	s.used, err = d.walkAll(ctx, func(name string) func(entry) error {
 		s.hash.Write([]byte(name))
 		return func(e entry) error {
@@ -86,15 +89,19 @@ func (d *Database) scanWith(ctx context.Context, settledBefore, revision, compac
 
 // preview reads the recent records in advance.
 func (d *Database) preview(ctx context.Context, s *scan, later Later) error {
-	d.file.claimed = newBitmap(d.file.meta.high)
-	defer func() { d.file.claimed = nil }()
-	recent := bounds{lo: segment.AppendBackendKey(nil, segment.Revision(s.settledBefore), 0, false)}
-	if err := d.file.walk(ctx, d.buckets[keyBucket], recent, s.preview); err != nil {
-		return fmt.Errorf("read bucket %q: %w", keyBucket, err)
-	}
-	err := later.each(s.preview)
+	err := d.eachFrom(ctx, segment.AppendBackendKey(nil, segment.Revision(s.settledBefore), 0, false), later, s.preview)
 	s.recentKept = s.recent.selection()
 	return err
+}
+
+// eachFrom calls fn for the records from a key on, and then for those of later.
+func (d *Database) eachFrom(ctx context.Context, first []byte, later Later, fn func(entry) error) error {
+	d.file.claimed = newBitmap(d.file.meta.high)
+	defer func() { d.file.claimed = nil }()
+	if err := d.file.walk(ctx, d.buckets[keyBucket], bounds{first, d.end}, fn); err != nil {
+		return fmt.Errorf("read bucket %q: %w", keyBucket, err)
+	}
+	return later.each(fn)
 }
 
 func (l Later) each(fn func(entry) error) error {

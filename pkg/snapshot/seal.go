@@ -79,11 +79,19 @@ func Seal(ctx context.Context, file *os.File) error {
 
 // Unseal removes the sha256 from the file that was given to OpenFile, and returns the file: a
 // database that can be written to.
-func (f *File) Unseal() (*os.File, error) { return f.file, f.file.Truncate(f.Size - sealSize) }
+func (f *File) Unseal() (*os.File, error) {
+	if f.over != nil {
+		return f.file, f.over.Merge(context.Background())
+	}
+	return f.file, f.file.Truncate(f.Size - sealSize)
+}
 
 // CopyDatabase copies the database without the sha256, and checks that the file hasn't changed
 // since it was verified.
 func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
+	if f.over != nil {
+		return f.copyOverlay(ctx, w)
+	}
 	file, size, done, err := f.Reader()
 	if err != nil {
 		return err
@@ -108,6 +116,8 @@ func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
 // Reader returns the bytes of the snapshot, and their number now. Path may not lead to them. Call done at the end.
 func (f *File) Reader() (_ io.ReaderAt, size int64, done func(), err error) {
 	switch {
+	case f.over != nil:
+		return f.over, f.over.Size(), func() {}, nil
 	case f.found != nil:
 		return f.found, f.Size, func() {}, nil
 	case f.file != nil:

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -52,8 +53,9 @@ type File struct {
 	// Warnings describe irregularities that don't prevent a restore.
 	Warnings []string `json:"warnings,omitempty"`
 
-	file  *os.File // the file given to OpenFile, which the caller closes
-	found *Found   // set by Found.Open
+	file  *os.File      // the file given to OpenFile, which the caller closes
+	found *Found        // set by Found.Open
+	over  *overlay.File // set by OpenOverlay; it is read in place of file
 	// layout spares passes over a copy. It is nil unless this package made the File.
 	layout *layout
 }

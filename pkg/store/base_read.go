@@ -21,16 +21,17 @@ import (
 // space, and would contain Secrets in plain text if the archive is not encrypted. If the object is replaced between the
 // two reads, the second one ends with ErrDamaged.
 func (a *Archive) OpenBase(ctx context.Context, timeline TimelineID, b Base) (io.ReadCloser, error) {
-	return a.openBase(ctx, timeline, b, false)
+	return a.openBase(ctx, timeline, b, false, sha256.New())
 }
 
 // ReadBase is OpenBase for someone who waits. It uses all cores, several connections and 40 MB of memory. It checks what
 // it returns, but not the hash of the stored bytes, unless that is needed for a signature.
 func (a *Archive) ReadBase(ctx context.Context, timeline TimelineID, b Base) (io.ReadCloser, error) {
-	return a.openBase(ctx, timeline, b, true)
+	return a.openBase(ctx, timeline, b, true, sha256.New())
 }
 
-func (a *Archive) openBase(ctx context.Context, timeline TimelineID, b Base, fast bool) (io.ReadCloser, error) {
+// openBase leaves the SHA-256 of the unpacked bytes to the caller if sum is nil.
+func (a *Archive) openBase(ctx context.Context, timeline TimelineID, b Base, fast bool, sum hash.Hash) (io.ReadCloser, error) {
 	if b.Refused != nil {
 		return nil, b.Refused
 	}
@@ -48,7 +49,7 @@ func (a *Archive) openBase(ctx context.Context, timeline TimelineID, b Base, fas
 	if err != nil {
 		return nil, err
 	}
-	reader := &baseReader{object: a.key(timeline, object), info: b.Info, raw: r, stored: &tally{r: r, sum: sha256.New()}, sum: sha256.New()}
+	reader := &baseReader{object: a.key(timeline, object), info: b.Info, raw: r, stored: &tally{r: r, sum: sha256.New()}, sum: sum}
 	cores := 1
 	if fast {
 		reader.stored.sum, cores = nil, 4
@@ -107,7 +108,9 @@ func (r *baseReader) Read(p []byte) (int, error) {
 		n, err = int(left), errTooMuch
 	}
 	r.n += int64(n)
-	r.sum.Write(p[:n])
+	if r.sum != nil {
+		r.sum.Write(p[:n])
+	}
 	if err != nil {
 		r.err = r.end(err)
 	}
@@ -123,7 +126,7 @@ func (r *baseReader) end(err error) error {
 		return fmt.Errorf("get %s: %w", r.object, r.stored.err)
 	case !errors.Is(err, io.EOF):
 		return fmt.Errorf("read %s: %w", r.object, damaged("%w", err))
-	case r.n != r.info.Size || hex.EncodeToString(r.sum.Sum(nil)) != r.info.SHA256:
+	case r.n != r.info.Size || r.sum != nil && hex.EncodeToString(r.sum.Sum(nil)) != r.info.SHA256:
 		return fmt.Errorf("read %s: %w", r.object, damaged("it doesn't match its .info"))
 	}
 	if _, err := io.Copy(io.Discard, r.stored); err != nil {

@@ -34,6 +34,11 @@ var mutants = []mutant{
 		"if w.Revision != 0 && int64(r.Revision) > w.Revision+1 {",
 	},
 	{
+		"a leaf of the base is lost", "pkg/snapshot/continue.go",
+		"if first != nil {",
+		"if first != nil && leaf%4 != 0 {",
+	},
+	{
 		"a tombstone at the compaction is kept", "pkg/snapshot/hashkv.go",
 		"case r.Revision > h.at, r.Revision == h.compact && r.Tombstone:\n\tcase r.Revision <= h.compact && h.keepsAny && !kept:",
 		"case r.Revision > h.at:\n\tcase r.Revision <= h.compact && h.keepsAny && !kept && !(r.Revision == h.compact && r.Tombstone):",

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -32,7 +33,7 @@ func (r *run) check() {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		v, err := restore.Verify(r.t.Context(), a, c, restore.VerifyOptions{})
+		v, err := restore.Verify(r.t.Context(), a, c, restore.VerifyOptions{Deep: true, ScratchDir: r.dir})
 		if err != nil || len(v.Faults) > 0 {
 			r.t.Errorf("timeline %s does not verify: %+v, %v", t.ID, v.Faults, err)
 		}
@@ -66,22 +67,36 @@ func (r *run) checkOne(a *store.Archive, c *store.Contents, want truth) bool {
 	}
 	defer os.Remove(path) //nolint:errcheck // it is in the test's temporary folder
 	defer file.Close()    //nolint:errcheck // it is read by its name as well
-	base, err := restore.FetchBase(r.t.Context(), a, c.Timeline.ID, plan.Chain.Base, file)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	reading := restore.ReadChain(r.t.Context(), a, c.Timeline.ID, plan.Chain)
-	defer reading.Close() //nolint:errcheck // only read
-	moment, err := restore.SnapshotAtInPlace(r.t.Context(), base, want.revision, reading.Next)
+	state, err := plan.Fetch(r.t.Context(), a, file, func() {})
 	if err != nil {
 		r.t.Errorf("revision %d from base %d with %d segments: %v", want.revision, plan.Chain.Base.Info.Last, len(plan.Chain.Segments), err)
 		return true
 	}
-	r.compare(file, moment, want)
-	if _, err := restore.Prove(r.t.Context(), file, moment.Attestations, len(r.clients)); err != nil {
-		r.t.Errorf("revision %d: %v", want.revision, err)
+	defer state.File.Overlay().Close() //nolint:errcheck // a scratch file
+	if r.random.IntN(16) == 0 {        // a data directory takes much longer
+		r.compareRestored(state, want)
 	}
+	if _, err := state.File.Unseal(); err != nil {
+		r.t.Fatal(err)
+	}
+	r.compare(file, state.Moment, want)
 	return true
+}
+
+// compareRestored compares a data directory that has none of the history.
+func (r *run) compareRestored(state *restore.Advanced, want truth) {
+	dir := filepath.Join(r.dir, "restored")
+	defer os.RemoveAll(dir) //nolint:errcheck // it is in the test's temporary folder
+	file := *state.File
+	file.Alarms = []etcd.Alarm{{Type: "NOSPACE"}} // then even a little history is left out
+	plan, err := restore.NewPlan(&file, restore.Options{OutDir: dir, Bump: 1, Members: []restore.Target{{Name: "m", PeerURLs: []string{"http://127.0.0.1:1"}}}})
+	if err == nil {
+		_, err = restore.Run(r.t.Context(), plan, nil)
+	}
+	if err != nil {
+		r.t.Fatalf("revision %d: %v", want.revision, err)
+	}
+	r.compareKeys(filepath.Join(dir, "m", "member", "snap", "db"), state.Moment, want)
 }
 
 func (r *run) compare(file *os.File, moment *restore.Moment, want truth) {
@@ -93,7 +108,11 @@ func (r *run) compare(file *os.File, moment *restore.Moment, want truth) {
 			r.proven++
 		}
 	}
-	keys, leases, err := read(file.Name())
+	r.compareKeys(file.Name(), moment, want)
+}
+
+func (r *run) compareKeys(path string, moment *restore.Moment, want truth) {
+	keys, leases, err := read(path)
 	if err != nil {
 		r.t.Errorf("revision %d: %v", want.revision, err)
 		return
@@ -131,21 +150,28 @@ func (r *run) compareLeases(leases map[int64]int64, moment *restore.Moment, want
 	}
 }
 
-// read returns the live keys and the leases of a database. It uses bbolt, not our own reader.
+// read checks a database, and returns its live keys and its leases. It uses bbolt, not our own reader.
 func read(path string) (map[string]keyState, map[int64]int64, error) {
-	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true})
+	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, PreLoadFreelist: true})
 	if err != nil {
 		return nil, nil, err
 	}
 	defer db.Close() //nolint:errcheck // only read
 	keys, leases := map[string]keyState{}, map[int64]int64{}
 	err = db.View(func(tx *bolt.Tx) error {
+		var faults []error
+		for err := range tx.Check() {
+			faults = append(faults, err)
+		}
+		if len(faults) > 0 {
+			return errors.Join(faults...)
+		}
 		err := tx.Bucket([]byte("key")).ForEach(func(k, v []byte) error {
 			var kv mvccpb.KeyValue
 			if err := proto.Unmarshal(v, &kv); err != nil {
 				return err
 			}
-			if len(k) == 18 {
+			if len(k) == 18 || len(v) == 0 { // a tombstone, or the record of a raised revision
 				delete(keys, string(kv.Key))
 				return nil
 			}

@@ -2,7 +2,7 @@
 // its HashKV with that of etcd's members at the same revision.
 //
 // Nothing reaches a disk in plain text: the base is kept in an encrypted scratch file, and the changes are laid over
-// it while it is hashed.
+// it in another one, as in a restore.
 package proof
 
 import (
@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -30,7 +31,7 @@ type Options struct {
 	// Await returns once the store has confirmed the changes from the base up to a revision. It returns their writers.
 	Await   func(context.Context, segment.Revision) ([]segment.WriterID, error)
 	Sources []etcd.Source
-	// ScratchDir needs room for the base.
+	// ScratchDir needs room for the base and the compressed changes.
 	ScratchDir string
 	// Rate limits the download and each pass over the base, in bytes per second.
 	Rate int
@@ -82,17 +83,23 @@ func run(ctx context.Context, o Options, p *agent.Proof) error {
 		return err
 	}
 	defer file.Close() //nolint:errcheck // a scratch file
-	base, err := snapshot.OpenDatabase(ctx, slowFile{newPace(ctx, o.Rate), file}, file.Size())
+	over := overlay.New(slowFile{newPace(ctx, o.Rate), file}, file.Size(), o.ScratchDir)
+	defer over.Close() //nolint:errcheck // a scratch file
+	if err := replay(ctx, o, chain, over, revision); err != nil {
+		return err
+	}
+	restored, err := snapshot.OpenDatabase(ctx, over, over.Size())
 	if err != nil {
 		return err
 	}
-	later := changes(ctx, o, chain, segment.Revision(revision))
 	archived := map[int64]uint32{} // by the revision of the last compaction, on which a hash depends
 	for _, h := range hashes {
 		if _, known := archived[h.CompactRevision]; !known {
-			if archived[h.CompactRevision], err = base.HashKVWith(ctx, later, revision, h.CompactRevision); err != nil {
+			contents, err := restored.ContentsAt(ctx, revision, h.CompactRevision)
+			if err != nil {
 				return err
 			}
+			archived[h.CompactRevision] = contents.HashKV
 		}
 		if archived[h.CompactRevision] == h.Hash.Hash {
 			p.Agree = append(p.Agree, h.Member)
@@ -147,31 +154,19 @@ func fetch(ctx context.Context, o Options, b store.Base) (_ *tmpfile.Scratch, er
 	return file, nil
 }
 
-// changes returns the database entries that a restore adds to the base, up to a revision.
-func changes(ctx context.Context, o Options, chain store.Chain, revision segment.Revision) snapshot.Later {
-	return func(each func(key, value []byte) error) error {
-		reading := restore.ReadChain(ctx, o.Archive, o.Timeline, chain)
-		defer reading.Close() //nolint:errcheck // only read
-		for last := chain.Base.Info.Last; ; {
-			record, err := reading.Next()
-			if errors.Is(err, io.EOF) { // only now is the last segment checked
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			change, ok := record.(segment.Change)
-			if !ok || change.Revision <= last || change.Revision > revision {
-				continue
-			}
-			if last++; change.Revision != last {
-				return fmt.Errorf("%w: from %d to %d", restore.ErrGap, last, change.Revision-1)
-			}
-			for sub, event := range change.Events {
-				if err := each(segment.AppendBackendKey(nil, last, sub, event.Tombstone), event.Record); err != nil {
-					return err
-				}
+// replay lays the changes up to a revision over the base. Unlike a restore, it reads the last segment to its end, because
+// only then is all of it checked.
+func replay(ctx context.Context, o Options, chain store.Chain, over *overlay.File, revision int64) error {
+	reading := restore.ReadChain(ctx, o.Archive, o.Timeline, chain)
+	defer reading.Close() //nolint:errcheck // only read
+	_, err := restore.Replay(ctx, over, revision, func() (segment.Record, error) {
+		record, err := reading.Next()
+		if change, ok := record.(segment.Change); ok && int64(change.Revision) > revision {
+			for err == nil {
+				record, err = reading.Next()
 			}
 		}
-	}
+		return record, err
+	})
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -161,7 +162,7 @@ func (f file) snapshot(ctx context.Context, m Moment, dir string, r *Restorable)
 	if err := f.findRevision(ctx, m, r.scratch, r); err != nil || r.Revision == 0 {
 		return err
 	}
-	return f.rewind(ctx, r.File, r)
+	return f.rewind(ctx, dir, r)
 }
 
 // inPlace verifies the file where it is, and copies it only to rewind it.
@@ -179,17 +180,23 @@ func (f file) inPlace(ctx context.Context, m Moment, dir string, r *Restorable) 
 	if err != nil {
 		return err
 	}
-	return f.rewind(ctx, copied, r)
+	copied.Warnings, r.File = r.File.Warnings, copied
+	return f.rewind(ctx, dir, r)
 }
 
-// rewind takes a temporary copy of r.File back to r.Revision, and makes it r.File.
-func (f file) rewind(ctx context.Context, copied *snapshot.File, r *Restorable) error {
-	result, err := restore.Advance(ctx, copied, r.Revision, nil, 0)
-	if err != nil {
-		return err
+// rewind takes the temporary copy of r.File back to r.Revision, and makes it r.File.
+func (f file) rewind(ctx context.Context, dir string, r *Restorable) (err error) {
+	whole, last := r.File, r.File.Contents.Revision
+	r.Made = &Made{Moment: &restore.Moment{Revision: last, Base: last}, Proof: &restore.Proof{Reason: "a snapshot file contains none"}}
+	if r.Revision != last {
+		over := overlay.New(r.scratch, whole.Size, dir)
+		if r.Made.Moment, err = restore.Replay(ctx, over, r.Revision, nil); err == nil {
+			r.File, err = snapshot.OpenOverlay(ctx, over)
+		}
+		if err != nil {
+			return errors.Join(err, over.Close())
+		}
 	}
-	warnings := r.File.Warnings
-	r.File, r.Made = result.File, &Made{Moment: result.Moment, Proof: &restore.Proof{Reason: "a snapshot file contains none"}}
-	r.label(f.path, r.Revision, warnings)
+	r.label(f.path, r.Revision, whole.Warnings)
 	return nil
 }

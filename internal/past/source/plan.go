@@ -3,10 +3,13 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -110,35 +113,69 @@ type Written struct {
 // Write writes the snapshot of the plan into an empty file that has a name, and verifies it. Unless bump is 0, its revision
 // is that much above all that the archive knows. The caller syncs the file.
 func (p *Plan) Write(ctx context.Context, to *os.File, bump int64) (Written, error) {
-	file, made, err := p.write(ctx, to)
-	written := Written{Made: made}
-	if err == nil && bump > 0 {
+	file, made, err := p.fetch(ctx, to)
+	if err != nil {
+		return Written{}, err
+	}
+	written, over := Written{Made: made}, file.Overlay()
+	defer over.Close() //nolint:errcheck // a scratch file
+	if over != nil && over.Appended() > fewChanges {
+		if err := restore.CheckRoom("the rest of the snapshot", over.Appended(), over.Dir()); err != nil {
+			return written, err
+		}
+	}
+	switch {
+	case bump > 0:
 		written.RaisedTo, err = restore.Raise(ctx, file, restore.Options{Bump: bump, HighestKnown: p.Highest})
+	case over != nil:
+		err = seal(ctx, file)
 	}
 	return written, err
 }
 
-func (p *Plan) write(ctx context.Context, to *os.File) (*snapshot.File, *Made, error) {
-	var base *snapshot.File
+// fewChanges is how many bytes are written without leaving room for an etcd on the same disk, as in [restore.LeaveRoom].
+const fewChanges = 4 << 20
+
+// seal makes an overlay a snapshot in the file of its base, and reads that back.
+func seal(ctx context.Context, f *snapshot.File) error {
+	if err := f.Overlay().Merge(ctx); err != nil {
+		return err
+	}
+	file := f.Overlay().Base()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return snapshot.Seal(ctx, file) })
+	group.Go(func() error {
+		d, err := snapshot.OpenDatabase(ctx, file, f.Overlay().Size())
+		if err != nil {
+			return err
+		}
+		hash, records, err := d.HashKVAs(ctx, f)
+		if want := f.Contents; err == nil && (hash != want.HashKV || records != want.Records) {
+			err = fmt.Errorf("read the snapshot back: its HashKV is %d with %s, and should be %d with %d",
+				hash, etcd.Count(records, "record"), want.HashKV, want.Records)
+		}
+		return err
+	})
+	return group.Wait()
+}
+
+// fetch is [restore.ArchivePlan.Fetch] that does without a damaged base if it can.
+func (p *Plan) fetch(ctx context.Context, to *os.File) (*snapshot.File, *Made, error) {
+	var result *restore.Advanced
 	err := p.WithBase(ctx, func() (err error) {
 		p.spec.notice("reading the base of revision %d, %s", p.Chain.Base.Info.Last, etcd.Size(p.Chain.Base.Info.StoredSize))
-		if base, err = restore.FetchBase(ctx, p.Archive, p.Timeline.ID, p.Chain.Base, to); err != nil {
+		result, err = p.Fetch(ctx, p.Archive, to, func() {
+			if n := len(p.Chain.Segments); n > 0 {
+				p.spec.notice("applying %s up to revision %d", etcd.Count(n, "segment"), p.Revision)
+			}
+		})
+		if err != nil {
 			_, seekErr := to.Seek(0, io.SeekStart)
 			return errors.Join(err, seekErr, to.Truncate(0))
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, nil, err
-	}
-	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
-	var changes restore.Changes
-	if n := len(p.Chain.Segments); n > 0 {
-		p.spec.notice("applying %s up to revision %d", etcd.Count(n, "segment"), p.Revision)
-		changes = reading.Next
-	}
-	result, err := restore.Advance(ctx, base, int64(p.Revision), changes, len(p.Chain.Base.Info.Identity.Members))
-	if err := errors.Join(err, reading.Close()); err != nil {
 		return nil, nil, err
 	}
 	origin := p.Archive.Origin()

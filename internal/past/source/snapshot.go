@@ -93,8 +93,11 @@ func (r *Restorable) label(name string, revision int64, warnings []string) {
 // Temporary reports whether File is a temporary file, which a restore may use up.
 func (r *Restorable) Temporary() bool { return r.scratch != nil }
 
-// Open returns the bytes of File.
+// Open returns the bytes of File, unless it is an overlay: then they exist only through Write.
 func (r *Restorable) Open() (io.ReadCloser, error) {
+	if r.File.Overlay() != nil {
+		return nil, fmt.Errorf("read %s as a file: %w", r.Label, errors.ErrUnsupported)
+	}
 	if r.scratch != nil {
 		return io.NopCloser(io.NewSectionReader(r.scratch, 0, r.File.Size)), nil
 	}
@@ -126,6 +129,9 @@ func (r *Restorable) Highest() int64 {
 func (r *Restorable) Close() (err error) {
 	if r.scratch != nil {
 		err = tmpfile.Close(r.scratch)
+	}
+	if r.File != nil {
+		err = errors.Join(err, r.File.Overlay().Close())
 	}
 	if r.own != nil {
 		err = errors.Join(err, r.own.close())
