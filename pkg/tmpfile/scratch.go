@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
@@ -45,12 +47,19 @@ func counterAt(block cipher.Block, n int64) cipher.Stream {
 	return cipher.NewCTR(block, iv[:])
 }
 
+// writeBackBytes is the size from which a Scratch goes to the disk while it grows. The kernel would collect a tenth of its
+// memory first, and an etcd on the same disk would wait for all of that at its next sync.
+const writeBackBytes = 4 << 20
+
 // Write implements [io.Writer].
 func (s *Scratch) Write(p []byte) (int, error) {
 	s.buffer.Grow(len(p))
 	sealed := s.buffer.AvailableBuffer()[:len(p)]
 	s.out.XORKeyStream(sealed, p)
 	n, err := s.file.Write(sealed)
+	if s.size < writeBackBytes && s.size+int64(n) >= writeBackBytes {
+		durable.WriteBack(s.file) // it ends when the file is closed
+	}
 	s.size += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write scratch file: %w", err)
