@@ -54,7 +54,8 @@ func benchArchive(ctx context.Context, b *archiveBench) (err error) {
 		return err
 	}
 	defer stop()
-	for _, step := range []func(context.Context) error{b.fill, b.capture, b.sizes, b.parts, b.restore} {
+	parts := func(ctx context.Context) error { return b.parts(ctx, filepath.Join(b.dir, "parts")) }
+	for _, step := range []func(context.Context) error{b.fill, b.capture, b.sizes, parts, b.restore} {
 		if err := step(ctx); err != nil {
 			return err
 		}

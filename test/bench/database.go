@@ -51,6 +51,22 @@ func writeDatabase(path string, keys iter.Seq2[string, []byte]) (last segment.Re
 	return last, err
 }
 
+// writeCompacted is writeDatabase for keys of 1 KiB and a namespace, without history.
+func writeCompacted(path string, keys int, name func(int) string) (segment.Revision, error) {
+	last, err := writeDatabase(path, func(yield func(string, []byte) bool) {
+		for i := range keys {
+			if !yield(name(i), []byte(value(1024))) {
+				return
+			}
+		}
+		yield("/registry/namespaces/default", nil)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return last, markCompacted(path, last)
+}
+
 // record returns a version of a key as etcd stores it.
 func record(key string, value []byte, created, revision segment.Revision) []byte {
 	version := int64(2)

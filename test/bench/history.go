@@ -3,18 +3,13 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
 
-	"filippo.io/age"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,9 +31,8 @@ const (
 // historyBench searches a long archive of a busy cluster.
 type historyBench struct {
 	pastBench
+	*archiveWriter
 	segments int
-	to       *store.Archive
-	timeline store.Timeline
 	start    time.Time
 	first    segment.Revision // of the first segment
 	values   [2][]string      // of Leases and of Pods
@@ -103,26 +97,19 @@ func (b *historyBench) printSizes(ctx context.Context) error {
 }
 
 // makeArchive writes the archive without indexes, as release 3f9c6bb did.
-func (b *historyBench) makeArchive(ctx context.Context) error {
-	bucket, err := store.OpenBucket(ctx, b.archive, true)
-	if err != nil {
-		return err
-	}
-	defer bucket.Close() //nolint:errcheck // every object is on the disk
-	if b.to, err = store.NewArchive(bucket, store.ArchiveID{Name: "bench", Etcd: "main"}, store.Keys{Recipients: []age.Recipient{b.identity.Recipient()}}); err != nil {
-		return err
-	}
+func (b *historyBench) makeArchive(ctx context.Context) (err error) {
 	b.start, b.first = time.Now().Add(-time.Duration(b.segments)*10*time.Second).Truncate(time.Second), 2*baseObjects
-	b.timeline = store.Timeline{
-		ID: store.NewTimelineID(b.start, 1), Opened: b.start, Reason: store.First,
-		Identity: store.NewIdentity(segment.Identity{KubeSystemUID: "kube-system", Cluster: 1, Members: []segment.ID{1}}),
+	if b.archiveWriter, err = newArchiveWriter(ctx, b.archive, b.identity.Recipient(), b.start); err != nil {
+		return err
 	}
+	defer b.bucket.Close() //nolint:errcheck // every object is on the disk
+
 	for range 1009 { // a prime, so that segments differ
 		b.values[0], b.values[1] = append(b.values[0], value(400)), append(b.values[1], value(4000))
 	}
 	group, all := errgroup.WithContext(ctx)
 	group.SetLimit(8)
-	group.Go(func() error { return errors.Join(b.to.OpenTimeline(all, b.timeline), b.putBases(all)) })
+	group.Go(func() error { return b.putBases(all) })
 	for i := range b.segments {
 		group.Go(func() error { return b.putSegment(all, i) })
 	}
@@ -168,23 +155,6 @@ func (b *historyBench) objectsOf(segment int, yield func(string, []byte) bool) {
 	}
 }
 
-func (b *historyBench) putBase(ctx context.Context, path string, m store.Mark) error {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	h := sha256.New()
-	h.Write(data)
-	data = h.Sum(data)
-	h.Write(data[len(data)-sha256.Size:])
-	info := store.Info{Last: m.Revision, Floor: m.Revision, Size: int64(len(data)), SHA256: hex.EncodeToString(h.Sum(nil)), Identity: b.timeline.Identity}
-	info.StoredSize, info.StoredSHA256, err = b.to.PutBase(ctx, b.timeline.ID, m, func(w io.Writer) error { _, err := w.Write(data); return err })
-	if err != nil {
-		return err
-	}
-	return b.to.CommitBase(ctx, b.timeline.ID, m, info)
-}
-
 // event returns change n of a segment: mostly one of 100 Leases, or one of 5,000 Pods.
 func (b *historyBench) event(i, n int, revision segment.Revision) segment.Event {
 	key, text := fmt.Sprintf("/registry/leases/kube-node-lease/node-%03d", n%100), b.values[0][int(revision)%len(b.values[0])]
@@ -202,25 +172,11 @@ func (b *historyBench) event(i, n int, revision segment.Revision) segment.Event 
 }
 
 func (b *historyBench) putSegment(ctx context.Context, i int) error {
-	var body bytes.Buffer
-	sealed, err := b.to.SealBody(&body)
-	if err != nil {
-		return err
-	}
-	encoder := segment.NewEncoder(sealed)
 	first, at := b.begin(i)
-	for n := range segmentChanges {
+	records := make([]segment.Record, segmentChanges)
+	for n := range records {
 		revision, seen := first+segment.Revision(n), at.Add(time.Duration(n)*10*time.Second/segmentChanges)
-		if err := encoder.Encode(segment.Change{Revision: revision, Lower: seen, Upper: seen, Events: []segment.Event{b.event(i, n, revision)}}); err != nil {
-			return err
-		}
+		records[n] = segment.Change{Revision: revision, Lower: seen, Upper: seen, Events: []segment.Event{b.event(i, n, revision)}}
 	}
-	summary, err := encoder.Close()
-	if err := errors.Join(err, sealed.Close()); err != nil {
-		return err
-	}
-	return b.to.PutSegment(ctx, b.timeline.ID, &segment.Envelope{
-		Identity: b.timeline.Identity.Segment(), Timeline: string(b.timeline.ID), Writer: 1, Summary: summary,
-		Body: segment.Body{Size: int64(body.Len()), SHA256: sha256.Sum256(body.Bytes())},
-	}, &body)
+	return b.putRecords(ctx, records)
 }

@@ -25,7 +25,7 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, growth, look, million, restore, churn, archive, past, history, top, recover, agent, relay or snapshot")
+	only := flag.String("only", "", "one part: fitness, growth, look, million, restore, busy, churn, archive, past, history, top, recover, agent, relay or snapshot")
 	restoreSize := flag.Int("restore-mb", 0, "restore: size of the database, MB; by default 1200 and then 8000")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")
@@ -33,8 +33,10 @@ func main() {
 	objects := flag.Int("objects", 200_000, "past: objects that are not deleted")
 	days := flag.Int("days", 14, "history: length of the archive")
 	topSize := flag.Int("top-mib", 2048, "top: size of the database, MiB")
-	earlier := flag.String("earlier", "", "agent: a build of the commit to compare status with; by default it is built")
+	earlier := flag.String("earlier", "", "agent, busy, churn, top: another build to compare with; agent builds one by default")
+	data := flag.String("data", "", "busy, churn, top: an existing folder that keeps the generated data for the next run")
 	flag.Parse()
+	churn := churnOptions{plugin: *plugin, earlier: *earlier, profile: *profile, data: *data, rounds: *rounds}
 	parts := []struct {
 		name string
 		run  func() error
@@ -43,7 +45,8 @@ func main() {
 		{"growth", func() error { return benchGrowth(ctx) }},
 		{"look", func() error { return benchLook(ctx, *plugin, *rounds) }},
 		{"million", func() error { return benchMillion(ctx, *plugin, *rounds) }},
-		{"churn", func() error { return benchChurn(ctx, *plugin, *profile, *rounds) }},
+		{"busy", func() error { return benchBusy(ctx, churn) }},
+		{"churn", func() error { return benchChurn(ctx, churn) }},
 		{"restore", func() error { return benchRestore(ctx, *plugin, *restoreSize, *rounds) }},
 		{"archive", func() error {
 			return benchArchive(ctx, &archiveBench{plugin: *plugin, keys: *keys, events: *events, profile: *profile})
@@ -52,7 +55,9 @@ func main() {
 			return benchPast(ctx, &pastBench{archiveBench: archiveBench{plugin: *plugin}, objects: *objects, rounds: *rounds})
 		}},
 		{"history", func() error { return benchHistory(ctx, *plugin, *days, *rounds) }},
-		{"top", func() error { return benchTop(ctx, *plugin, *topSize, *rounds) }},
+		{"top", func() error {
+			return benchTop(ctx, &topBench{plugin: *plugin, earlier: *earlier}, *data, *topSize, *rounds)
+		}},
 		{"recover", func() error { return benchRecover(ctx, *plugin) }},
 		{"agent", func() error { return benchAgent(ctx, *plugin, *earlier, *rounds) }},
 		{"relay", func() error { return run(ctx, "relay", *plugin, *size, *rounds) }},

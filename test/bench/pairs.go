@@ -25,6 +25,7 @@ func one(name string, call ...string) contestant { return contestant{name, [][]s
 type timing struct {
 	wall, cpu time.Duration
 	memory    float64 // the most that was not a mapped file, in MB
+	scratch   float64 // the most in files without a name, in MB
 }
 
 // time runs a contestant, with no other login than that of a farStore.
@@ -39,9 +40,9 @@ func (c contestant) time(ctx context.Context, cache string) (t timing, err error
 		if err := cmd.Start(); err != nil {
 			return t, err
 		}
-		peak := watchMemory(cmd.Process.Pid)
+		peak, scratch := watchMemory(cmd.Process.Pid), watchScratch(cmd.Process.Pid)
 		err := cmd.Wait()
-		t.wall, t.memory = t.wall+time.Since(began), max(t.memory, peak())
+		t.wall, t.memory, t.scratch = t.wall+time.Since(began), max(t.memory, peak()), max(t.scratch, scratch())
 		if err != nil {
 			return t, fmt.Errorf("%s: %w: %.2000s", strings.Join(call, " "), err, output.String())
 		}
@@ -71,6 +72,7 @@ func race(ctx context.Context, rounds int, out string, contestants ...contestant
 	for i, c := range contestants {
 		fmt.Fprintf(&text, "  %-44s %6.2f s %6.2f CPU-s %5.0f MB", c.name, medianOf(timings[i], wall),
 			medianOf(timings[i], func(t timing) float64 { return t.cpu.Seconds() }), medianOf(timings[i], func(t timing) float64 { return t.memory }))
+		fmt.Fprintf(&text, " %5.0f MB of scratch", medianOf(timings[i], func(t timing) float64 { return t.scratch }))
 		if i > 0 {
 			fmt.Fprintf(&text, "  ratio %.2f", medianOf(timings[0], wall)/medianOf(timings[i], wall))
 		}

@@ -12,19 +12,17 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
-// parts repeats the restore in this process and prints the duration of each part, to show what
+// parts restores into out in this process, and prints the duration of each part, to show what
 // limits it. With -cpuprofile it writes a profile for go tool pprof.
-func (b *archiveBench) parts(ctx context.Context) (err error) {
+func (b *archiveBench) parts(ctx context.Context, out string) (err error) {
 	a, contents, err := b.open(ctx)
 	if err != nil {
 		return err
 	}
-	last, _ := contents.Latest()
-	chain, err := contents.Chain(last)
+	plan, err := restore.PlanArchive(ctx, a, contents, restore.When{Latest: true})
 	if err != nil {
 		return err
 	}
@@ -39,18 +37,23 @@ func (b *archiveBench) parts(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, stop()) }()
 
-	var base *snapshot.File
-	return errors.Join(
-		timed("download, decrypt and verify the base", func() (err error) {
-			base, err = restore.FetchBase(ctx, a, contents.Timeline.ID, chain.Base, file)
-			return err
-		}),
-		timed("write the changes, and verify and hash the result", func() error {
-			reading := restore.ReadChain(ctx, a, contents.Timeline.ID, chain)
-			_, err := restore.Advance(ctx, base, int64(last), reading.Next, 1)
-			return errors.Join(err, reading.Close())
-		}),
-	)
+	var state *restore.Advanced
+	err = timed("read and verify the base and the changes", func() (err error) {
+		state, err = plan.Fetch(ctx, a, file, func() {})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, state.File.Overlay().Close()) }()
+	return timed("write the result, and read it back", func() error {
+		members := []restore.Target{{Name: "m0", PeerURLs: []string{"http://127.0.0.1:1"}}}
+		build, err := restore.NewPlan(state.File, restore.Options{Members: members, OutDir: out, Bump: restore.DefaultBump, Consume: true})
+		if err == nil {
+			_, err = restore.Run(ctx, build, nil)
+		}
+		return err
+	})
 }
 
 func timed(what string, do func() error) error {

@@ -7,18 +7,38 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // watchMemory samples a process's anonymous memory. The returned function ends that, and returns
 // the highest value in MB.
 func watchMemory(pid int) func() float64 {
+	return watch(5*time.Millisecond, func() float64 { return anonymous(pid) })
+}
+
+// watchScratch is watchMemory for the size of the open files that have no name.
+func watchScratch(pid int) func() float64 {
+	return watch(100*time.Millisecond, func() (mb float64) {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+		for _, file := range files {
+			var stat syscall.Stat_t
+			if syscall.Stat(file, &stat) == nil && stat.Nlink == 0 {
+				mb += float64(stat.Size) / 1e6
+			}
+		}
+		return mb
+	})
+}
+
+func watch(every time.Duration, sample func() float64) func() float64 {
 	done, peak := make(chan struct{}), make(chan float64)
 	go func() {
 		most := 0.0
-		ticker := time.NewTicker(5 * time.Millisecond)
+		ticker := time.NewTicker(every)
 		defer ticker.Stop()
 		for {
 			select {
@@ -26,7 +46,7 @@ func watchMemory(pid int) func() float64 {
 				peak <- most
 				return
 			case <-ticker.C:
-				most = max(most, anonymous(pid))
+				most = max(most, sample())
 			}
 		}
 	}()

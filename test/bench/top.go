@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,36 +24,41 @@ import (
 // topBench measures top on a snapshot, and what it costs the other clients of three running members.
 type topBench struct {
 	plugin, bin, dir string
+	earlier          string // another build; may be empty
 	endpoints        []string
 	clients          []*clientv3.Client // one for each member, as API servers have
 	keys             int
 }
 
-func benchTop(ctx context.Context, plugin string, mib, rounds int) (err error) {
-	b := &topBench{plugin: plugin}
+func benchTop(ctx context.Context, b *topBench, data string, mib, rounds int) (err error) {
+	b.keys = mib << 20 / 4096 * 3 // so many fit into a page
 	if b.bin, err = binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion); err != nil {
 		return err
 	}
-	if b.dir, err = os.MkdirTemp("", "kubectl-etcd-bench-"); err != nil {
+	if b.dir, err = os.MkdirTemp(data, "kubectl-etcd-bench-"); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	stop, err := b.start(ctx)
+	file := filepath.Join(cmp.Or(data, b.dir), fmt.Sprint("top-", mib, ".db"))
+	if err := b.writeSnapshot(ctx, file); err != nil {
+		return err
+	}
+	if err := b.snapshot(ctx, file, rounds); err != nil {
+		return err
+	}
+	stop, err := b.start(ctx, file)
 	defer stop()
 	if err != nil {
 		return err
 	}
-	if err := b.fill(ctx, mib); err != nil {
-		return fmt.Errorf("fill: %w", err)
-	}
-	if err := b.snapshot(ctx, rounds); err != nil {
+	if err := b.makeHistory(ctx); err != nil {
 		return err
 	}
 	return b.live(ctx, rounds)
 }
 
-// start starts the members. Call stop even after an error.
-func (b *topBench) start(ctx context.Context) (stop func(), err error) {
+// start starts the members with the data of a snapshot. Call stop even after an error.
+func (b *topBench) start(ctx context.Context, file string) (stop func(), err error) {
 	var members []*exec.Cmd
 	stop = func() {
 		for i, c := range members {
@@ -60,6 +66,10 @@ func (b *topBench) start(ctx context.Context) (stop func(), err error) {
 		}
 	}
 	peers := []string{freeURL(), freeURL(), freeURL()}
+	cluster := fmt.Sprintf("--initial-cluster=m0=%s,m1=%s,m2=%s", peers[0], peers[1], peers[2])
+	if _, err := one("", b.plugin, "restore", file, "--bump-revision", "0", "--out-dir", b.dir, cluster).time(ctx, b.dir); err != nil {
+		return stop, err
+	}
 	for i, peer := range peers {
 		endpoint, name := freeURL(), fmt.Sprint("m", i)
 		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}})
@@ -67,8 +77,7 @@ func (b *topBench) start(ctx context.Context) (stop func(), err error) {
 			return stop, err
 		}
 		c := exec.CommandContext(ctx, filepath.Join(b.bin, "etcd"), "--name="+name, "--data-dir="+filepath.Join(b.dir, name),
-			"--quota-backend-bytes=8589934592", "--max-txn-ops=1000", "--log-level=error", "--election-timeout=5000",
-			fmt.Sprintf("--initial-cluster=m0=%s,m1=%s,m2=%s", peers[0], peers[1], peers[2]),
+			"--quota-backend-bytes=8589934592", "--max-txn-ops=1000", "--log-level=error", "--election-timeout=5000", cluster,
 			"--initial-advertise-peer-urls="+peer, "--listen-peer-urls="+peer, "--advertise-client-urls="+endpoint, "--listen-client-urls="+endpoint)
 		c.Stderr = os.Stderr
 		if err := c.Start(); err != nil {
@@ -76,10 +85,14 @@ func (b *topBench) start(ctx context.Context) (stop func(), err error) {
 		}
 		members, b.clients, b.endpoints = append(members, c), append(b.clients, client), append(b.endpoints, endpoint)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	_, err = b.clients[0].Get(ctx, "x")
-	return stop, err
+	for _, client := range b.clients {
+		if _, err := client.Get(ctx, "x"); err != nil {
+			return stop, err
+		}
+	}
+	return stop, nil
 }
 
 // topKey spreads the objects over 5 resources and 200 namespaces.
@@ -87,29 +100,24 @@ func topKey(i int) string {
 	return fmt.Sprintf("/registry/%s/team-%d/web-%07d", []string{"events", "pods", "secrets", "configmaps", "replicasets"}[i%5], i/5%200, i)
 }
 
-// fill writes objects of 1 KiB up to the size, compacts, and then makes 3000 revisions of history.
-func (b *topBench) fill(ctx context.Context, mib int) error {
-	client := b.clients[0]
-	for {
-		status, err := client.Status(ctx, b.endpoints[0])
-		if err != nil {
-			return err
-		}
-		if status.DbSize >= int64(mib)<<20 {
-			if _, err := client.Compact(ctx, status.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
-				return err
-			}
-			break
-		}
-		ops := make([]clientv3.Op, 500)
-		for i := range ops {
-			ops[i] = clientv3.OpPut(topKey(b.keys+i), value(1024))
-		}
-		if _, err := client.Txn(ctx).Then(ops...).Commit(); err != nil {
-			return err
-		}
-		b.keys += len(ops)
+// writeSnapshot writes a snapshot with objects of 1 KiB, unless an earlier run has left it.
+func (b *topBench) writeSnapshot(ctx context.Context, file string) error {
+	if _, err := os.Stat(file); err == nil {
+		return nil
 	}
+	part := filepath.Join(b.dir, "part.db")
+	if _, err := writeCompacted(part, b.keys, topKey); err != nil {
+		return err
+	}
+	if err := seal(ctx, part); err != nil {
+		return err
+	}
+	return os.Rename(part, file)
+}
+
+// makeHistory makes 3000 revisions.
+func (b *topBench) makeHistory(ctx context.Context) error {
+	client := b.clients[0]
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(32)
 	for i := range 3000 {
@@ -122,7 +130,7 @@ func (b *topBench) fill(ctx context.Context, mib int) error {
 func timeAndMemory(ctx context.Context, program string, args ...string) (took time.Duration, memory float64, err error) {
 	var stderr bytes.Buffer
 	c, began := exec.CommandContext(ctx, program, args...), time.Now()
-	c.Stderr = &stderr
+	c.Stderr, c.Env = &stderr, append(os.Environ(), "KUBECONFIG="+os.DevNull)
 	if err := c.Start(); err != nil {
 		return 0, 0, err
 	}
@@ -133,11 +141,7 @@ func timeAndMemory(ctx context.Context, program string, args ...string) (took ti
 	return time.Since(began), peak(), err
 }
 
-func (b *topBench) snapshot(ctx context.Context, rounds int) error {
-	file := filepath.Join(b.dir, "snapshot.db")
-	if _, _, err := timeAndMemory(ctx, b.plugin, "backup", "-f", file, "--endpoints", b.endpoints[0]); err != nil {
-		return err
-	}
+func (b *topBench) snapshot(ctx context.Context, file string, rounds int) error {
 	var ours, theirs []time.Duration
 	most := 0.0
 	for range rounds {
@@ -153,39 +157,43 @@ func (b *topBench) snapshot(ctx context.Context, rounds int) error {
 	}
 	_, err := fmt.Fprintf(os.Stdout, "top on a snapshot of %d keys: %s, %.2f times etcdutl snapshot status (goal: 2); %.0f MB of anonymous memory (goal: 150)\n",
 		b.keys, p(ours, 50), float64(p(ours, 50))/float64(p(theirs, 50)), most)
-	return errors.Join(err, os.Remove(file))
+	return err
 }
 
 // live alternates between a run of top, a backup and a pause, while others write.
 func (b *topBench) live(ctx context.Context, rounds int) error {
-	var with, alone, runs, backups, beside []time.Duration
-	most := 0.0
-	for range rounds {
-		stop := b.writeSteadily(ctx)
-		took, memory, err := timeAndMemory(ctx, b.plugin, "top", "--scratch-dir", b.dir, "--endpoints", strings.Join(b.endpoints, ","))
-		during, failed := stop()
-		if err := errors.Join(err, failed); err != nil {
-			return err
-		}
-		stop = b.writeSteadily(ctx)
-		file := filepath.Join(b.dir, "snapshot.db")
-		backup, _, err := timeAndMemory(ctx, b.plugin, "backup", "-f", file, "--endpoints", strings.Join(b.endpoints, ","))
-		duringBackup, failed := stop()
-		if err := errors.Join(err, failed, os.Remove(file)); err != nil {
-			return err
-		}
-		backups, beside = append(backups, backup), append(beside, duringBackup...)
-		stop = b.writeSteadily(ctx)
-		time.Sleep(took)
-		after, err := stop()
-		if err != nil {
-			return err
-		}
-		with, alone, runs, most = append(with, during...), append(alone, after...), append(runs, took), max(most, memory)
+	out, endpoints := filepath.Join(b.dir, "out"), "--endpoints="+strings.Join(b.endpoints, ",")
+	contestants := []contestant{
+		one("top", b.plugin, "top", "--scratch-dir", out, endpoints),
+		one("backup", b.plugin, "backup", "-f", filepath.Join(out, "snapshot.db"), endpoints),
+		one("a pause", "sleep", "10"),
 	}
-	_, err := fmt.Fprintf(os.Stdout, "top on running members: %s, %.2f times backup (goal: 1.5); %.0f MB of anonymous memory; p99 of %d other puts %s, beside backup %s, alone %s\n",
-		p(runs, 50), float64(p(runs, 50))/float64(p(backups, 50)), most, len(with), p(with, 99), p(beside, 99), p(alone, 99))
-	return err
+	if b.earlier != "" {
+		contestants = append(contestants, one("the earlier top", b.earlier, "top", "--scratch-dir", out, endpoints))
+	}
+	runs, puts, memory := map[string][]time.Duration{}, map[string][]time.Duration{}, map[string]float64{}
+	for range rounds {
+		for _, c := range contestants {
+			if err := empty(out); err != nil {
+				return err
+			}
+			stop := b.writeSteadily(ctx)
+			t, err := c.time(ctx, out)
+			time.Sleep(2 * time.Second) // the disk may still be busy with what it has left
+			during, failed := stop()
+			if err := errors.Join(err, failed); err != nil {
+				return err
+			}
+			runs[c.name], puts[c.name], memory[c.name] = append(runs[c.name], t.wall), append(puts[c.name], during...), max(memory[c.name], t.memory)
+		}
+	}
+	for _, c := range contestants {
+		if _, err := fmt.Fprintf(os.Stdout, "  %-16s %6.2f s %5.0f MB; %d puts of others: p99 %s, at most %s\n",
+			c.name, p(runs[c.name], 50).Seconds(), memory[c.name], len(puts[c.name]), p(puts[c.name], 99), p(puts[c.name], 100)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeSteadily makes 100 puts a second, through each member in turn. A slow put doesn't delay the next ones.
