@@ -24,7 +24,8 @@ import (
 func FetchBase(ctx context.Context, a *store.Archive, timeline store.TimelineID, b store.Base, file *os.File) (*snapshot.File, error) {
 	var s *snapshot.File
 	err := fetchBase(ctx, a, timeline, b, file, func(ctx context.Context) (err error) {
-		if s, err = snapshot.OpenFile(ctx, file, b.Info.SHA256); err != nil { // the store compares the sha256
+		s, err = snapshot.OpenFile(ctx, file, b.Info.SHA256)
+		if err != nil { // the store compares the sha256
 			return fmt.Errorf("read base of revision %d: %w", b.Revision, err)
 		}
 		return nil

@@ -188,7 +188,8 @@ func (w *replayer) commit(ctx context.Context, out *pages.Writer) error {
 	if w.compact > w.floor {
 		meta[string(schema.ScheduledCompactKeyName)] = revisionKey(w.compact)
 	}
-	if w.StandIns, err = w.leases.finish(); err != nil {
+	w.StandIns, err = w.leases.finish()
+	if err != nil {
 		return err
 	}
 	if err := cmp.Or(out.Bucket(schema.Lease.String()).PutAll(w.leases.bucket), out.Bucket(schema.Meta.String()).PutAll(meta)); err != nil {

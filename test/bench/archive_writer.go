@@ -30,10 +30,12 @@ func newArchiveWriter(ctx context.Context, dir string, recipient age.Recipient, 
 		ID: store.NewTimelineID(start, 1), Opened: start, Reason: store.First,
 		Identity: store.NewIdentity(segment.Identity{KubeSystemUID: "kube-system", Cluster: 1, Members: []segment.ID{1}}),
 	}}
-	if b.bucket, err = store.OpenBucket(ctx, dir, true); err != nil {
+	b.bucket, err = store.OpenBucket(ctx, dir, true)
+	if err != nil {
 		return nil, err
 	}
-	if b.to, err = store.NewArchive(b.bucket, store.ArchiveID{Name: "bench", Etcd: "main"}, store.Keys{Recipients: []age.Recipient{recipient}}); err == nil {
+	b.to, err = store.NewArchive(b.bucket, store.ArchiveID{Name: "bench", Etcd: "main"}, store.Keys{Recipients: []age.Recipient{recipient}})
+	if err == nil {
 		err = b.to.OpenTimeline(ctx, b.timeline)
 	}
 	if err != nil {

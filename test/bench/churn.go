@@ -24,7 +24,8 @@ type churnOptions struct {
 // benchBusy compares the restore of a base and as many changes with etcdutl, and then with ten times the changes.
 func benchBusy(ctx context.Context, o churnOptions) error {
 	err := o.with(ctx, 300_000, 300_000, func(b *churnBench) (err error) {
-		if b.tools, err = binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion); err != nil {
+		b.tools, err = binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion)
+		if err != nil {
 			return err
 		}
 		b.snapshot = filepath.Join(b.work, "snapshot.db")
@@ -66,7 +67,8 @@ type churnBench struct {
 func (o churnOptions) with(ctx context.Context, keys, events int, measure func(*churnBench) error) (err error) {
 	b := &churnBench{earlier: o.earlier}
 	b.plugin, b.profile, b.rounds, b.keys, b.events = o.plugin, o.profile, o.rounds, keys, events
-	if b.work, err = os.MkdirTemp(o.data, "kubectl-etcd-bench-"); err != nil {
+	b.work, err = os.MkdirTemp(o.data, "kubectl-etcd-bench-")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.work)) }()

@@ -28,7 +28,8 @@ func (b *churnBench) prepare(ctx context.Context) (err error) {
 		b.identity, err = age.ParseX25519Identity(strings.TrimSpace(string(text)))
 		return err
 	}
-	if b.identity, err = age.GenerateX25519Identity(); err != nil {
+	b.identity, err = age.GenerateX25519Identity()
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(os.RemoveAll(b.archive), os.MkdirAll(b.archive, 0o700)); err != nil {

@@ -99,7 +99,8 @@ func (b *historyBench) printSizes(ctx context.Context) error {
 // makeArchive writes the archive without indexes, as release 3f9c6bb did.
 func (b *historyBench) makeArchive(ctx context.Context) (err error) {
 	b.start, b.first = time.Now().Add(-time.Duration(b.segments)*10*time.Second).Truncate(time.Second), 2*baseObjects
-	if b.archiveWriter, err = newArchiveWriter(ctx, b.archive, b.identity.Recipient(), b.start); err != nil {
+	b.archiveWriter, err = newArchiveWriter(ctx, b.archive, b.identity.Recipient(), b.start)
+	if err != nil {
 		return err
 	}
 	defer b.bucket.Close() //nolint:errcheck // every object is on the disk

@@ -25,7 +25,8 @@ func main() {
 	size := flag.Int("mib", 400, "size of the database, MiB")
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
-	only := flag.String("only", "", "one part: fitness, growth, look, million, restore, busy, churn, archive, past, history, top, recover, agent, relay or snapshot")
+	only := flag.String("only", "",
+		"one part: fitness, growth, look, million, restore, busy, churn, archive, past, history, top, recover, agent, relay or snapshot")
 	restoreSize := flag.Int("restore-mb", 0, "restore: size of the database, MB; by default 1200 and then 8000")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
 	events := flag.Int("events", 200_000, "archive: events after it")

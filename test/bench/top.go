@@ -35,7 +35,8 @@ func benchTop(ctx context.Context, b *topBench, data string, mib, rounds int) (e
 	if b.bin, err = binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion); err != nil {
 		return err
 	}
-	if b.dir, err = os.MkdirTemp(data, "kubectl-etcd-bench-"); err != nil {
+	b.dir, err = os.MkdirTemp(data, "kubectl-etcd-bench-")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()

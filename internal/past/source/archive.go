@@ -106,7 +106,8 @@ func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err := r.createScratch(dir); err != nil {
 		return err
 	}
-	if r.File, r.Made, err = r.Plan.fetch(ctx, r.scratch); err != nil {
+	r.File, r.Made, err = r.Plan.fetch(ctx, r.scratch)
+	if err != nil {
 		return err
 	}
 	r.Revision = r.Made.Moment.Revision

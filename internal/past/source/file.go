@@ -190,7 +190,8 @@ func (f file) rewind(ctx context.Context, dir string, r *Restorable) (err error)
 	r.Made = &Made{Moment: &restore.Moment{Revision: last, Base: last}, Proof: &restore.Proof{Reason: "a snapshot file contains none"}}
 	if r.Revision != last {
 		over := overlay.New(r.scratch, whole.Size, dir)
-		if r.Made.Moment, err = restore.Replay(ctx, over, r.Revision, nil); err == nil {
+		r.Made.Moment, err = restore.Replay(ctx, over, r.Revision, nil)
+		if err == nil {
 			r.File, err = snapshot.OpenOverlay(ctx, over)
 		}
 		if err != nil {

@@ -99,7 +99,8 @@ func (f *File) WriteAt(p []byte, offset int64) (n int, err error) {
 // pack moves rest into the scratch file.
 func (f *File) pack() (err error) {
 	if f.scratch == nil {
-		if f.scratch, err = tmpfile.NewScratch(f.dir); err != nil {
+		f.scratch, err = tmpfile.NewScratch(f.dir)
+		if err != nil {
 			return err
 		}
 	}
@@ -160,7 +161,8 @@ func (s *slot) load(from io.ReaderAt, b block) (err error) {
 	if crc32.ChecksumIEEE(s.packed) != b.sum {
 		return errors.New("the disk returns other bytes than were written")
 	}
-	if s.data, err = s2.Decode(s.data, s.packed); err == nil {
+	s.data, err = s2.Decode(s.data, s.packed)
+	if err == nil {
 		s.has = b
 	}
 	return err

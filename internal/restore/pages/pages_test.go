@@ -119,7 +119,8 @@ func compare(t *testing.T, db *bolt.DB, want buckets) {
 type failing struct{ writes int }
 
 func (f *failing) WriteAt(p []byte, _ int64) (int, error) {
-	if f.writes--; f.writes == 0 {
+	f.writes--
+	if f.writes == 0 {
 		return 0, os.ErrClosed
 	}
 	return len(p), nil

@@ -54,7 +54,8 @@ func withChanges(t *testing.T, path string) *snapshot.File {
 	}
 	first, n := base.Contents.Revision+1, int64(-1)
 	result, err := restore.Advance(t.Context(), base, 0, func() (segment.Record, error) {
-		if n++; n >= 3*keys {
+		n++
+		if n >= 3*keys {
 			return nil, io.EOF
 		}
 		record, err := proto.Marshal(&mvccpb.KeyValue{
