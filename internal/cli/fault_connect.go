@@ -3,6 +3,7 @@ package cli
 import (
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -62,6 +63,9 @@ func withoutRelays(f Failure) []command.Text {
 func whyNodeCertificatesFail(f Failure) []command.Text {
 	if !f.is(connect.ErrNodeCertificates) {
 		return nil
+	}
+	if strings.Contains(f.Err.Error(), "read etcd's authority: ") { // no certificate helps without it
+		return append(advice.PutBackCA("that CA file").Ways(advice.Site{}), command.Textf("or %s", certFilesHint))
 	}
 	return PlainRules.Hints(f)
 }

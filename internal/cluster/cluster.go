@@ -29,8 +29,8 @@ type Observation struct {
 	Exits   map[string]Fact[*nodestate.Exit]   // from the logs of pods that don't answer
 	Running map[string]Fact[time.Duration]     // how long learners have run
 	Flags   map[string]Fact[map[string]string] // of the processes whose pods are not known
-	Links   map[string]Fact[[]etcd.ID]         // the peers that each is connected to; read while a member fails
-	Ports   map[string]Ports                   // as this node sees them; tried while a member fails
+	Links   map[string]Fact[[]etcd.ID]         // the peers that each is connected to; read on a node, or while a member fails
+	Ports   map[string]Ports                   // as this node sees them; tried while a member or a link fails
 	Hashes  map[string]Fact[etcd.Hash]         // of the voters; read while the alarm CORRUPT is raised
 
 	Node *nodestate.State // of the node that this runs on
@@ -42,6 +42,8 @@ type Observation struct {
 	Probed string
 	// Founding hints at the same on k3s and RKE2, where Empty needs the files of a server of k3s.
 	Founding Fact[Founding]
+	// UsualPrefix means that it only looks empty: it has the objects under /registry, and this node's API server looks elsewhere.
+	UsualPrefix bool
 
 	Contents     *fullness.Contents
 	Objects      Fact[objects.Survey]

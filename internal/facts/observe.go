@@ -85,6 +85,13 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
 			asked.Go(func() { f.Links = links(bounded, c, overview) })
 			asked.Go(func() { f.Ports = o.ports(ctx) })
+		} else if o.onLiveNode() && len(f.Members) > 1 {
+			asked.Go(func() {
+				f.Links = links(bounded, c, overview)
+				if own := f.Links[f.Own]; own.Known() && len(own.Value) < len(f.Members)-1 { // etcd logs each knock as a warning
+					f.Ports = o.ports(ctx)
+				}
+			})
 		}
 		if c.Kubernetes != nil && f.Kubeadm {
 			asked.Go(func() { f.Exits = exits(bounded, c, overview) })

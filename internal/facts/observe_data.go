@@ -66,6 +66,10 @@ func (o Observer) probeFromNode(ctx context.Context, f *cluster.Observation) {
 		prefix = keyPrefix(ctx, o.Cluster, client)
 	}
 	f.Probed, f.Empty = asked.Source, cluster.Read(startedAnew(ctx, client, prefix, f.Node.Founded, f.At))
+	if f.Empty.Value && prefix != "/registry" {
+		anew, err := startedAnew(ctx, client, "/registry", f.Node.Founded, f.At)
+		f.UsualPrefix = err == nil && !anew
+	}
 }
 
 // lacks reports whether etcd has no key with any of the prefixes.

@@ -3,14 +3,18 @@ package rules
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // cause explains the problem in etcd's own verdict. What it leaves empty stays as it is without it.
 type cause struct {
 	text     string
+	more     []string // further causes, which its fix doesn't end
+	depth    depth
 	headline string // replaces a summary that the facts contradict
 	fix      advice.Action
 	explains []string // as in Finding
@@ -38,6 +42,7 @@ type suspect struct {
 func suspects() []suspect {
 	return []suspect{
 		{"unlisted", membership, facts.unlisted},
+		{"address", membership, facts.askedElsewhere},
 		{"authority", machine, facts.otherAuthority},
 		{"node", machine, facts.brokenNode},
 		{"peer port", machine, facts.closedPeerPort},
@@ -47,6 +52,10 @@ func suspects() []suspect {
 		{"leftover alarm", data, facts.leftoverAlarm},
 		{"changed machines", symptom, facts.outdatedNodes},
 		{"cut off", symptom, facts.cutOff},
+		{"blocked", symptom, facts.blockedPath},
+		{"client port", symptom, facts.stillLinked},
+		{"handshake", symptom, facts.refusedPeer},
+		{"packets", symptom, facts.lostPackets},
 		{"hidden", symptom, facts.hidden},
 		{"stalled", symptom, facts.stalled},
 		{"unreachable", symptom, facts.unreachable},
@@ -59,6 +68,7 @@ func (f facts) causes(suspects []suspect) (fitting []cause) {
 	deepest := symptom
 	for _, s := range suspects {
 		if c, ok := s.fits(f); ok && s.depth <= deepest {
+			c.depth = s.depth
 			fitting, deepest = append(fitting, c), s.depth
 		}
 	}
@@ -80,13 +90,19 @@ func (f facts) explained() []Finding {
 			found.Text += "; " + m.Name + " is joining as a learner"
 		}
 	}
+	if refused := those(f.failing(), badCertificate); v.Topic == topic.Silent && len(refused) > 0 && len(refused) == len(f.failing()) {
+		found.Text = "etcd on " + f.machinesOf(refused) + " can't be asked, because the TLS handshake fails"
+	}
 	causes := f.causes(suspects())
+	if len(causes) > 0 && causes[0].depth < symptom && len(those(f.Members, fails)) == 1 {
+		found.also = slices.DeleteFunc(slices.Clone(found.also), func(reason string) bool { return strings.Contains(reason, "may only be slow") })
+	}
 	if !slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() }) {
 		causes = append(causes, f.causes(states())...)
 	}
 	for _, c := range slices.Backward(causes) {
 		if c.text != "" {
-			found.Causes = slices.Insert(found.Causes, 0, c.text)
+			found.Causes = slices.Concat([]string{c.text}, c.more, found.Causes)
 		}
 		if !c.fix.IsZero() {
 			found.action, found.explains = c.fix, c.explains

@@ -77,7 +77,7 @@ func (f facts) closedPeerPort() (cause, bool) {
 // givesNoSign reports whether nothing shows that a member's machine is on.
 func (f facts) givesNoSign(m etcd.MemberView) bool {
 	ports := f.Ports[m.Source]
-	return !f.runs(m) && !f.takesPart(m) && ports.Client.Unanswered() && ports.Peer.Unanswered()
+	return !f.runs(m) && !f.takesPart(m) && !f.reachedByOthers(m) && ports.Client.Unanswered() && ports.Peer.Unanswered()
 }
 
 func (f facts) unreachable() (cause, bool) {

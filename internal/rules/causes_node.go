@@ -3,6 +3,7 @@ package rules
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
@@ -24,21 +25,34 @@ func memberCause(text string, fix advice.Action) cause {
 	return cause{text: text, fix: fix, explains: memberChecks}
 }
 
-// ownFault returns the first fault that explains why this node's member doesn't work.
-func (f facts) ownFault() (nodestate.Fault, bool) {
+// ownFault returns the most basic fault that explains why this node's member doesn't work.
+func (f facts) ownFault() (first nodestate.Fault, found bool) {
+	faults := f.ownFaults()
+	if len(faults) == 0 {
+		return first, false
+	}
+	return faults[0], true
+}
+
+func (f facts) ownFaults() []nodestate.Fault {
 	own, down := f.ownDown()
 	if !down {
-		return nodestate.Fault{}, false
+		return nil
 	}
-	for _, fault := range f.Node.Faults(f.At) {
-		// An etcd that answers has got over what ended its last run.
-		current := own.Status == nil || fault.Level != "" || fault.Kind == nodestate.OtherCluster && own.Status.Leader == 0 ||
-			own.Status.Leader == 0 && own.Status.Revision <= 1 && f.Node.Data.Blank() && (fault.Kind == nodestate.NoData || fault.Kind == nodestate.MovedData)
-		if badCertificate(own) && fault.Kind == nodestate.Certificates || !badCertificate(own) && fault.Stops && current {
-			return fault, true
-		}
+	return slices.DeleteFunc(f.Node.Faults(f.At), func(fault nodestate.Fault) bool { return !f.explains(fault, own) })
+}
+
+// explains reports whether a fault fits the way in which this node's member fails.
+func (f facts) explains(fault nodestate.Fault, own etcd.MemberView) bool {
+	switch {
+	case badCertificate(own): // which may be that of another program
+		return fault.Kind == nodestate.Certificates || fault.Kind == nodestate.PortTaken && f.Node.Process.PID == 0
+	case own.Status == nil, fault.Level != "", fault.Kind == nodestate.DiskHangs:
+		return fault.Stops
 	}
-	return nodestate.Fault{}, false
+	// An etcd that answers has got over what ended its last run.
+	blank := own.Status.Revision <= 1 && f.Node.Data.Blank() && (fault.Kind == nodestate.NoData || fault.Kind == nodestate.MovedData)
+	return own.Status.Leader == 0 && (fault.Kind == nodestate.OtherCluster || blank)
 }
 
 func (f facts) unlisted() (cause, bool) {
@@ -48,9 +62,16 @@ func (f facts) unlisted() (cause, bool) {
 	return memberCause("this node's etcd is not in the member list", advice.AddMember(f.Node.MemberName, f.Node.Pods[0].PeerURLs)), true
 }
 
+// brokenNode names all faults of the machine, because none of them explains another.
 func (f facts) brokenNode() (cause, bool) {
 	fault, found := f.ownFault()
-	return memberCause(fault.Cause, advice.Worded(fault.Fix)), found && !fault.Fix.IsZero() && fault.Kind != nodestate.MovedData
+	c := memberCause(fault.Cause, fault.Fix)
+	for i, other := range f.ownFaults() {
+		if i > 0 && other.Kind.Depth() == fault.Kind.Depth() {
+			c.more = append(c.more, other.Cause)
+		}
+	}
+	return c, found && !fault.Fix.IsZero() && fault.Kind.Depth() != nodestate.OfData
 }
 
 // otherAuthority doesn't fit if any other member is trusted, or if this node's is not: then our own CA file is the wrong one.
@@ -59,15 +80,25 @@ func (f facts) otherAuthority() (cause, bool) {
 	own, down := f.ownDown()
 	others := f.silentOthers()
 	at := slices.IndexFunc(others, untrusted)
-	if !down || at < 0 || len(others) < len(f.Members)-1 || untrusted(own) {
+	if !down || at < 0 || len(others) < len(f.Members)-1 || untrusted(own) || f.hasOwnFault(nodestate.Certificates) {
 		return cause{}, false
 	}
 	fault := f.Node.OtherAuthority(others[at].Name)
-	return memberCause(fault.Cause, advice.Worded(fault.Fix)), true
+	return memberCause(fault.Cause, fault.Fix), true
+}
+
+func (f facts) hasOwnFault(kind nodestate.Kind) bool {
+	return slices.ContainsFunc(f.ownFaults(), func(fault nodestate.Fault) bool { return fault.Kind == kind })
 }
 
 func (f facts) refusedCertificate() (cause, bool) {
 	own, down := f.ownDown()
+	if down && errors.Is(own.Err, etcd.ErrClientCert) && slices.ContainsFunc(f.Node.Certificates, func(c nodestate.Certificate) bool {
+		return c.Role == nodestate.OwnClient && len(c.Chain) > 0 && strings.Contains(own.Error, "CN="+c.Chain[0].Subject.CommonName+",")
+	}) {
+		return memberCause("this node's certificates fit its CA file, but etcd refuses them: it reads that file only when it starts",
+			advice.RestartMember("this node").Or(advice.MatchCertificates())), true
+	}
 	return memberCause("", advice.MatchCertificates()), down && badCertificate(own)
 }
 
@@ -81,7 +112,7 @@ func (f facts) lostData() (cause, bool) {
 	own, _ := f.own()
 	switch fault, found := f.ownFault(); {
 	case fault.Kind == nodestate.MovedData:
-		return memberCause(fault.Cause, advice.Worded(fault.Fix).Unless(advice.OutOfDate, f.fixForLostData(own))), true
+		return memberCause(fault.Cause, fault.Fix.Unless(advice.OutOfDate, f.fixForLostData(own))), true
 	case !found || !fault.Fix.IsZero():
 		return cause{}, false
 	case fault.Kind == nodestate.Other:
@@ -112,4 +143,19 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "etcd's process on this node runs, but does not answer", advice.Revive(pid).Or(last)
 	}
 	return "etcd does not run on this node, and no log shows why", advice.StartHere().Or(last)
+}
+
+// clonedData is a finding of its own, because such a member may work, and makes the one that it was copied from look ill.
+func (f facts) clonedData() []Finding {
+	if _, ok := f.own(); !ok {
+		return nil
+	}
+	for _, fault := range f.Node.Faults(f.At) {
+		if fault.Kind == nodestate.Cloned {
+			found := newFinding(etcd.AtRisk, etcd.LevelCritical, fault.Cause, fault.Fix)
+			found.explains = memberChecks
+			return []Finding{found}
+		}
+	}
+	return nil
 }

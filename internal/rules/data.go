@@ -39,13 +39,16 @@ func (f facts) startedAnew() Finding {
 		return found
 	}
 	switch pod := &f.Node.Pods[0]; {
+	case f.UsualPrefix && f.Node.APIServer != nil:
+		found.Text = fmt.Sprintf("the API server on this node has --etcd-prefix=%s, but the cluster's objects are under /registry", f.Node.Prefix())
+		found.action = advice.ReturnToPrefix(f.Node.APIServer.Manifest, "/registry")
 	case onNoVolume(pod):
 		found.Text = "etcd is empty: its data directory " + pod.Settings["data-dir"].Value + " is on no volume"
 		found.action = advice.PointAtData("this node", f.Node.Elsewhere.Dir)
 	case f.Node.Elsewhere.Dir != "":
 		moved := f.Node.Moved()
 		found.Text = "etcd is empty: " + moved.Cause
-		found.action = advice.Worded(moved.Fix).Unless(advice.OutOfDate, advice.RestoreBackup())
+		found.action = moved.Fix.Unless(advice.OutOfDate, advice.RestoreBackup())
 	case f.ownDataIsAhead():
 		found.Text = "etcd has started anew, without the cluster's objects; this node still has its data"
 		found.action = advice.Recover("this node")

@@ -9,6 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
 // silentOthers returns the members on other nodes that were asked, and did not answer.
@@ -21,9 +22,40 @@ func (f facts) silentOthers() []etcd.MemberView {
 // orReplace returns the last resort for this node's member, whose data may be good.
 func (f facts) orReplace(own etcd.MemberView) advice.Action {
 	if f.hasQuorum() {
-		return advice.ReplaceMember(own)
+		return f.replaceIfPossible(own)
 	}
 	return advice.Recover("this node")
+}
+
+// failingBesides returns the other voters that don't work.
+func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
+	return those(f.Voters(), func(other etcd.MemberView) bool { return fails(other) && other.ID() != m.ID() })
+}
+
+// replace returns how a member gets the data of the others, or what has to happen before that.
+func (f facts) replace(m etcd.MemberView) advice.Action {
+	others := f.failingBesides(m)
+	switch {
+	case len(others) == 0, m.Member != nil && f.mayReplace(m):
+		return advice.ReplaceMember(m)
+	case len(f.Working()) < f.Verdict.Quorum, f.runs(others[0]):
+		return advice.LookOn(f.machineOf(others[0]), "first see why another member fails")
+	}
+	return advice.BringBackFirst(others[0])
+}
+
+// mayReplace asks the planner of member replace. Whether etcd takes a new member while another is down depends on its version.
+func (f facts) mayReplace(m etcd.MemberView) bool {
+	again := maintain.NewMember{Name: m.Member.Name, PeerURLs: m.Member.PeerURLs}
+	return len(maintain.PlanReplace(f.Overview, m, maintain.ReplaceOptions{With: again, Force: true}).Refusals) == 0
+}
+
+// replaceIfPossible is replace as a last resort. New data doesn't help a member whose certificate is refused.
+func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
+	if badCertificate(m) || f.Verdict.Healthy < f.Verdict.Quorum {
+		return advice.Action{}
+	}
+	return f.replace(m)
 }
 
 // fixForLostData returns how this node's member gets new data: from the others, from a survivor, or from a backup.
@@ -42,7 +74,7 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	})
 	switch {
 	case f.hasQuorum():
-		return advice.ReplaceMember(own)
+		return f.replace(own)
 	case at >= 0:
 		return advice.Recover(f.machineOf(f.Members[at]))
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
@@ -136,6 +168,9 @@ func (f facts) mayHaveQuorum() bool {
 
 // badCertificate reports whether a member runs, but its certificate or ours is refused.
 func badCertificate(m etcd.MemberView) bool {
+	if m.Status == nil && (strings.HasPrefix(m.Error, "remote error: tls: ") || strings.HasPrefix(m.Error, "tls: failed to verify")) {
+		return true
+	}
 	return slices.ContainsFunc([]error{etcd.ErrExpired, etcd.ErrUntrusted, etcd.ErrServerName, etcd.ErrClientCert},
 		func(err error) bool { return errors.Is(m.Err, err) })
 }
@@ -160,16 +195,16 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 	case m.Member == nil, m.Status != nil && !f.onNodes():
 		return "", fix
 	case m.Status != nil:
-		return "", advice.LookOn(f.machineOf(m), "see why").Or(advice.ReplaceMember(m))
+		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfPossible(m))
 	case exit == nil:
-		return "", f.startOrLook(m).Or(advice.ReplaceMember(m))
+		return "", f.startOrLook(m).Or(f.replaceIfPossible(m))
 	}
 	fault := exit.Fault(f.machineOf(m), f.System.Config())
 	switch {
 	case fault.Kind == nodestate.Other:
-		return fault.Cause, advice.Correct(f.machineOf(m)).Or(advice.ReplaceMember(m))
+		return fault.Cause, advice.Correct(f.machineOf(m)).Or(f.replaceIfPossible(m))
 	case fault.Fix.IsZero():
-		return fault.Cause, advice.ReplaceMember(m)
+		return fault.Cause, f.replace(m)
 	}
-	return fault.Cause, advice.Worded(fault.Fix)
+	return fault.Cause, fault.Fix
 }

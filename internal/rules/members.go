@@ -30,11 +30,14 @@ func (f facts) nodeFindings() (all []Finding) {
 			continue
 		}
 		explained = explained || fault.Kind == nodestate.Certificates
-		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, advice.Worded(fault.Fix)))
+		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, fault.Fix))
 	}
 	if api := f.Node.APIServer; api != nil && api.Refused != nil && own.Healthy && !explained {
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical,
 			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
+			advice.PointAPIServer(api.Manifest, f.Node.URL)))
+	} else if api != nil && api.Late && own.Healthy && differ(api.Servers, append([]string{f.Node.URL}, f.Node.Pods[0].ClientURLs...)) {
+		all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on this node uses "+api.Servers[0]+", where no etcd answers in time",
 			advice.PointAPIServer(api.Manifest, f.Node.URL)))
 	}
 	return all

@@ -21,6 +21,7 @@ type ID string
 
 // The rules that others wait for, or that block something.
 const (
+	clone         ID = "clone"
 	empty         ID = "empty"
 	split         ID = "split"
 	differentData ID = "different-data"
@@ -54,7 +55,10 @@ func allRules() []rule {
 		{id: empty, scope: ofData, blocks: ChangeMembers | Compact, after: []ID{split}, check: facts.emptiness},
 		{id: differentData, scope: ofData, blocks: DisarmCorrupt | Defragment | Compact, after: []ID{split, empty}, check: facts.differentData},
 		{id: "refounded", scope: ofData, check: facts.refounded},
-		{id: "etcd", scope: ofRaft, after: []ID{split, empty}, check: facts.explained},
+		{id: "etcd", scope: ofRaft, after: []ID{split, empty, clone}, check: facts.explained},
+		{id: clone, scope: ofData, check: facts.clonedData},
+		{id: "link", scope: ofSettings, check: facts.brokenLinks},
+		{id: "address", scope: ofSettings, check: facts.borrowedAddresses},
 		{id: "learner", scope: ofSettings, check: facts.learners},
 		{id: "node", scope: ofNode, check: facts.nodeFindings},
 		{id: unsafeRestart, scope: ofSettings, blocks: Restart | Defragment, check: facts.unsafeRestarts},

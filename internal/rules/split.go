@@ -56,7 +56,7 @@ func (f facts) leftBehind() (Finding, bool) {
 		found.action = found.action.Unless(advice.TakenBack, f.rejoin(survivor, working[0]))
 	}
 	if f.Empty.Value && f.Node != nil && f.Node.Elsewhere.Dir != "" {
-		found.action = advice.Worded(f.Node.Moved().Fix).Or(found.action)
+		found.action = f.Node.Moved().Fix.Or(found.action)
 	}
 	return found, true
 }
@@ -104,7 +104,7 @@ func (f facts) split() (Finding, bool) {
 	case len(main) > len(groups[1]) && main[0].Status.Leader != 0:
 		found.action = f.rejoin(stray, main[0])
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty.Value:
-		found.action = advice.Worded(f.Node.Moved().Fix)
+		found.action = f.Node.Moved().Fix
 	default:
 		found.action = advice.KeepOne()
 	}

@@ -38,6 +38,9 @@ func Unchecked(o *cluster.Observation) (notes []string) {
 	for _, node := range slices.Sorted(maps.Keys(o.Caches)) {
 		note("the revision of the API server on "+node, o.Caches[node].Reason)
 	}
+	if o.Node != nil && o.Node.NoAPIServer {
+		note("this node's API server", "it does not run, because its manifest is missing or can't be read")
+	}
 	if o.Node != nil {
 		for _, file := range o.Node.Unread {
 			notes = append(notes, "not checked: "+file)

@@ -34,7 +34,7 @@ func with(v cluster.Visit, change func(*cluster.Observation)) cluster.Visit {
 // The verdict is the same in whatever order the nodes are named.
 func TestSeveralNodesGetOneVerdict(t *testing.T) {
 	full := func(o *cluster.Observation) { o.Node.Disk = &nodestate.Disk{Size: 1 << 30} }
-	wiped := func(o *cluster.Observation) { o.Node.Data.Written = time.Time{} }
+	wiped := func(o *cluster.Observation) { o.Node.Data.Written, o.Node.Data.Database = time.Time{}, nil }
 	stale := func(o *cluster.Observation) { o.Cache = cluster.Known(cluster.Cache{Revision: 90, Stored: 50}) }
 	foreign := func(o *cluster.Observation) {
 		for _, m := range o.Members {

@@ -172,6 +172,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["USER@NODE"] = []string{"root@127.0.0.1"}
 	values["--rebuild"] = []string{"--rebuild", "--archive", dir + "/archive"} // an agent's key file has the location
 	values["n.Member"] = []string{member.Name}
+	values["own.String()"] = []string{member.ID().String()}
 	values["previous"] = []string{"1"}
 	values["folder"] = []string{"/etc/enc"}
 	values["step.ID.String()"], values["raise"] = []string{member.ID().String()}, []string{"tune", "--apply", "--set", "quota-backend-bytes=4GiB", "--dry-run"}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/process"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -27,6 +28,8 @@ type APIServer struct {
 	Prefix   string   // --etcd-prefix, without a slash at its end
 	// Refused is why it can connect to none of Servers. It is nil if it can, and before Connect.
 	Refused error
+	Late    bool // none of them has answered in time
+	Process Process
 
 	ca, cert, key string
 }
@@ -51,6 +54,9 @@ func (s *State) readAPIServer(root string) *APIServer {
 	flags, servers := given.Map(), given.List("etcd-servers")
 	if len(servers) == 0 || strings.Contains(strings.Join(servers, ","), "$") {
 		return nil
+	}
+	for _, flag := range []string{"etcd-certfile", "etcd-keyfile"} {
+		s.noteUnmounted(pod, FileFlag{flag, flags[flag], name})
 	}
 	return &APIServer{
 		Manifest: name, Servers: servers,
@@ -104,4 +110,23 @@ func (a *APIServer) Connect(ctx context.Context, timeout time.Duration) {
 	}) {
 		a.Refused = errs[0]
 	}
+	a.Late = errors.Is(ctx.Err(), context.DeadlineExceeded) && !slices.Contains(errs, nil)
+}
+
+// readAPIProcess adds whether the API server of a live node is missing or frozen.
+func (s *State) readAPIProcess() {
+	running := process.List("/proc", "kube-apiserver")
+	if s.APIServer != nil && len(running) == 1 {
+		s.APIServer.Process = Process{running[0].PID, running[0].Stopped()}
+	}
+	s.NoAPIServer = s.Distro == "kubeadm" && s.Pods[0].Manifest == "etcd" && s.APIServerManifest == "" && s.APIServer == nil && len(running) == 0 &&
+		len(newest(filepath.Join(filepath.Dir(s.Manifest), "kube-scheduler.yaml"))) > 0
+}
+
+func (s *State) apiServerFaults() []Fault {
+	if s.APIServer == nil || !s.APIServer.Process.Stopped {
+		return nil
+	}
+	return []Fault{{Kind: APIServerDown, Level: etcd.LevelWarning, Cause: "the API server on this node is frozen",
+		Fix: say("let it continue, on this node: kill -CONT %d", s.APIServer.Process.PID)}}
 }

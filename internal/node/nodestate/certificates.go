@@ -17,7 +17,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -41,6 +40,7 @@ type Certificate struct {
 	Chain         []*x509.Certificate // its own first
 	Authority     []*x509.Certificate // that the other side trusts; nil if it is not known
 	Hosts         []string            // at which others reach it
+	Calls         bool                // a peer shows it as a client too
 }
 
 func readCertificates(root string, s *State) (all []Certificate) {
@@ -57,15 +57,20 @@ func readCertificates(root string, s *State) (all []Certificate) {
 			s.noteUnread(s.Manifest, err)
 			return nil
 		}
+		for _, flag := range []string{"cert-file", "key-file", "peer-cert-file", "peer-key-file"} {
+			s.noteUnmounted(pod, FileFlag{flag, own.Settings[flag].Value, s.Manifest})
+		}
 		file = func(flag string) string { return onNode(root, pod, own.Settings[flag].Value) }
 	}
-	clients := readAuthority(file("trusted-ca-file"))
+	clients := s.readTrust(FileFlag{"trusted-ca-file", file("trusted-ca-file"), s.Manifest}, APIClient)
+	peers := s.readTrust(FileFlag{"peer-trusted-ca-file", file("peer-trusted-ca-file"), s.Manifest}, Peer)
 	wanted := []Certificate{
 		{Role: Server, File: file("cert-file"), KeyFile: file("key-file"), Hosts: hostsOf(own.ClientURLs)},
-		{Role: Peer, File: file("peer-cert-file"), KeyFile: file("peer-key-file"), Hosts: hostsOf(own.PeerURLs), Authority: readAuthority(file("peer-trusted-ca-file"))},
+		{Role: Peer, File: file("peer-cert-file"), KeyFile: file("peer-key-file"), Hosts: hostsOf(own.PeerURLs), Authority: peers},
 	}
+	wanted[1].Calls = own.Settings["peer-client-cert-file"].Value == "" && peers != nil
 	if a := s.APIServer; a != nil {
-		wanted[0].Authority = readAuthority(a.ca)
+		wanted[0].Authority = s.readTrust(FileFlag{"etcd-cafile", a.ca, a.Manifest}, Server)
 		wanted = append(wanted, Certificate{Role: APIClient, File: a.cert, KeyFile: a.key, Authority: clients})
 	}
 	if known := s.LocalCluster.Certificates; len(known) > 0 && strings.HasSuffix(known[0].Cert, "healthcheck-client.crt") {
@@ -163,10 +168,18 @@ func (c Certificate) flaw(now time.Time) flaw {
 		return flaw{text: "expired at " + leaf.NotAfter.UTC().Format(time.RFC3339), renewable: true}
 	case now.Before(leaf.NotBefore):
 		return flaw{text: "is not valid before " + leaf.NotBefore.UTC().Format(time.RFC3339), renewable: true, early: true}
+	case (c.Role == Server || c.Role == Peer) && !allows(leaf, x509.ExtKeyUsageServerAuth):
+		return flaw{text: "is not for servers: it lacks that key usage"}
+	case (c.Role == APIClient || c.Role == OwnClient || c.Calls) && !allows(leaf, x509.ExtKeyUsageClientAuth):
+		return flaw{text: "is not for clients: it lacks that key usage"}
 	case len(c.Hosts) > 0 && !slices.ContainsFunc(c.Hosts, func(host string) bool { return leaf.VerifyHostname(host) == nil }):
 		return flaw{text: "is not for this node's address " + c.Hosts[0], misnamed: true}
 	}
 	return flaw{}
+}
+
+func allows(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
+	return len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, usage) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
 // certificateFault returns one fault for all certificates, because they are usually copied, and expire, together.
@@ -177,14 +190,14 @@ func (s *State) certificateFault(now time.Time) (faults []Fault) {
 	f := Fault{Kind: Certificates}
 	for _, c := range s.Certificates {
 		found := c.flaw(now)
-		if found.text == "" {
+		if found.text == "" || found.misnamed && s.isOfPeer(c.Hosts[0]) { // then the flag is wrong
 			continue
 		}
 		if len(broken) == 0 || worst.renewable && !found.renewable {
 			first, worst = c, found
 		}
 		broken = append(broken, c)
-		f.Stops = f.Stops || c.Role == Server || c.Role == Peer
+		f.Stops = f.Stops || c.Role == Server && !found.misnamed || c.Role == Peer
 		switch {
 		case c.Role == OwnClient: // only tools such as this one use it
 		case found.misnamed:
@@ -202,38 +215,47 @@ func (s *State) certificateFault(now time.Time) (faults []Fault) {
 	}
 	switch system := s.system(); {
 	case system.Known() && worst.early:
-		f.Fix = command.Textf("correct this node's clock, which shows %s; if it is right: %s", now.UTC().Format(time.RFC3339), system.Renew())
+		f.Fix = say("correct this node's clock, which shows %s; if it is right: %s", now.UTC().Format(time.RFC3339), system.Renew())
 	case system.Known() && !system.Plain() && !worst.renewable: // it makes those that are missing
-		f.Fix = command.Textf("move %s and its key away; %s", first.File, system.ThenRestart())
+		f.Fix = say("move %s and its key away; %s", first.File, system.ThenRestart())
 	case system.Known():
-		f.Fix = command.Textf("%s", system.Renew())
+		f.Fix = say("%s", system.Renew())
 	case worst.early:
-		f.Fix = command.Textf("correct this node's clock, which shows %s; if it is right, renew the certificates on this node: kubeadm certs renew all", now.UTC().Format(time.RFC3339))
+		f.Fix = say("correct this node's clock, which shows %s; if it is right, renew the certificates on this node: kubeadm certs renew all",
+			now.UTC().Format(time.RFC3339))
 	case s.Distro != "kubeadm":
-		f.Fix = command.Textf("create a new certificate for this node, and restart etcd")
+		f.Fix = say("create a new certificate for this node, and restart etcd")
 	case worst.renewable:
-		f.Fix = command.Textf("renew the certificates on each control plane node, because they expire together: kubeadm certs renew all")
+		f.Fix = say("renew the certificates on each control plane node, because they expire together: kubeadm certs renew all")
 	default:
 		f.Fix = recreate(broken)
 	}
 	return []Fault{f}
 }
 
+// isOfPeer reports whether a host is that of another member's machine.
+func (s *State) isOfPeer(host string) bool {
+	return s.Data.Database != nil && !slices.Contains(hostsOf(s.Pods[0].PeerURLs), host) && !slices.Contains(s.Addresses, host) &&
+		slices.ContainsFunc(s.Data.Database.Members, func(m etcd.Member) bool {
+			return m.Name != s.MemberName && slices.Contains(hostsOf(m.PeerURLs), host)
+		})
+}
+
 // recreate returns the commands that replace certificates.
-func recreate(certificates []Certificate) command.Text {
+func recreate(certificates []Certificate) advice.Action {
 	var steps []string
 	for _, c := range certificates {
 		steps = append(steps, advice.RemakeCertificate(string(c.Role), c.Present...))
 	}
-	return command.Textf("create new certificates on this node: %s", strings.Join(steps, " && "))
+	return say("create new certificates on this node: %s", strings.Join(steps, " && "))
 }
 
 // OtherAuthority returns the fault of a node whose certificates fit its own CA, but not that of the member called other.
 func (s *State) OtherAuthority(other string) Fault {
-	fix := command.Textf("set this node's ca.crt and ca.key of etcd aside, and copy those from %s; then %s; then restart etcd on this node",
-		other, recreate(s.Certificates))
+	fix := say("set this node's ca.crt and ca.key of etcd aside, and copy those from %s", other).
+		Then(recreate(s.Certificates)).Then(say("restart etcd on this node"))
 	if system := s.system(); system.Known() {
-		fix = command.Textf("copy etcd's CA from %s to this node, and give it certificates of that CA; %s", other, system.ThenRestart())
+		fix = say("copy etcd's CA from %s to this node, and give it certificates of that CA; %s", other, system.ThenRestart())
 	}
 	return Fault{Kind: Certificates, Level: etcd.LevelCritical, Stops: true, Cause: "this node has another CA for etcd than " + other, Fix: fix}
 }

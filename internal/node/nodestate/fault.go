@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -35,6 +35,14 @@ const (
 	Removed
 	OtherCluster
 	NoService
+	Permission
+	DiskFails
+	DiskHangs
+	Locked
+	Exhausted
+	Diverged
+	Cloned
+	APIServerDown
 )
 
 // Fault is something that is wrong on the node.
@@ -42,25 +50,30 @@ type Fault struct {
 	Kind  Kind
 	Cause string
 	// Fix is empty if the member needs other data. Where that comes from depends on the other members.
-	Fix command.Text
+	Fix advice.Action
 	// Level is how serious it is while etcd works. It is empty if it only explains why etcd does not.
 	Level etcd.Level
 	Stops bool // it can keep etcd from working
+
+	logged bool // only the log shows it
 }
 
-// Faults returns what is wrong, the most basic cause first.
-func (s *State) Faults(now time.Time) []Fault {
-	return slices.Concat(s.processFaults(), s.addressFaults(), s.diskFaults(), s.certificateFault(now), s.imageFaults(), s.logFaults(false), s.DataFaults(), s.logFaults(true), s.stoppedFaults())
+// say is for a fix whose words depend on what the node shows.
+func say(format string, values ...any) advice.Action {
+	return advice.Worded(command.Textf(format, values...))
 }
 
 func (s *State) processFaults() []Fault {
 	switch {
 	case s.Process.Stopped:
 		return []Fault{{Kind: Frozen, Stops: true, Cause: "etcd's process on this node is frozen",
-			Fix: command.Textf("let it continue, on this node: kill -CONT %d", s.Process.PID)}}
+			Fix: say("let it continue, on this node: kill -CONT %d", s.Process.PID)}}
+	case s.WaitsForDisk:
+		return []Fault{{Kind: DiskHangs, Stops: true, Cause: "the disk of " + s.DataDir + " hangs or is slow: etcd waits for a write to it",
+			Fix: advice.CheckDisk("this node")}}
 	case s.Process.PID == 0 && s.NoKubelet && s.Distro == "kubeadm":
 		return []Fault{{Kind: NoKubelet, Stops: true, Cause: "the kubelet, which starts etcd, does not run on this node",
-			Fix: command.Textf("start it on this node: systemctl start kubelet; if it ends again, read its log: journalctl -u kubelet -n 50")}}
+			Fix: say("start it on this node: systemctl start kubelet; if it ends again, read its log: journalctl -u kubelet -n 50")}}
 	}
 	return nil
 }
@@ -92,12 +105,12 @@ const (
 )
 
 func (s *State) diskFaults() (faults []Fault) {
-	free := command.Textf("free space on this node's disk, but delete nothing in %s", filepath.Join(s.DataDir, "member"))
+	free := say("free space on this node's disk, but delete nothing in %s", filepath.Join(s.DataDir, "member"))
 	switch d := s.Disk; {
 	case d == nil:
 	case d.ReadOnly && s.Live:
 		faults = []Fault{{Kind: DiskReadOnly, Level: etcd.LevelCritical, Stops: true, Cause: "the disk of " + s.DataDir + " is read-only",
-			Fix: command.Textf("repair its file system, and mount it for writing; the kernel's log has the reason: dmesg")}}
+			Fix: say("repair its file system, and mount it for writing; the kernel's log has the reason: dmesg")}}
 	case d.Free < noRoom:
 		faults = []Fault{{Kind: DiskFull, Level: etcd.LevelCritical, Stops: true, Fix: free,
 			Cause: fmt.Sprintf("the disk of %s is full (%s free)", s.DataDir, etcd.Size(d.Free))}}
@@ -108,9 +121,9 @@ func (s *State) diskFaults() (faults []Fault) {
 	if s.Data.Leftover == 0 {
 		return faults
 	}
-	remove := command.Textf("delete what the defragmentation left, on this node: rm %s/db.tmp*", command.Quote(filepath.Join(s.DataDir, "member/snap")))
+	remove := say("delete what the defragmentation left, on this node: rm %s/db.tmp*", command.Quote(filepath.Join(s.DataDir, "member/snap")))
 	if len(faults) > 0 && faults[0].Kind == DiskFull {
-		faults[0].Fix = command.Textf("%s; then %s", remove, free)
+		faults[0].Fix = remove.Then(free)
 	}
 	return append(faults, Fault{Kind: Leftover, Level: etcd.LevelWarning, Fix: remove,
 		Cause: fmt.Sprintf("a defragmentation that failed has left %s on this node's disk", etcd.Size(s.Data.Leftover))})
@@ -136,7 +149,7 @@ func (s *State) imageFaults() []Fault {
 	}
 	return []Fault{{Kind: ImageTooOld, Stops: true,
 		Cause: fmt.Sprintf("the manifest starts etcd 3.%d, which can't read this node's data of version 3.%d", image, data),
-		Fix:   command.Textf("set the image in %s back to etcd 3.%d", s.Manifest, data)}}
+		Fix:   say("set the image in %s back to etcd 3.%d", s.Manifest, data)}}
 }
 
 // DataFaults returns what is wrong with the data directory.
@@ -150,32 +163,37 @@ func (s *State) DataFaults() []Fault {
 		return nil
 	case s.Elsewhere.Dir != "":
 		return []Fault{s.Moved()}
+	case s.Data.Database != nil && s.Data.Database.Revision > 1:
+		return []Fault{{Kind: NoData, Stops: true,
+			Cause: fmt.Sprintf("etcd's write-ahead log is gone; its database in %s is still there, at revision %d", s.DataDir, s.Data.Database.Revision)}}
 	}
 	return []Fault{{Kind: NoData, Stops: true, Cause: "etcd's data in " + s.DataDir + " is gone"}}
 }
 
 // Moved returns the fault of a manifest that doesn't lead to the data in Elsewhere.
 func (s *State) Moved() Fault {
-	fix := command.Textf("change --data-dir and its volume in %s back to %s", s.Manifest, s.Elsewhere.Dir)
+	fix := say("change --data-dir and its volume in %s back to %s", s.Manifest, s.Elsewhere.Dir)
 	if system := s.system(); system.Known() {
-		fix = command.Textf("change the data directory in %s back to %s; %s", system.Place(), s.Elsewhere.Dir, system.ThenRestart())
+		fix = say("change the data directory in %s back to %s; %s", system.Place(), s.Elsewhere.Dir, system.ThenRestart())
 	}
 	return Fault{Kind: MovedData, Stops: true, Fix: fix,
 		Cause: fmt.Sprintf("etcd's %s leads to %s, but the data is in %s, last written at %s", s.settings(), s.DataDir, s.Elsewhere.Dir, s.Elsewhere.Written.UTC().Format(time.RFC3339))}
 }
 
-// logFaults returns the fault in the log if it is, or is not, about the data. An etcd that can't start has no data yet,
-// so the second kind comes before the faults of the data directory.
-func (s *State) logFaults(aboutData bool) []Fault {
-	if s.Log == nil || aboutData != slices.Contains([]Kind{Other, NoData, Damaged, Removed, OtherCluster}, s.Log.Kind) {
+// logFaults returns the fault in the log, compared with what the node shows now.
+func (s *State) logFaults() []Fault {
+	if s.Log == nil {
 		return nil
 	}
-	f, again := s.Log.Fault("this node", s.Manifest), command.Textf("start etcd now, without the kubelet's pause, on this node: systemctl restart kubelet")
+	f, again := s.Log.Fault("this node", s.Manifest), say("start etcd now, without the kubelet's pause, on this node: systemctl restart kubelet")
 	if s.system().Known() {
-		f, again = s.serviceLogFault(), command.Textf("start it again, on this node: %s", s.start())
+		f, again = s.serviceLogFault(), say("start it again, on this node: %s", s.start())
 	}
 	over := f.Kind == Address && s.Live && s.LostAddress == "" ||
 		f.Kind == DiskFull && s.Disk != nil && s.Disk.Free > 4*logSegment || f.Kind == DiskReadOnly && s.Live && s.Disk != nil && !s.Disk.ReadOnly
+	if f.Kind == NoData && s.Data.Database != nil && !s.Data.Blank() {
+		f.Cause = "etcd's data in " + s.DataDir + " is older than what this member has confirmed, as after its disk was taken back; " + f.Cause
+	}
 	if over {
 		f.Cause += "; that is no longer so"
 		f.Fix = again
@@ -185,25 +203,37 @@ func (s *State) logFaults(aboutData bool) []Fault {
 
 // Fault returns the fault of an etcd that logged e on node, and that manifest starts.
 func (e Exit) Fault(node, manifest string) Fault {
-	f := Fault{Kind: e.Kind, Stops: true, Cause: fmt.Sprintf("etcd's log on %s says: %s", node, e.Text)}
+	f := Fault{Kind: e.Kind, Stops: true, logged: true, Cause: fmt.Sprintf("etcd's log on %s says: %s", node, e.Text)}
 	switch e.Kind {
 	case DiskFull:
-		f.Fix = command.Textf("free space on the disk of %s", node)
+		f.Fix = say("free space on the disk of %s", node)
 	case DiskReadOnly:
-		f.Fix = command.Textf("repair the file system of etcd's disk on %s, and mount it for writing", node)
+		f.Fix = say("repair the file system of etcd's disk on %s, and mount it for writing", node)
 	case Address:
-		f.Fix = command.Textf("give %s its old address back; or write the new address into the manifest %s", node, manifest)
+		f.Fix = say("give %s its old address back", node).Or(say("write the new address into the manifest %s", manifest))
 	case PortTaken:
-		f.Fix = command.Textf("stop the program that has etcd's port on %s; this shows it: ss -ltnp", node)
+		f.Fix = say("stop the program that has etcd's port on %s; this shows it: ss -ltnp", node)
 	case Flags:
-		f.Fix = command.Textf("correct that flag in %s on %s", manifest, node)
+		f.Fix = say("correct that flag in %s on %s", manifest, node)
 		if _, flag, ok := strings.Cut(e.Text, "not defined: -"); ok {
-			f.Fix = command.Textf("remove the flag --%s from %s on %s", strings.TrimLeft(flag, "-"), manifest, node)
+			f.Fix = say("remove the flag --%s from %s on %s", strings.TrimLeft(flag, "-"), manifest, node)
 		}
+	case Permission:
+		f.Fix = say("make etcd's user the owner of that file on %s; if it is the owner, check the file's mode and its SELinux label", node)
+	case DiskFails:
+		f.Fix = advice.CheckDisk(node)
+	case Locked:
+		f.Fix = say("stop the other program that has etcd's data open on %s; this shows it: lslocks", node)
+	case Exhausted:
+		f.Fix = say("raise that limit for etcd on %s", node)
+	case Damaged:
+		f.Cause = "etcd's data is damaged; " + f.Cause
+	case Diverged:
+		f.Cause = "this member has other data than its peers; " + f.Cause
 	case ImageTooOld:
-		f.Fix = command.Textf("set the image in %s on %s back to the version of etcd that ran before", manifest, node)
+		f.Fix = say("set the image in %s on %s back to the version of etcd that ran before", manifest, node)
 	case Certificates:
-		f.Fix = command.Textf("create a new certificate for etcd on %s, or correct its path in %s", node, manifest)
+		f.Fix = say("create a new certificate for etcd on %s, or correct its path in %s", node, manifest)
 	}
 	return f
 }

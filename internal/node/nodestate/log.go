@@ -43,15 +43,22 @@ var signs = []struct {
 }{
 	{DiskFull, regexp.MustCompile(`no space left on device|disk quota exceeded`)},
 	{DiskReadOnly, regexp.MustCompile(`read-only file system`)},
+	{DiskFails, regexp.MustCompile(`input/output error|structure needs cleaning|stale (NFS )?file handle`)},
+	{Permission, regexp.MustCompile(`/\S*: (permission denied|operation not permitted)`)},
+	{Locked, regexp.MustCompile(`file already locked`)},
+	{Exhausted, regexp.MustCompile(`too many open files|cannot allocate memory|out of memory`)},
+	{Diverged, regexp.MustCompile(`data inconsistency`)},
 	{Address, regexp.MustCompile(`cannot assign requested address`)},
 	{PortTaken, regexp.MustCompile(`address already in use`)},
 	{Flags, regexp.MustCompile(`flag provided but not defined|invalid (boolean )?value|failed to verify flags|is not a valid flag|conflicting environment variable`)},
+	{Flags, regexp.MustCompile(`error parsing CompactionRetention|must be provided for client url|cannot bind both|cannot listen on TLS|mutually exclusive`)},
 	{ImageTooOld, regexp.MustCompile(`invalid downgrade|cannot be downgraded|downgrades are not supported|version "[\d.]+" is not supported`)},
 	{Removed, regexp.MustCompile(removed)},
 	{OtherCluster, regexp.MustCompile(mismatch)},
 	{NoData, regexp.MustCompile(`has already been bootstrapped|tocommit\(\d+\) is out of range`)},
 	{Certificates, regexp.MustCompile(`x509: |tls: |\.(crt|key|pem): `)},
-	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|freepages|page \d+|page expected|checksum|data inconsistency|checkInitialHashKV`)},
+	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap|proto): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|freepages`)},
+	{Damaged, regexp.MustCompile(`(?i)page \d+|page expected|checksum|of the backend is missing|does not match with snapshot|checkInitialHashKV`)},
 }
 
 // criPrefix is what the container runtime puts before each line (kubelet, pkg/logs, parseCRILog).
@@ -123,13 +130,19 @@ func lastLogs(root string, pod discover.Pod) []file {
 	return files[:min(len(files), 1)]
 }
 
-func readLogs(root string, pod discover.Pod) *Exit {
-	for _, f := range lastLogs(root, pod) {
-		if exit := ReadLog(bytes.NewReader(f.tail())); exit != nil {
-			return exit
+// readLogs leaves out what kept an earlier run from starting, if the latest one has got further.
+func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
+	for i, f := range lastLogs(root, pod) {
+		text := f.tail()
+		if i == 0 {
+			latest = readRun(text)
+		}
+		exit := ReadLog(bytes.NewReader(text))
+		if exit != nil && (i == 0 || !latest.Listens || readRun(text).Listens) {
+			return exit, latest
 		}
 	}
-	return nil
+	return nil, latest
 }
 
 // unknownPeer matches the line about a member that has called, and is not in the member list (server/v3 rafthttp, AddRemote).

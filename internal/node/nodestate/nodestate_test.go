@@ -79,8 +79,9 @@ func TestFaults(t *testing.T) {
 		s.Pods, s.Distro, s.DataDir = []discover.Pod{{Image: "registry.k8s.io/etcd:3.7.0-0"}}, "kubeadm", "/d"
 		test.change(s)
 		faults := append(s.Faults(time.Now()), Fault{})
-		if f := faults[0]; (f.Cause == "") != (test.cause == "") || !strings.Contains(f.Cause, test.cause) || !strings.Contains(filepath.ToSlash(f.Fix.String()), test.fix) {
-			t.Errorf("%q, fix %q; want %q and %q", f.Cause, f.Fix, test.cause, test.fix)
+		if f := faults[0]; (f.Cause == "") != (test.cause == "") || !strings.Contains(f.Cause, test.cause) ||
+			!strings.Contains(filepath.ToSlash(words(f.Fix)), test.fix) {
+			t.Errorf("%q, fix %q; want %q and %q", f.Cause, words(f.Fix), test.cause, test.fix)
 		}
 	}
 }
@@ -127,8 +128,8 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 		write("srv/pki/peer.key", test.key)
 		s := Read(t.Context(), root, local.Clusters[0], time.Second)
 		s.Disk = nil // that of the test's machine
-		if f := append(s.Faults(test.at), Fault{})[0]; !strings.Contains(f.Cause, test.cause) || !strings.Contains(f.Fix.String(), test.fix) {
-			t.Errorf("%q, fix %q; want %q and %q", f.Cause, f.Fix, test.cause, test.fix)
+		if f := append(s.Faults(test.at), Fault{})[0]; !strings.Contains(f.Cause, test.cause) || !strings.Contains(words(f.Fix), test.fix) {
+			t.Errorf("%q, fix %q; want %q and %q", f.Cause, words(f.Fix), test.cause, test.fix)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/process"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -62,7 +63,10 @@ func (s *State) ReadJournal(ctx context.Context, root string, timeout time.Durat
 		args = append(args, "--directory="+filepath.Join(root, "var/log/journal"))
 	}
 	journal, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // a machine without systemd has none
-	s.Log = lastExit(journal[max(len(journal)-LogBytes, 0):])
+	journal = journal[max(len(journal)-LogBytes, 0):]
+	if s.Log = lastExit(journal); s.Run.Member == 0 {
+		s.Run = readRun(journal)
+	}
 }
 
 // systemd's own lines in a unit's journal.
@@ -106,7 +110,7 @@ func (s *State) start() string {
 	return command.Join([]string{"systemctl", "start", "--no-block", s.system().Service()})
 }
 
-// stoppedFaults returns the fault of a service that does not run. It comes last, because it may only be a consequence.
+// stoppedFaults returns the fault of a service that does not run.
 func (s *State) stoppedFaults() []Fault {
 	if !s.NoService || s.Process.PID != 0 {
 		return nil
@@ -117,7 +121,7 @@ func (s *State) stoppedFaults() []Fault {
 		cause = fmt.Sprintf("%s, which runs etcd, is stopped on this node", system.Name())
 	}
 	return []Fault{{Kind: NoService, Stops: true, Cause: cause,
-		Fix: command.Textf("start it here: %s; if it ends again, read its log: %s", s.start(), system.Log())}}
+		Fix: say("start it here: %s; if it ends again, read its log: %s", s.start(), system.Log())}}
 }
 
 // serviceLogFault is [Exit.Fault] for a member that a service starts.
@@ -131,26 +135,26 @@ func (s *State) serviceLogFault() Fault {
 	case f.Kind == Address:
 		f.Fix = s.addressFix()
 	case f.Kind == ImageTooOld:
-		f.Fix = command.Textf("install the version that ran before on this node")
+		f.Fix = say("install the version that ran before on this node")
 	case f.Kind == PortTaken:
-		f.Fix = command.Textf("stop the program that has that port on this node; this shows it: ss -ltnp")
+		f.Fix = say("stop the program that has that port on this node; this shows it: ss -ltnp")
 	case f.Kind == Other && !system.Plain(): // no reason to replace the member
-		f.Fix = command.Textf("correct that on this node")
+		f.Fix = say("correct that on this node")
 	}
 	if !f.Fix.IsZero() {
-		f.Fix = command.Textf("%s; %s", f.Fix, system.ThenRestart())
+		f.Fix = advice.ThenRestart(f.Fix, system)
 	}
 	return f
 }
 
 // addressFix returns what to do if the node has lost an address that etcd listens on.
-func (s *State) addressFix() command.Text {
+func (s *State) addressFix() advice.Action {
 	place := s.system().Place()
 	switch system := s.system(); {
 	case !system.Known():
 		place = "the manifest " + s.Manifest
 	case !system.Plain(): // it chooses the address by itself, and then its member has another one
-		return command.Textf("give this node its old address back")
+		return say("give this node its old address back")
 	}
-	return command.Textf("give this node its old address back; or write the new address into %s", place)
+	return say("give this node its old address back").Or(say("write the new address into %s", place))
 }

@@ -87,9 +87,9 @@ func TestFaultsOfServices(t *testing.T) {
 		s.Pods, s.Distro, s.DataDir, s.Unit, s.SettingsFile = []discover.Pod{{}}, string(test.id), "/d", "mine.service", "/settings"
 		test.change(s)
 		f := s.Faults(time.Now())[0]
-		if text := f.Cause + f.Fix.String(); !strings.Contains(f.Cause, test.cause) || !strings.Contains(f.Fix.String(), test.fix) ||
+		if text := f.Cause + words(f.Fix); !strings.Contains(f.Cause, test.cause) || !strings.Contains(words(f.Fix), test.fix) ||
 			strings.Contains(text, "manifest") || strings.Contains(text, "kubelet") || strings.Contains(text, "kubeadm") {
-			t.Errorf("%s: %q, fix %q; want %q and %q", test.id, f.Cause, f.Fix, test.cause, test.fix)
+			t.Errorf("%s: %q, fix %q; want %q and %q", test.id, f.Cause, words(f.Fix), test.cause, test.fix)
 		}
 	}
 }

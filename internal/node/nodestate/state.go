@@ -30,23 +30,29 @@ type State struct {
 	Elsewhere Data
 	Disk      *Disk
 	Log       *Exit // why etcd last ended
+	Run       Run
 	// Founded is a time by which the node's cluster existed. It is in the future while kubeadm init may still be running.
 	Founded time.Time
 
 	Process      Process
+	WaitsForDisk bool
 	NoKubelet    bool
 	NoService    bool     // the service that starts etcd does not run; never so for kubeadm
 	LostAddress  string   // an address that etcd has to listen on, and that the node doesn't have
 	Addresses    []string // those that the node has, without loopback
 	Certificates []Certificate
+	Trusts       []Trust
+	Unmounted    []FileFlag
+	Rival        string     // a second manifest for etcd's pod
 	APIServer    *APIServer // nil if none on this node uses this etcd
+	NoAPIServer  bool       // kubeadm's manifest for it is missing, and that of the scheduler is not
 	Unread       []string   // the files that could not be checked, each with the reason
 }
 
 // Process is etcd's process.
 type Process struct {
 	PID     int  // 0 if there is none
-	Stopped bool // by a signal or a debugger
+	Stopped bool // by a signal
 }
 
 // Read collects the state of the node whose disk is at root. timeout limits each connection.
@@ -58,7 +64,7 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 		s.Elsewhere = dataElsewhere(ctx, root, c.DataDir)
 	}
 	s.Disk = readDisk(c.DataDir)
-	s.Log = readLogs(root, pod)
+	s.Log, s.Run = readLogs(root, pod)
 	s.APIServer = s.readAPIServer(root)
 	s.Founded = readFounded(root, s)
 	s.Certificates = readCertificates(root, s)
@@ -74,8 +80,10 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 		s.NoKubelet = !runs && !listens(ctx, kubeletHealth, timeout)
 	}
 	s.Addresses, s.LostAddress = readAddresses(pod.Settings)
+	s.WaitsForDisk, s.Rival = waitsForDisk(s.Process.PID), readRival(s.Manifest)
+	s.readAPIProcess()
 	if defragments(s.Process.PID) {
-		s.Data.Leftover = 0
+		s.Data.Leftover, s.WaitsForDisk = 0, false
 	}
 	return s
 }
@@ -115,7 +123,7 @@ func readProcesses(dataDir string) (etcd Process, kubelet bool) {
 			}
 			etcd.PID, _ = strconv.Atoi(filepath.Base(filepath.Dir(file)))
 			status, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "status"))
-			etcd.Stopped = strings.Contains(strings.ToUpper(string(status)), "\nSTATE:\tT")
+			etcd.Stopped = strings.Contains(string(status), "\nState:\tT")
 		}
 	}
 	return etcd, kubelet

@@ -73,7 +73,7 @@ func (p Process) HasRoot(root string) bool {
 	return input.SameFile(filepath.Join(p.folder, "root"), root)
 }
 
-// Stopped reports whether a signal or a debugger has stopped the process.
+// Stopped reports whether a signal has stopped the process. A tracer stops it only for moments.
 func (p Process) Stopped() bool {
-	return strings.Contains(strings.ToUpper(p.strings("status")[0]), "\nSTATE:\tT")
+	return strings.Contains(p.strings("status")[0], "\nState:\tT")
 }

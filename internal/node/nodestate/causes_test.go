@@ -1,0 +1,142 @@
+package nodestate
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+func words(fix advice.Action) string {
+	var ways []string
+	for _, way := range fix.Ways(advice.Site{}) {
+		ways = append(ways, way.String())
+	}
+	return strings.Join(ways, "; or ")
+}
+
+func causesOf(faults []Fault) (all []string) {
+	for _, f := range faults {
+		all = append(all, f.Cause)
+	}
+	return all
+}
+
+func parsed(t *testing.T, text []byte) []*x509.Certificate {
+	t.Helper()
+	block, _ := pem.Decode(text)
+	all, err := x509.ParseCertificates(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// Each change is named alone, and in any pair the result doesn't depend on the order in which the faults were found.
+func TestEachCauseIsNamed(t *testing.T) {
+	now, ca, other := time.Now(), etcdtest.NewAuthority(t, "ca"), parsed(t, etcdtest.NewAuthority(t, "other").PEM)
+	leaf := ca.Issue(etcdtest.Leaf{CommonName: "a", Names: []string{"10.0.0.1"}, NotAfter: now.Add(time.Hour)}).CertPEM
+	well := func() *State {
+		own := []string{"https://10.0.0.1:2380"}
+		members := []etcd.Member{{ID: 1, Name: "a", PeerURLs: own}, {ID: 2, Name: "b", PeerURLs: []string{"https://10.0.0.2:2380"}}}
+		s := &State{Live: true, Run: Run{Member: 1}, Data: Data{Dir: "/d", Written: now, Database: &snapshot.DataDir{Revision: 9, Members: members}}}
+		s.Distro, s.MemberName = "kubeadm", "a"
+		s.Pods = []discover.Pod{{PeerURLs: own, Settings: discover.Settings{"listen-peer-urls": {Value: "https://0.0.0.0:2380"}}}}
+		s.Certificates = []Certificate{{Role: Peer, File: "peer.crt", Chain: parsed(t, leaf), Calls: true}}
+		s.Trusts = []Trust{{FileFlag: FileFlag{Name: "peer-trusted-ca-file", File: "ca.crt"}, Checks: Peer, CAs: parsed(t, ca.PEM)}}
+		return s
+	}
+	set := func(flag, value string) func(*State) {
+		return func(s *State) { s.Pods[0].Settings[flag] = discover.Setting{Value: value} }
+	}
+	logs := func(text string) func(*State) { return func(s *State) { s.Log = &Exit{kindOf(text), text} } }
+	usage := func(only x509.ExtKeyUsage) func(*State) {
+		return func(s *State) { s.Certificates[0].Chain[0].ExtKeyUsage = []x509.ExtKeyUsage{only} }
+	}
+	changes := map[string]func(*State){
+		"listen-peer-urls are https://127.0.0.1": set("listen-peer-urls", "https://127.0.0.1:2380"),
+		"listen-peer-urls are http://10.0.0.1":   set("listen-peer-urls", "http://10.0.0.1:2380"),
+		"both have 0.0.0.0:2380":                 set("listen-metrics-urls", "http://0.0.0.0:2380"),
+		"allows only x":                          func(s *State) { set("peer-cert-allowed-cn", "x")(s); s.Run.Unwelcome = now },
+		"two manifests":                          func(s *State) { s.Rival = "etcd.bak" },
+		"in no volume":                           func(s *State) { s.Unmounted = []FileFlag{{Name: "cert-file"}} },
+		"not for servers":                        usage(x509.ExtKeyUsageClientAuth),
+		"not for clients":                        usage(x509.ExtKeyUsageServerAuth),
+		"the CA ca.crt can't be loaded":          func(s *State) { s.Trusts[0].Err = fs.ErrNotExist },
+		"the CA ca.crt is not the one":           func(s *State) { s.Trusts[0].CAs, s.Trusts[0].OtherKey = other, true },
+		"the CA ca.crt expired":                  func(s *State) { s.Trusts[0].CAs = parsed(t, ca.PEM); s.Trusts[0].CAs[0].NotAfter = now },
+		"but etcd's CA is ca.crt":                func(s *State) { s.Trusts = append(s.Trusts, Trust{Checks: Peer, CAs: other}) },
+		"a copy of that on 10.0.0.2":             func(s *State) { s.Run.Member = 2 },
+		"write-ahead log is gone":                func(s *State) { s.Data.Written = time.Time{} },
+		"hangs or is slow":                       func(s *State) { s.WaitsForDisk = true },
+		"API server on this node is frozen":      func(s *State) { s.APIServer = &APIServer{Process: Process{7, true}} },
+		"data is damaged":                        logs("proto: Record: illegal tag 0 (wire type 1)"),
+		"is older than":                          logs("tocommit(90) is out of range [lastIndex(40)]"),
+		"other data than its peers":              logs("checkInitialHashKV failed: 1 found data inconsistency with peers"),
+		"the owner of that file":                 logs("failed to open database: open /var/lib/etcd/member/snap/db: permission denied"),
+		"repair etcd's disk":                     logs("failed to read WAL, cannot be repaired: read 0.wal: input/output error"),
+		"stop the other program":                 logs("failed to open WAL: fileutil: file already locked"),
+		"raise that limit":                       logs("failed to open database: cannot allocate memory"),
+	}
+	if faults := well().Faults(now); len(faults) > 0 {
+		t.Fatal(causesOf(faults))
+	}
+	for want, change := range changes {
+		s := well()
+		change(s)
+		if faults := s.Faults(now); len(faults) != 1 || !strings.Contains(faults[0].Cause+words(faults[0].Fix), want) {
+			t.Errorf("got %q, want %q", causesOf(faults), want)
+		}
+		for _, second := range changes {
+			s := well()
+			change(s)
+			second(s)
+			faults := s.Faults(now)
+			sorted := causesOf(faults)
+			slices.Reverse(faults)
+			if got := causesOf(ranked(faults)); len(got) == 0 || !slices.Equal(got, sorted) {
+				t.Errorf("got %q in one order, and %q in the other", sorted, got)
+			}
+		}
+	}
+}
+
+func TestWhatTheLogNoLongerSays(t *testing.T) {
+	const (
+		listens = `{"level":"info","msg":"now serving peer/client/metrics","local-member-id":"a1"}` + "\n"
+		fatal   = `{"level":"fatal","msg":"it ends"}` + "\n"
+		probe   = `{"level":"warn","ts":"2026-01-02T04:04:05.678+0100","msg":"prober detected unhealthy status","remote-peer-id":"b2","error":"EOF"}`
+	)
+	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	for runs, counts := range map[[2]string]bool{{fatal, ""}: true, {fatal, listens}: false, {listens + fatal, listens}: true} {
+		root := t.TempDir()
+		dir := filepath.Join(root, "var/log/pods/kube-system_etcd-a_1/etcd")
+		for i, text := range runs {
+			file := filepath.Join(dir, fmt.Sprint(i, ".log"))
+			err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(file, []byte(text), 0o600), os.Chtimes(file, at, at.Add(time.Duration(i)*time.Minute)))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if exit, _ := readLogs(root, discover.Pod{Namespace: "kube-system", Name: "etcd-a", Container: "etcd"}); (exit != nil) != counts {
+			t.Errorf("%q: got %v", runs, exit)
+		}
+	}
+	r := readRun([]byte(listens + "2026-01-02T03:04:05Z stderr F " + probe))
+	if r.Member != 0xa1 || r.ComplaintAbout(0xb2, at.Add(time.Second)) != "EOF" || r.ComplaintAbout(0xb2, at.Add(time.Minute)) != "" {
+		t.Errorf("got %+v", r)
+	}
+}

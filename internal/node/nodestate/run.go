@@ -1,0 +1,113 @@
+package nodestate
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// Run is what etcd's log says about its latest run, apart from how that has ended.
+type Run struct {
+	Member     etcd.ID     // whose data it has; 0 if the log doesn't say
+	Listens    bool        // it has accepted its flags, and opened its files and ports
+	Complaints []Complaint // the latest about each peer
+	Unwelcome  time.Time   // when it last refused a peer for the name in its certificate
+	Stalled    time.Time   // when a peer last connected, and its handshake did not arrive
+}
+
+// Complaint is why etcd can't connect to a peer. It logs that every 5 s (server/v3 rafthttp, monitorProbingStatus).
+type Complaint struct {
+	Peer etcd.ID
+	At   time.Time
+	Text string
+}
+
+// repeatsWithin is the time after which a warning that etcd has not repeated is out of date.
+const repeatsWithin = 20 * time.Second
+
+// ComplaintAbout returns why etcd can't connect to a peer at present, or "".
+func (r Run) ComplaintAbout(peer etcd.ID, now time.Time) string {
+	for _, c := range r.Complaints {
+		if c.Peer == peer && now.Sub(c.At) < repeatsWithin {
+			return c.Text
+		}
+	}
+	return ""
+}
+
+// Stalls reports whether the handshakes of peers time out at present.
+func (r Run) Stalls(now time.Time) bool {
+	return !r.Stalled.IsZero() && now.Sub(r.Stalled) < repeatsWithin
+}
+
+func readRun(log []byte) (r Run) {
+	for line := range bytes.Lines(log) {
+		r.add(line[max(0, bytes.IndexByte(line, '{')):])
+	}
+	return r
+}
+
+func (r *Run) add(line []byte) {
+	var entry struct {
+		Log, TS, Msg, Error string
+		Member              string `json:"local-member-id"`
+		Peer                string `json:"remote-peer-id"`
+	}
+	if json.Unmarshal(line, &entry) != nil {
+		return
+	}
+	if id, err := strconv.ParseUint(entry.Member, 16, 64); err == nil && id != 0 {
+		r.Member = etcd.ID(id)
+	}
+	at, _ := time.Parse("2006-01-02T15:04:05Z0700", entry.TS)                                           // without a time, it is out of date
+	peer, _ := strconv.ParseUint(entry.Peer, 16, 64)                                                    // no member has the ID 0
+	ofPeer := entry.Msg == "rejected connection on peer endpoint" || entry.Msg == "rejected connection" // older versions don't say
+	switch {
+	case entry.Log != "": // Docker's format
+		r.add([]byte(entry.Log))
+	case entry.Msg == "Running: ":
+		*r = Run{}
+	case entry.Msg == "now serving peer/client/metrics":
+		r.Listens = true
+	case entry.Msg == "prober detected unhealthy status" && entry.Error != "":
+		r.Complaints = slices.DeleteFunc(r.Complaints, func(c Complaint) bool { return c.Peer == etcd.ID(peer) })
+		r.Complaints = append(r.Complaints, Complaint{etcd.ID(peer), at, etcd.Shorten(errors.New(entry.Error))})
+	case entry.Error == "client certificate authentication failed" && ofPeer:
+		r.Unwelcome = at
+	case strings.HasSuffix(entry.Error, "i/o timeout") && ofPeer:
+		r.Stalled = at
+	}
+}
+
+// clone reports whether the data directory was copied from the member source, although this node's is meant.
+func (s *State) clone() (source, meant etcd.Member, ok bool) {
+	if s.Data.Database == nil || s.Data.Blank() {
+		return source, meant, false
+	}
+	for _, m := range s.Data.Database.Members {
+		if m.ID == s.Run.Member {
+			source = m
+		} else if m.Name == s.MemberName && slices.Equal(m.PeerURLs, s.Pods[0].PeerURLs) {
+			meant = m
+		}
+	}
+	return source, meant, len(hostsOf(source.PeerURLs)) > 0 && meant.ID != 0
+}
+
+// clonedFaults names the source by its address, because the copy publishes this node's name for it.
+func (s *State) clonedFaults() []Fault {
+	source, meant, ok := s.clone()
+	if !ok {
+		return nil
+	}
+	host := hostsOf(source.PeerURLs)[0]
+	return []Fault{{Kind: Cloned, Stops: true, Fix: advice.EndClone(host, meant.ID),
+		Cause: "etcd's data in " + s.DataDir + " is a copy of that on " + host + ", so two machines have one member ID"}}
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package nodestate
+
+func waitsForDisk(int) bool { return false }

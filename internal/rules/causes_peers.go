@@ -1,0 +1,177 @@
+package rules
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// failedHandshake matches Go's errors of TLS, as etcd logs them.
+var failedHandshake = regexp.MustCompile(`\b(tls|x509): |HTTP response to HTTPS client`)
+
+// complaintAbout returns why this node's etcd can't connect to a member, in its own words. It doesn't fit a closed port.
+func (f facts) complaintAbout(m etcd.MemberView) (cause, bool) {
+	own, ok := f.own()
+	if !ok || f.linked(own, m) {
+		return cause{}, false
+	}
+	listed := f.entryOf(m)
+	words, peer, there := f.Node.Run.ComplaintAbout(listed.ID, f.At), f.Ports[m.Source].Peer, f.machineOf(m)
+	text := fmt.Sprintf("etcd on this node can't connect to %s: %s", there, words)
+	switch {
+	case strings.Contains(words, "lookup "):
+		return memberCause(text, advice.ResolvePeer(strings.Join(listed.PeerURLs, ","))), true
+	case peer.Reach == cluster.Open && failedHandshake.MatchString(words):
+		return memberCause(text, advice.LookOn(there, "check the certificates and the flags for TLS").Or(advice.ReadLog())), true
+	}
+	return cause{}, false
+}
+
+// entryOf returns a member as the list has it, or else this node's data.
+func (f facts) entryOf(m etcd.MemberView) etcd.Member {
+	if m.Member != nil {
+		return *m.Member
+	}
+	if db := f.Node.Data.Database; db != nil {
+		if at := slices.IndexFunc(db.Members, func(stored etcd.Member) bool { return stored.Name == m.Name }); at >= 0 {
+			return db.Members[at]
+		}
+	}
+	return etcd.Member{}
+}
+
+// refusedPeer fits if this node's etcd logs why it is apart from a member, and one of the two doesn't work.
+func (f facts) refusedPeer() (cause, bool) {
+	_, down := f.ownDown()
+	for _, m := range f.Members {
+		if c, ok := f.complaintAbout(m); ok && (down || fails(m)) {
+			return c, true
+		}
+	}
+	return cause{}, false
+}
+
+// lostPackets fits if peers connect in both directions, and then nothing arrives. A handshake has the first large packets.
+func (f facts) lostPackets() (cause, bool) {
+	own, down := f.ownDown()
+	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == cluster.Open && !f.linked(own, m) })
+	if !down || len(open) == 0 || !f.Node.Run.Stalls(f.At) {
+		return cause{}, false
+	}
+	return memberCause("peers connect to this node, but their TLS handshakes time out: either large packets are lost (MTU), or a machine is overloaded",
+		advice.TestLargePackets(f.Ports[open[0].Source].Peer.Address).Or(advice.LookOn(f.machinesOf(open), "see its state"))), true
+}
+
+// reachedByOthers reports whether a member that works is connected to m, while this node reaches none of its ports.
+func (f facts) reachedByOthers(m etcd.MemberView) bool {
+	own, _ := f.own()
+	ports := f.Ports[m.Source]
+	return ports.Client.Closed() && ports.Peer.Closed() && !f.linked(own, m) &&
+		slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool { return f.linked(other, m) })
+}
+
+// blockedPath allows for a connection that outlasts its peer by some seconds.
+func (f facts) blockedPath() (cause, bool) {
+	apart := those(f.Members, f.reachedByOthers)
+	if len(apart) == 0 || len(f.failing()) == 0 {
+		return cause{}, false
+	}
+	there := f.machinesOf(apart)
+	c := memberCause("other members are connected to "+there+", but this node reaches none of its ports: "+
+		"either a firewall or the network is in the way, or it has only just stopped", advice.OpenPath(there))
+	if f.Verdict.Topic == topic.Silent && len(f.failing()) == len(apart) {
+		c.headline = "etcd on " + there + " can't be reached from this node"
+	}
+	return c, true
+}
+
+// stillLinked fits an endpoint that is silent, although all members that work are connected to it.
+func (f facts) stillLinked() (cause, bool) {
+	if f.Node != nil || f.Kubernetes || !f.onNodes() || f.Verdict.Topic != topic.Silent {
+		return cause{}, false
+	}
+	for _, m := range f.failing() {
+		_, _, err := net.SplitHostPort(m.Source)
+		linked := those(f.Working(), func(other etcd.MemberView) bool { return f.linked(other, m) })
+		if err == nil && m.Status == nil && !badCertificate(m) && len(linked) > 0 && len(linked) == len(f.Working()) {
+			c := memberCause("either its client port is closed to this machine, or it hangs", advice.ReachClientPort(f.machineOf(m), m.Source))
+			c.headline = "etcd on " + f.machineOf(m) + " is connected to the other members, but can't be asked from here"
+			return c, len(f.failing()) == 1
+		}
+	}
+	return cause{}, false
+}
+
+// brokenLinks finds members that work, and can't reach each other. Raft needs only the connections to the leader, and those
+// only in one direction, so this shows when the leader changes or has to send a snapshot.
+func (f facts) brokenLinks() []Finding {
+	own, ok := f.own()
+	if !ok || len(f.Working()) < len(f.Voters()) || len(f.placement()) > 0 { // a member that is listed at the wrong address has its own finding
+		return nil
+	}
+	found := func(text string, fix advice.Action) []Finding {
+		one := newFinding(etcd.AtRisk, etcd.LevelWarning, text+", so the loss of one member may stop etcd", fix)
+		one.explains = memberChecks
+		return []Finding{one}
+	}
+	for _, m := range f.Working() {
+		if peer := f.Ports[m.Source].Peer; peer.Closed() && !f.linked(own, m) {
+			return found(fmt.Sprintf("this node can't reach the peer port of %s (%s: %s)", f.machineOf(m), peer.Address, peer.Reach),
+				advice.OpenPeerPort(f.machineOf(m), peer.Address, peer.Reach == cluster.Refused))
+		}
+		if c, ok := f.complaintAbout(m); ok {
+			return found(c.text, c.fix)
+		}
+	}
+	lacks := func(from, to etcd.MemberView) bool { return len(f.Links[from.Source].Value) > 0 && !f.linked(from, to) }
+	for _, a := range f.Working() {
+		for _, b := range f.Working() {
+			if a.ID() != b.ID() && a.ID() != own.ID() && lacks(a, b) && lacks(b, a) {
+				return found(f.machineOf(a)+" and "+f.machineOf(b)+" have no connection", advice.LookOn(f.machineOf(a), "see why"))
+			}
+		}
+	}
+	return nil
+}
+
+// borrowedAddress fits a member that advertises the machine of another one, as after its manifest was copied.
+func (f facts) borrowedAddress() (cause, bool) {
+	host := func(urls []string) netip.Addr {
+		address, _ := addressOf(strings.Join(urls, " ")) // several are no URL
+		return address
+	}
+	for _, m := range f.Voters() {
+		at := host(m.Member.ClientURLs)
+		for _, other := range f.Voters() {
+			if f.Node != nil && at.IsGlobalUnicast() && at != host(m.Member.PeerURLs) && at == host(other.Member.PeerURLs) &&
+				slices.Equal(m.Member.ClientURLs, other.Member.ClientURLs) && m.Name != other.Name {
+				text := fmt.Sprintf("the advertise-client-urls of %s are %s, which is the address of %s", m.Name, m.Member.ClientURLs[0], other.Name)
+				return memberCause(text, advice.CorrectFlag("advertise-client-urls", m.Name)), true
+			}
+		}
+	}
+	return cause{}, false
+}
+
+// borrowedAddresses is the finding for [facts.borrowedAddress].
+func (f facts) borrowedAddresses() []Finding {
+	if c, ok := f.borrowedAddress(); ok {
+		return []Finding{newFinding(etcd.AtRisk, etcd.LevelWarning, c.text, c.fix)}
+	}
+	return nil
+}
+
+// askedElsewhere fits if such a member seems to be down, because another one was asked in its place.
+func (f facts) askedElsewhere() (cause, bool) {
+	c, ok := f.borrowedAddress()
+	c.headline, c.text = c.text, ""
+	return c, ok && f.Verdict.Topic == topic.Silent && !slices.ContainsFunc(f.failing(), func(m etcd.MemberView) bool { return m.Source != "" })
+}

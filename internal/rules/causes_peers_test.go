@@ -1,0 +1,80 @@
+package rules
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+func TestWhatKeepsPeersApart(t *testing.T) {
+	link := func(f *facts, source string, peers ...etcd.ID) { f.Links[source] = cluster.Known(peers) }
+	complain := func(f *facts, text string) {
+		link(f, "node0", 3)
+		f.Node.Run.Complaints = []nodestate.Complaint{{Peer: 2, At: f.At, Text: text}}
+	}
+	for want, change := range map[string]func(*facts){
+		"3 of 3 members":                        func(f *facts) { complain(f, "x509: it was so"); link(f, "node0", 2, 3) },
+		"node1 and node2 have no connection":    func(f *facts) { link(f, "node1", 1); link(f, "node2", 1) },
+		"can't connect to node1: x509: expired": func(f *facts) { complain(f, "x509: expired") },
+		"in DNS":                                func(f *facts) { complain(f, "dial tcp: lookup node1: no such host") },
+		"large packets":                         func(f *facts) { link(f, "node0"); f.Node.Run.Stalled = f.At; f.stop(0, 1, 2) },
+		"can't reach the peer port of node1": func(f *facts) {
+			link(f, "node0", 3)
+			f.Ports["node1"] = cluster.Ports{Peer: cluster.Port{Address: "node1:2380", Reach: cluster.Dropped}}
+		},
+		"other members are connected to node1": func(f *facts) {
+			link(f, "node0", 3)
+			f.stop(1)
+			f.Ports["node1"] = cluster.Ports{Client: cluster.Port{Reach: cluster.Refused}, Peer: cluster.Port{Reach: cluster.Refused}}
+		},
+		"only when it starts": func(f *facts) {
+			f.stop(0)
+			f.Members[0].Err, f.Members[0].Error = etcd.ErrClientCert, "client certificate refused (CN=own, until then)"
+			valid := &x509.Certificate{Subject: pkix.Name{CommonName: "own"}, NotAfter: f.At}
+			f.Node.Certificates = []nodestate.Certificate{{Role: nodestate.OwnClient, Chain: []*x509.Certificate{valid}}}
+		},
+		"advertise-client-urls of node1": func(f *facts) {
+			f.Members[1].Member.ClientURLs, f.Members[2].Member.ClientURLs = []string{"https://10.0.0.3:2379"}, []string{"https://10.0.0.3:2379"}
+		},
+		"the TLS handshake fails": func(f *facts) {
+			f.stop(1)
+			f.Verdict.Topic, f.Members[1].Error = topic.Silent, "remote error: tls: internal error"
+		},
+		"open the client port of node1": func(f *facts) {
+			f.stop(1)
+			f.Verdict.Topic, f.Node, f.Ports, f.Members[1].Source = topic.Silent, nil, nil, "10.0.0.2:2379"
+		},
+		"change --etcd-prefix": func(f *facts) {
+			f.Empty.Value, f.UsualPrefix, f.Node.APIServer = true, true, &nodestate.APIServer{Prefix: "/x"}
+		},
+	} {
+		f := world{nodes: make([]node, 3)}.observe(t)
+		change(f)
+		if said := words(f.judge()); !strings.Contains(said, want) {
+			t.Errorf("want %q in\n%s", want, said)
+		}
+	}
+}
+
+// Only a newer etcd takes a new member while another one is down.
+func TestNoReplacementThatIsRefused(t *testing.T) {
+	for version, want := range map[string]string{"3.5.12": "member remove node2", "3.6.16": "member replace node0"} {
+		f := world{nodes: []node{{wiped: true}, {}, {stopped: true}, {}, {}}}.observe(t)
+		for _, m := range f.Working() {
+			m.Status.Version = version
+		}
+		if said := words(f.judge()); !strings.Contains(said, want) {
+			t.Errorf("%s: want %q in\n%s", version, want, said)
+		}
+	}
+	hidden := world{nodes: []node{{wiped: true}, {clientPort: cluster.Dropped}, {}}}
+	if said := words(hidden.observe(t).judge()); strings.Contains(said, "member replace") {
+		t.Error(said)
+	}
+}
