@@ -24,9 +24,11 @@ func watchMemory(pid int) func() float64 {
 func watchScratch(pid int) func() float64 {
 	return watch(100*time.Millisecond, func() (mb float64) {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+		seen := map[uint64]bool{}                                    // a file may be open twice
 		for _, file := range files {
 			var stat syscall.Stat_t
-			if syscall.Stat(file, &stat) == nil && stat.Nlink == 0 {
+			if syscall.Stat(file, &stat) == nil && stat.Nlink == 0 && !seen[stat.Ino] {
+				seen[stat.Ino] = true
 				mb += float64(stat.Size) / 1e6
 			}
 		}
