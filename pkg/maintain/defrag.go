@@ -76,7 +76,8 @@ type DefragReport struct {
 	Leader       string        `json:"leader"` // at the end; empty if unknown
 	Moved        bool          `json:"leaderMoved"`
 	Disarmed     []etcd.Alarm  `json:"disarmed,omitempty"`
-	Unlocked     string        `json:"unlocked,omitempty"` // why there was no lock against other commands
+	Unlocked     string        `json:"unlocked,omitempty"`  // why there was no lock against other commands
+	Unchecked    string        `json:"unchecked,omitempty"` // what could not be checked before the leadership was moved
 	Duration     time.Duration `json:"duration"`
 	Done         bool          `json:"done"`
 	// Progress says what is done and what is not, if the run ended early.

@@ -172,7 +172,7 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 	if client == nil {
 		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
-	if err := checkCaughtUp(ctx, client, step.ToID, step.To, d.Timeout); err != nil {
+	if err := checkCaughtUp(ctx, client, step.ToID, step.To, d.Timeout, func(text string) { d.report.Unchecked = text }); err != nil {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)

@@ -126,7 +126,8 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 // share returns how much of the leader's log a learner has, according to the leader, or else to the
 // learner itself.
 func (c *memberChange) share(ctx context.Context, leader control.Member, view etcd.MemberView) (share float64, known bool) {
-	raft := leaderVars(ctx, leader, c.Timeout).Raft
+	vars, _ := leaderVars(ctx, leader, c.Timeout) // etcd checks the share itself when it promotes
+	raft := vars.Raft
 	if progress, found := raft.Progress[view.Member.ID]; found && raft.Commit > 0 {
 		return float64(progress.Match) / float64(raft.Commit), true
 	}
@@ -142,27 +143,31 @@ func (c *memberChange) share(ctx context.Context, leader control.Member, view et
 func (c *memberChange) whyDown(ctx context.Context, client control.Member, overview etcd.Overview, view etcd.MemberView) string {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	if connected := c.connections(ctx, client, c.leaderID(overview)); connected != nil {
+	connected, err := c.connections(ctx, client, c.leaderID(overview))
+	if connected != nil {
 		if connected[view.Member.ID.String()] < 1 {
 			return "the leader is not connected to it"
 		}
 		return ""
 	}
-	if view.Status == nil {
-		return "there is no sign that it runs" + because(view)
+	switch {
+	case view.Status != nil:
+		return ""
+	case err != nil:
+		return fmt.Sprintf("it is not known whether it runs: the leader's metrics can't be read (%s), and it doesn't answer%s", etcd.Shorten(err), because(view))
 	}
-	return ""
+	return "there is no sign that it runs" + because(view)
 }
 
 // connections returns the number of connections from the leader to each member; nil if unknown.
-func (c *memberChange) connections(ctx context.Context, client control.Member, leader etcd.ID) map[string]float64 {
+func (c *memberChange) connections(ctx context.Context, client control.Member, leader etcd.ID) (map[string]float64, error) {
 	page, err := client.Page(ctx, "/metrics")
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	metrics, err := page.Metrics()
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	var found map[string]float64
 	metrics.Each("etcd_network_active_peers", func(labels map[string]string, value float64) {
@@ -174,5 +179,5 @@ func (c *memberChange) connections(ctx context.Context, client control.Member, l
 		}
 		found[labels["Remote"]] += value
 	})
-	return found
+	return found, nil
 }

@@ -105,7 +105,7 @@ func (c *memberChange) turn(ctx context.Context, i int, step MemberStep) error {
 	c.notify(i, false, "")
 	switch step.Action {
 	case ActionMove:
-		err = c.move(ctx, overview, step)
+		err = c.move(ctx, i, overview, step)
 	case ActionAdd:
 		err = c.add(ctx, i, overview, step)
 	case ActionRemove:
@@ -216,12 +216,12 @@ func (c *memberChange) askUntilConnected(ctx context.Context, i int, do func(ctx
 	}
 }
 
-func (c *memberChange) move(ctx context.Context, overview etcd.Overview, step MemberStep) error {
+func (c *memberChange) move(ctx context.Context, i int, overview etcd.Overview, step MemberStep) error {
 	client, err := c.leaderClient(overview)
 	if err != nil {
 		return err
 	}
-	if err := checkCaughtUp(ctx, client, step.ToID, step.To, c.Timeout); err != nil {
+	if err := checkCaughtUp(ctx, client, step.ToID, step.To, c.Timeout, func(text string) { c.notify(i, false, text) }); err != nil {
 		return err
 	}
 	if err := c.ask(ctx, func(ctx context.Context) error { return client.MoveLeader(ctx, step.ToID) }); err != nil {
@@ -240,6 +240,10 @@ func (c *memberChange) add(ctx context.Context, i int, overview etcd.Overview, s
 	var id etcd.ID
 	err = c.askUntilConnected(ctx, i, func(ctx context.Context) (err error) {
 		id, err = client.AddMember(ctx, step.PeerURLs, step.Learner)
+		// An ID is made of the URLs and the second, so it may be that of a removed member (server/v3 membership, computeMemberID).
+		if errors.Is(err, rpctypes.ErrMemberNotFound) && wait.Sleep(ctx, time.Second) == nil {
+			id, err = client.AddMember(ctx, step.PeerURLs, step.Learner)
+		}
 		return err
 	})
 	if err != nil {

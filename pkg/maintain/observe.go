@@ -32,21 +32,30 @@ func (m Members) await(ctx context.Context, timeout, limit time.Duration, want f
 	}
 }
 
-// leaderVars returns how the leader sees the other members. It is empty if the leader doesn't say.
-func leaderVars(ctx context.Context, leader control.Member, timeout time.Duration) etcd.Vars {
+// leaderVars returns how the leader sees the other members. It is empty if the leader has no such page.
+func leaderVars(ctx context.Context, leader control.Member, timeout time.Duration) (etcd.Vars, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if page, err := leader.Page(ctx, "/debug/vars"); err == nil {
-		if vars, err := page.Vars(); err == nil {
-			return vars
-		}
+	switch page, err := leader.Page(ctx, "/debug/vars"); {
+	case errors.Is(err, etcd.ErrNoPage):
+		return etcd.Vars{}, nil
+	case err != nil:
+		return etcd.Vars{}, err
+	default:
+		return page.Vars()
 	}
-	return etcd.Vars{}
 }
 
-// checkCaughtUp returns an error if the leader says that a member is not in sync, so that it can't lead.
-func checkCaughtUp(ctx context.Context, leader control.Member, id etcd.ID, name string, timeout time.Duration) error {
-	if state := leaderVars(ctx, leader, timeout).Raft.Progress[id].State; state != "" && state != "StateReplicate" {
+// checkCaughtUp returns an error if the leader says that a member is not in sync, so that it can't lead. If the leader can't
+// be asked, notice is told: a client port without HTTP fails in the same way, and the member's own status was checked.
+func checkCaughtUp(ctx context.Context, leader control.Member, id etcd.ID, name string, timeout time.Duration, notice func(string)) error {
+	vars, err := leaderVars(ctx, leader, timeout)
+	switch state := vars.Raft.Progress[id].State; {
+	case err != nil && ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		notice(fmt.Sprintf("not checked: whether the leader also sees that %s has caught up (%s)", name, etcd.Shorten(err)))
+	case state != "" && state != "StateReplicate":
 		return withNext(fmt.Errorf("%w: %s has not caught up with the leader (%s)", ErrUnready, name, state), waitMinutes)
 	}
 	return nil

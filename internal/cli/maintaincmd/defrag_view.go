@@ -127,6 +127,9 @@ func viewDefragReport(s *render.Screen, done defragmentation) {
 	if r.Moved {
 		s.Item("the leader is now "+r.Leader, render.Plain)
 	}
+	if r.Unchecked != "" {
+		s.Item(r.Unchecked, render.Plain)
+	}
 	if r.Unlocked != "" && !r.Done {
 		s.Item(r.Unlocked, render.Plain)
 	}
