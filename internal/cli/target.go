@@ -230,8 +230,8 @@ func (t *Target) certificateFiles() connect.Files {
 	}
 }
 
-// login returns etcd's user and password. The password may be in an environment variable.
-func (t *Target) login() (user, password string, err error) {
+// Login returns etcd's user and password. The password may be in an environment variable.
+func (t *Target) Login() (user, password string, err error) {
 	text := cmp.Or(t.user, t.Getenv("ETCDCTL_USER"))
 	if text == "" {
 		return "", "", nil
@@ -248,7 +248,7 @@ func (t *Target) login() (user, password string, err error) {
 
 // Secrets returns the password and the token that the user has given. Either may be empty.
 func (t *Target) Secrets() []string {
-	_, password, _ := t.login() // then there is none
+	_, password, _ := t.Login() // then there is none
 	return []string{password, *t.Kube.BearerToken}
 }
 
@@ -264,7 +264,7 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	}
 	t.noteSystem(distro.ByPath(o.Files.CA))
 	o.Admit = func(c discover.Cluster) error { t.noteSystem(facts.SystemOf(c)); return nil }
-	if o.Username, o.Password, err = t.login(); err != nil {
+	if o.Username, o.Password, err = t.Login(); err != nil {
 		return o, err
 	}
 	if t.relay {

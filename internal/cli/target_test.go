@@ -80,7 +80,7 @@ func TestLogin(t *testing.T) {
 		s, _, _ := testSession(test.env)
 		o := NewTarget(s)
 		o.user = test.flag
-		user, password, err := o.login()
+		user, password, err := o.Login()
 		if user != test.user || password != test.password || (err != nil) != test.fails {
 			t.Errorf("%q %v: %q %q %v", test.flag, test.env, user, password, err)
 		}

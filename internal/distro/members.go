@@ -25,6 +25,9 @@ type Change struct {
 // inPlace reports whether a member is replaced at its address.
 func (c Change) inPlace() bool { return c.Old != nil && c.New != nil && c.Old.URL == c.New.URL }
 
+// AddsOwnMembers reports whether the distribution would not use a member that another program has added.
+func (s System) AddsOwnMembers() bool { return s.Known() && !s.Plain() }
+
 // MemberSteps returns how the distribution makes a change.
 func (s System) MemberSteps(c Change) (steps []runbook.Step) {
 	switch s.ID {

@@ -64,6 +64,26 @@ func Create(path string, write func(io.Writer) error) error {
 	return file.Commit()
 }
 
+// Rewrite is [WriteFile] for a file that exists. It follows links, and keeps the owner and the mode.
+func Rewrite(path, text string) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	file, err := durable.Create(path, true)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	if _, err := io.WriteString(file, text); err != nil {
+		return err
+	}
+	if err := copyRights(path, file.Temp()); err != nil {
+		return fmt.Errorf("keep the owner and the mode of %s: %w", path, err)
+	}
+	return file.Commit()
+}
+
 // Rename renames a file or a folder durably.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {

@@ -76,11 +76,25 @@ func (e *ByHandError) Unwrap() error { return e.Err }
 // Kind names an implementation of [Host] in a recovery's journal. The empty one is [StaticPods].
 type Kind string
 
+// Pods is the kind of [StaticPods].
+const Pods Kind = ""
+
 // The kinds that have a [Service].
 const (
 	EtcdService Kind = "systemd"
 	K3s         Kind = "k3s"
 )
+
+// Runs reports whether this is the kind of Host of the distribution with a name.
+func (k Kind) Runs(distribution string) bool {
+	switch system := distro.Of(distribution); k {
+	case EtcdService:
+		return system.Plain()
+	case K3s:
+		return system.ID == distro.K3s
+	}
+	return distribution == "kubeadm"
+}
 
 // Host returns the Host of this kind. kubernetes is the folder /etc/kubernetes, which has kubeadm's manifests if there
 // are any.

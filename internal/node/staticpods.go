@@ -22,8 +22,10 @@ import (
 )
 
 // StaticPods is the [Host] of kubeadm: the kubelet runs each part from a manifest in the folder "manifests" of Kubernetes.
-// Those of held parts are in the folder "recover".
-type StaticPods struct{ Kubernetes string }
+type StaticPods struct {
+	Kubernetes string
+	HeldIn     string // the folder in Kubernetes for the manifests of held parts; by default "recover"
+}
 
 // System implements [Host].
 func (StaticPods) System() distro.System { return distro.System{} }
@@ -48,7 +50,7 @@ func (s StaticPods) Config(p Part) string {
 
 // Held returns the path of a part's manifest while it is held.
 func (s StaticPods) Held(p Part) string {
-	return filepath.Join(s.Kubernetes, "recover", string(p)+".yaml")
+	return filepath.Join(s.Kubernetes, cmp.Or(s.HeldIn, "recover"), string(p)+".yaml")
 }
 
 // pod reads a manifest, whether or not it is held. After an error, the pod has no containers.
@@ -131,6 +133,11 @@ func (s StaticPods) Release(parts ...Part) error {
 		}
 	}
 	return nil
+}
+
+// RestartKubelet leaves the pods running.
+func (s StaticPods) RestartKubelet() error {
+	return unit{kubernetes: s.Kubernetes}.control("restart", "kubelet")
 }
 
 // move renames a file, unless it has already been moved.

@@ -41,6 +41,11 @@ func Tunnel(ctx context.Context, host Host, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return Splice(conn, in, out)
+}
+
+// Splice is [Tunnel] for a connection that is open.
+func Splice(conn net.Conn, in io.Reader, out io.Writer) (err error) {
 	go func() {
 		_, _ = io.Copy(conn, in) // the caller has gone, in whatever way
 		_ = conn.Close()

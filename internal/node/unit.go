@@ -183,7 +183,8 @@ func addDropIn(path, settings string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	if err := WriteFile(path, "# A recovery of etcd is under way, and removes this file: kubectl-etcd recover status --on-node\n"+settings); err != nil {
+	const why = "# A recovery or a replacement of a member is under way, and removes this file. If it was interrupted, run it again.\n"
+	if err := WriteFile(path, why+settings); err != nil {
 		return err
 	}
 	return errors.Join(os.Chmod(path, 0o644), durable.SyncDir(filepath.Dir(filepath.Dir(path))))

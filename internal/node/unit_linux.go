@@ -23,3 +23,11 @@ func ownedByRoot(path string) bool {
 	var stat unix.Stat_t
 	return unix.Stat(path, &stat) == nil && stat.Uid == 0
 }
+
+func copyRights(from, to string) error {
+	var stat unix.Stat_t
+	if err := unix.Stat(from, &stat); err != nil {
+		return err
+	}
+	return errors.Join(os.Chown(to, int(stat.Uid), int(stat.Gid)), os.Chmod(to, os.FileMode(stat.Mode).Perm()))
+}

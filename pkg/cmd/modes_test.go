@@ -187,6 +187,8 @@ var modeLines = map[string]string{
 	"undelete cm -l a=b -A":                     "namespace",
 	"undelete cm/a --from-file s.db":            "timeline archive-name ca-file trusted-writer",
 	"member replace a --kubeadm-join":           "name peer-urls",
+	"member replace a --ssh a":                  "name peer-urls kubeadm-join",
+	"member replace a --ssh a,b":                "context cacert relay",
 	"restore":                                   "live target-version timeline",
 	"restore s.db":                              "timeline archive-name trusted-writer",
 	"restore --from-data-dir d":                 "identity skip-hash-check",

@@ -48,8 +48,9 @@ func TestChangesArePrintedInTheDistributionsWords(t *testing.T) {
 		{"k3s", "member add node7 --peer-urls https://10.0.0.8:2380", cli.ExitError, []string{"Let node7 join"}},
 		{"k3s", "member add node1 --peer-urls https://10.0.0.8:2380", cli.ExitError, []string{"node1 has a member already", "member replace node1"}},
 		{"k3s", "member remove nobody", cli.ExitError, []string{`no server node has the member "nobody"`, "--override-owner"}},
+		{"k3s", "member replace node1 --ssh root@node1", cli.ExitError, []string{"nothing was changed", "adds its members itself"}},
 		{"rke2", "member replace etcd-node1", cli.ExitError, []string{"delete node node1", ":9345"}},
-		{"kubespray", "member replace etcd3", cli.ExitError, []string{"remove-node.yml", "were not asked"}},
+		{"kubespray", "member replace etcd3", cli.ExitError, []string{"remove-node.yml", "were not asked", "--ssh USER@NODE"}},
 		{"external", "member remove etcd3", cli.ExitError, []string{"systemctl stop etcd", "--override-owner"}},
 	} {
 		wantOwnWords(t, test.line, clitest.APIServer(t, test.cluster), test.code, test.wants...)

@@ -137,6 +137,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd member move-leader node1 --yes": {
 		env: certificatesInEnv, says: "ok: "},
 	"kubectl etcd member replace node2 --dry-run": {exit: 1, says: "node2 answers"},
+	"kubectl etcd member replace node2 --ssh root@node2": {
+		exit: 1, says: "node2 answers"},
 	"kubectl etcd member replace node2 --kubeadm-join": {
 		env: certificatesInEnv, exit: 1, says: "node2 answers"},
 	"kubectl etcd agent manifest --defrag --schedule \"17 3 * * 0\" --image IMAGE > defrag.yaml": {

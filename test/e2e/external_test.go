@@ -29,6 +29,7 @@ func TestExternal(t *testing.T) {
 			t.Run("replace", a.replaceKubespray)
 		})
 	}
+	t.Run("replace by SSH", replacesAService)
 	t.Run("agent", func(t *testing.T) {
 		o := provenAgent(t)
 		o.step("takeover", anotherAgentWrites)

@@ -28,7 +28,7 @@ const (
 	agentMore    = "Agent AgentChanges AgentTakesOver AgentInAFolder AgentAlerts AgentOutlivesRepairs"
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
-	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines"
+	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH"
 	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage CopyToACrowdedNode"
 	slowDisk     = "HealthOfASlowDisk"
 

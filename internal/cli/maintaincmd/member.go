@@ -66,6 +66,7 @@ type memberChange struct {
 	wish  *wish            // nil if no member comes or goes
 	moves bool             // only the leader changes
 	found discover.Cluster // before it is opened
+	offer command.Text     // an easier way to the same change, which the plan mentions
 }
 
 // membership is the plan of a change and its result.
@@ -145,6 +146,8 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	}
 	if len(blocked) > 0 { // the plan's own advice takes the data for sound
 		done.Plan.Steps, done.Plan.After, done.Plan.Refusals, done.Plan.Warnings = []maintain.MemberStep{}, done.Plan.Before, blocked, nil
+	} else if !o.offer.IsZero() {
+		done.Notes = append(slices.Clone(done.Notes), o.offer.With(o.HintFlags).String())
 	}
 	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
 	for _, name := range strangers {

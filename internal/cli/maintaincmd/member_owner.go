@@ -170,6 +170,9 @@ func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, ol
 			return err
 		}
 		hints = cli.Texts("follow the steps above")
+		if system.Plain() && c.Name != "events" && old != nil && change.New != nil && *old == *change.New {
+			hints = append(hints, command.Textf("or, if its machine still works, have it replaced there: %s", rerun.Set("--ssh", rerun.Login)))
+		}
 	}
 	if o.wish.new == nil || system.ID == distro.Kubespray { // the others would not use a member that we add
 		hints = append(hints, cli.OverrideHint)

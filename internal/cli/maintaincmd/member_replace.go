@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -19,18 +21,24 @@ import (
 const memberReplaceExample = `  # Show the plan
   kubectl etcd member replace node2 --dry-run
 
-  # The disk is lost but the node still works: keep name and peer URL
+  # The disk is lost but the node still works: do all steps there
+  kubectl etcd member replace node2 --ssh root@node2
+
+  # The same without SSH: print the steps for the node
   kubectl etcd member replace node2
 
   # The machine is lost: remove the member, then join a new machine with kubeadm
   kubectl etcd member replace node2 --kubeadm-join`
 
-const memberReplaceLong = `Replaces a lost member: removes it, adds a new one as a learner, and prints how to start it.
+const memberReplaceLong = `Replaces a lost member: removes it, and adds a new one as a learner.
 
-The lost member is removed first, because a member that is down still counts for the quorum. If the
-command is interrupted after that, continue with "kubectl etcd member add".
+With --ssh, it also sets the old data aside on the member's machine, starts etcd there, and gives it a
+vote. That works with kubeadm and with etcd as a service, and for several members at once. If --ssh
+names the other members' machines too, it needs no kubeconfig. If it is interrupted, run it again.
 
-On k3s, RKE2, kubespray, Talos, k0s and an external etcd it changes nothing, and prints their own steps.`
+Without --ssh, it prints how to start the learner. If it is interrupted after the removal, continue with
+"kubectl etcd member add". On k3s, RKE2, kubespray, Talos, k0s and an external etcd it changes nothing,
+and prints their own steps.`
 
 // memberReplaceOptions are the options of "kubectl etcd member replace".
 type memberReplaceOptions struct {
@@ -38,6 +46,7 @@ type memberReplaceOptions struct {
 	peers []string
 	name  string
 	join  bool
+	ssh   cli.SSHHosts
 	how   maintain.ReplaceOptions
 }
 
@@ -45,11 +54,14 @@ type memberReplaceOptions struct {
 func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	o := &memberReplaceOptions{memberChange: memberChange{Target: cli.NewTarget(s)}}
 	c := &cobra.Command{
-		Use: "replace MEMBER", Short: "Replace a lost member",
-		Long: memberReplaceLong, Example: memberReplaceExample, Args: cobra.ExactArgs(1),
+		Use: "replace MEMBER...", Short: "Replace a lost member",
+		Long: memberReplaceLong, Example: memberReplaceExample, Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.complete(); err != nil {
+			if err := o.complete(args); err != nil {
 				return err
+			}
+			if len(o.ssh) > 0 {
+				return o.runBySSH(c.Context(), args)
 			}
 			return o.run(c.Context(), args[0])
 		},
@@ -59,14 +71,28 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	flags.StringSliceVar(&o.peers, "peer-urls", nil, "peer `URL` of the new member (default that in its manifest, or that of the lost one)")
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
 	flags.BoolVar(&o.how.Force, "force", false, "replace the member even if it still answers")
+	o.ssh.AddFlag(flags)
+	flags.DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the new member to catch up")
 	o.addFlags(flags)
 	o.guard.AddFlag(c.Flags(), rules.ChangeMembers)
-	s.Declare(c, "force kubeadm-join overrule "+cli.ConsentFlags,
-		append(cli.Connecting("", nil), cli.Mode{Name: "without --kubeadm-join", On: cli.Without("kubeadm-join"), Owns: "name peer-urls"})...)
+	s.Declare(c, "force overrule ssh "+cli.ConsentFlags, append(cli.Connecting("", func(l cli.Line) bool { return !onlySSH(l) }),
+		cli.Mode{Name: "with --ssh", On: cli.With("ssh"), Uses: "etcd-user program timeout wait"},
+		cli.Mode{Name: "without --ssh", On: cli.Without("ssh"), Owns: "kubeadm-join"},
+		cli.Mode{Name: "without --kubeadm-join and --ssh", On: cli.Without("kubeadm-join ssh"), Owns: "name peer-urls"})...)
 	return c
 }
 
-func (o *memberReplaceOptions) complete() (err error) {
+func (o *memberReplaceOptions) complete(names []string) (err error) {
+	switch {
+	case o.Given("ssh") && (len(o.ssh) == 0 || slices.Contains(o.ssh, "")):
+		return cli.RunThis(cli.Usagef("--ssh has an empty host"), rerun.Set("--ssh", rerun.Login))
+	case len(names) > 1 && o.how.Force:
+		return cli.RunThis(cli.Usagef("--force replaces one member at a time"), rerun.For(rerun.From(&names[0])))
+	case len(names) > 1 && len(o.ssh) == 0:
+		return cli.RunThis(cli.Usagef("several members can be replaced only with --ssh"), rerun.Set("--ssh", rerun.Login))
+	case o.wait <= 0:
+		return cli.RunThis(cli.Usagef("--wait must be more than 0"), rerun.Set("--wait", rerun.Duration))
+	}
 	if o.name != "" {
 		if err := nameOfMember(o.name); err != nil {
 			return cli.RunThis(cli.Usage(err), rerun.Set("--name", rerun.Member))
@@ -90,6 +116,7 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 			plan.Warnings = append(plan.Warnings, command.Textf("its manifest has another peer URL than the member list, so the new member gets %s; etcd's certificates on its node must be for that address",
 				strings.Join(peers, ",")))
 		}
+		o.mentionSSH(overview, view, &plan)
 		return plan
 	})
 	return o.change(ctx, "not replaced", plan, func(c *connect.Cluster, done *membership) {
@@ -106,6 +133,23 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 		}
 		o.memberChange.join(c, done, node)
 	})
+}
+
+// mentionSSH offers --ssh for a member that stays on its machine. It is the first way out if other lost members keep it from
+// being added.
+func (o *memberReplaceOptions) mentionSSH(overview etcd.Overview, lost etcd.MemberView, plan *maintain.MemberPlan) {
+	c := o.cluster
+	fits := c.Transport == connect.Direct || c.Name == "main" && (c.Distro == "kubeadm" || distro.Of(c.Distro).Plain())
+	removal := maintain.PlanReplace(overview, lost, maintain.ReplaceOptions{Force: o.how.Force})
+	if !fits || removal.Empty() || o.name != "" || !slices.Equal(o.how.With.PeerURLs, lost.Member.PeerURLs) {
+		return
+	}
+	offer := offerSSH(overview, lost)
+	if len(plan.Refusals) > 0 && lost.Status == nil && removal.After.Healthy < removal.After.Voters && machinesAnswer(overview) {
+		plan.Refusals[0].Instead = command.Textf("%s; or %s", offer, plan.Refusals[0].Instead)
+		return
+	}
+	o.offer = offer
 }
 
 // deleteNode returns the command that deletes a node. With "node/" before it, a name such as --all is not a flag.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/replace"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -32,6 +33,9 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "serve REQUEST", Short: "Answer a request of a recovery, on a node", Args: cobra.ExactArgs(1), Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
+			if request, ok := strings.CutPrefix(args[0], replace.Prefix); ok {
+				return replace.Serve(c.Context(), request, o.In, o.Out)
+			}
 			if args[0] == rebuild.Argument {
 				if err := rebuild.Serve(c.Context(), o.In, o.Out, o.prove); err != nil {
 					return errors.New(err.Error()) // the caller adds the hints

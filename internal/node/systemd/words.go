@@ -80,3 +80,16 @@ func Variables(text []byte) map[string]string {
 	}
 	return env
 }
+
+// WithVariable returns the text of an environment file in which a variable has a value that needs no quotes.
+func WithVariable(text, name, value string) string {
+	if _, set := Variables([]byte(text))[name]; !set {
+		return strings.TrimSuffix(text, "\n") + "\n" + name + "=" + value + "\n"
+	}
+	return assignment.ReplaceAllStringFunc(text, func(old string) string {
+		if assignment.FindStringSubmatch(old)[1] != name {
+			return old
+		}
+		return name + "=" + value
+	})
+}

@@ -56,6 +56,12 @@ func commandLine(pod *corev1.Pod) []string {
 	return slices.Concat(c.Command, c.Args)
 }
 
+// WithFlags returns etcd's manifest with some flags set.
+func WithFlags(manifest string, flags Flags) (string, error) {
+	e, err := edit(manifest, flags)
+	return e.after, err
+}
+
 // edit sets and removes flags in a manifest. It changes only their lines, if the file has one argument on each line.
 func edit(manifest string, flags Flags) (Edit, error) {
 	e := Edit{before: manifest, after: manifest}
