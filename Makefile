@@ -22,7 +22,7 @@ NODES   ?= $(if $(filter external,$(KIND)),2,3)
 TESTCLUSTER = bin/testcluster
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak drills accidents backup-drills release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
+.PHONY: help build test test-cluster test-changed test-all test-release test-azure soak drills accidents backup-drills life release push-image vet lint bench demo demo-cluster test-vm docs clean linux image test-cluster-tool cluster cluster-kubeconfig cluster-certs cluster-shell cluster-down cluster-load cluster-line
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,6 +74,10 @@ accidents: ## undelete random accidents on real API servers (SEEDS=20 FROM=1, or
 backup-drills: ## take backups for weeks, with random rules and outages, and restore them; needs root on Linux (SEEDS=20 FROM=1, or SEED=17)
 	go test -tags drills -count=1 -timeout 0 -parallel 4 $(if $(SEED),-v) -run TestBackups ./test/drill/backups \
 		-seeds '$(if $(SEED),1,$(or $(SEEDS),20))' -from '$(or $(SEED),$(FROM),0)'
+
+life: ## do ten ordinary things in a row to a real cluster; needs root on Debian or Ubuntu (SEEDS=1 FROM=1, or SEED=17; DEEDS=defrag,recover)
+	go test -tags e2e,drills -count=1 -timeout 0 -v -run '^TestLife$$' ./test/e2e -no-shared \
+		-seeds '$(if $(SEED),1,$(or $(SEEDS),1))' -from '$(or $(SEED),$(FROM),0)' -deeds '$(DEEDS)'
 
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...

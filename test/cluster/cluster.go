@@ -334,7 +334,7 @@ func (c *Cluster) build(ctx context.Context, original string, o Options) error {
 		}
 	}
 	for i := range o.Workers {
-		if err := c.addWorker(ctx, fmt.Sprint("worker", i)); err != nil {
+		if err := c.AddWorker(ctx, fmt.Sprint("worker", i)); err != nil {
 			return err
 		}
 		say("worker%d runs a pod", i)

@@ -175,8 +175,8 @@ func (c *Cluster) PointEndpoint(ctx context.Context, machines ...*Node) error {
 	return c.startBalancer(ctx)
 }
 
-// addWorker joins a new machine with kubeadm, and returns when a pod runs there.
-func (c *Cluster) addWorker(ctx context.Context, name string) error {
+// AddWorker joins a new machine with kubeadm, and returns when a pod runs there.
+func (c *Cluster) AddWorker(ctx context.Context, name string) error {
 	n, err := c.AddMachine(ctx, name)
 	if err != nil {
 		return err
