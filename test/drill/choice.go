@@ -56,6 +56,8 @@ const (
 	detailRow
 	troubleDetailRow
 	layoutRow
+	kindRow
+	generatedRow
 )
 
 func (c choice) random(row uint64) *rand.Rand {
@@ -87,14 +89,23 @@ func (c choice) complete() (choice, error) {
 	if c.Access != "" && c.Access != byKubeconfig && !slices.Contains(accesses, c.Access) {
 		return c, fmt.Errorf("there is no access %q; choose from %s and %s", c.Access, accesses, byKubeconfig)
 	}
+	if c.Trouble == "" && c.Access != byKubeconfig && c.random(kindRow).IntN(2) == 0 {
+		c.Trouble = anyGenerated
+	}
+	candidates := troubles()
+	if _, named := parseGenerated(c.Trouble); named || c.Trouble == anyGenerated {
+		if t, ok := c.generate(); ok {
+			c.Trouble, candidates = t.name, []trouble{t}
+		}
+	}
 	if c.Access == "" {
 		c.Access, _ = pick(c.random(accessRow), accesses, func(a access) bool { return c.Trouble == "" || troubleNamed(c.Trouble).needs.allow(a, 5) })
 	}
-	t, ok := pick(c.random(troubleRow), troubles(), func(t trouble) bool {
+	t, ok := pick(c.random(troubleRow), candidates, func(t trouble) bool {
 		return t.name == cmp.Or(c.Trouble, t.name) && t.needs.allow(c.Access, cmp.Or(c.Members, 5)) && t.needs.fit(c.Layout)
 	})
 	if !ok {
-		return c, fmt.Errorf("there is no trouble %q for these members, this access and this layout; all are: %s", c.Trouble, names(troubles(), func(t trouble) string { return t.name }))
+		return c, fmt.Errorf("there is no trouble %q for these members, this access and this layout; all are: %s", c.Trouble, troubleNames())
 	}
 	c.Trouble = t.name
 	if c.Members, ok = pick(c.random(membersRow), []int{1, 1, 3, 3, 3, 3, 3, 5}, func(n int) bool {
@@ -139,6 +150,12 @@ func (c choice) completePasts() (choice, error) {
 		c.Pasts = slices.Insert(slices.Delete(slices.Clone(c.Pasts), at, at+1), 0, joined)
 	}
 	return c, nil
+}
+
+// troubleNames returns the values of -trouble.
+func troubleNames() string {
+	return fmt.Sprintf("%s; %s; or FAILURE[:one|leader|most|all[:running|restart|repaired]][+FAILURE], with the failures %s",
+		names(troubles(), func(t trouble) string { return t.name }), anyGenerated, names(failures(), func(f failure) string { return f.name }))
 }
 
 func names[T any](entries []T, name func(T) string) string {

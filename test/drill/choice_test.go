@@ -21,7 +21,7 @@ func complete(t *testing.T, c choice) choice {
 
 func TestSeedsReachEveryEntry(t *testing.T) {
 	seen := map[string]bool{}
-	for seed := range uint64(300) {
+	for seed := range uint64(1000) {
 		c := complete(t, choice{Seed: seed})
 		if again := complete(t, c); again.String() != c.String() || complete(t, choice{Seed: seed}).String() != c.String() || len(c.Pasts) > 3 {
 			t.Errorf("%s becomes %s", c, again)
@@ -38,6 +38,23 @@ func TestSeedsReachEveryEntry(t *testing.T) {
 		want = append(want, trouble.name)
 	}
 	for _, entry := range want {
+		if !seen[entry] {
+			t.Errorf("no seed chooses %s", entry)
+		}
+	}
+}
+
+func TestSeedsInARowTakeEachFailure(t *testing.T) {
+	seen := map[string]bool{}
+	for i, f := range failures() {
+		c := complete(t, choice{Seed: uint64(i), Trouble: anyGenerated})
+		g, ok := parseGenerated(c.Trouble)
+		if !ok || g.failures[0].name != f.name || !g.possible() || g.String() != c.Trouble || seen[f.name] {
+			t.Fatalf("got %s, want %s once", c, f.name)
+		}
+		seen[f.name], seen[string(g.scope)], seen[string(g.moment)], seen[fmt.Sprint(len(g.failures))] = true, true, true, true
+	}
+	for entry := range strings.FieldsSeq("one leader most all running restart repaired 1 2") {
 		if !seen[entry] {
 			t.Errorf("no seed chooses %s", entry)
 		}
@@ -69,16 +86,17 @@ func TestTheLayoutChangesNoOtherChoice(t *testing.T) {
 
 func TestImpossibleChoices(t *testing.T) {
 	for want, c := range map[string]choice{
-		`no trouble "fire"`:     {Trouble: "fire"},
-		`no trouble "gone-one"`: {Trouble: "gone-one", Members: 1},
-		`no past "joined"`:      {Pasts: []string{joined}, Members: 1},
-		`no etcd "3.4"`:         {Etcd: "3.4"},
-		`no access "telnet"`:    {Access: "telnet"},
-		`no layout "talos"`:     {Layout: "talos"},
-		`no trouble "gone-all"`: {Trouble: "gone-all", Layout: judge.K3s},
-		"on kubeadm":            {Access: byKubeconfig, Layout: judge.K3s},
-		"1, 3 or 5":             {Members: 4},
-		"three members":         {Access: byKubeconfig, Members: 5},
+		`no trouble "fire"`:          {Trouble: "fire"},
+		`no trouble "gone-one"`:      {Trouble: "gone-one", Members: 1},
+		`no past "joined"`:           {Pasts: []string{joined}, Members: 1},
+		`no trouble "disk:hung:few"`: {Trouble: "disk:hung:few"},
+		`no etcd "3.4"`:              {Etcd: "3.4"},
+		`no access "telnet"`:         {Access: "telnet"},
+		`no layout "talos"`:          {Layout: "talos"},
+		`no trouble "gone-all"`:      {Trouble: "gone-all", Layout: judge.K3s},
+		"on kubeadm":                 {Access: byKubeconfig, Layout: judge.K3s},
+		"1, 3 or 5":                  {Members: 4},
+		"three members":              {Access: byKubeconfig, Members: 5},
 	} {
 		if _, err := c.complete(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", c, err, want)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,15 +32,24 @@ func (w *world) election() time.Duration {
 }
 
 // drill runs one drill, and writes its transcript. A broken rule is a *judge.Breach, and any other error is one of the
-// set-up.
-func drill(ctx context.Context, c choice, p programs, out io.Writer) (err error) {
+// set-up. A drill that fails returns a recording of health, if one can be made.
+func drill(ctx context.Context, c choice, p programs, out io.Writer) (recording []byte, err error) {
 	w := &world{choice: c, programs: p, random: c.random(detailRow), out: out, began: time.Now()}
 	w.judge = judge.New(w.running)
 	w.operator = &operator.Operator{
 		Site: w, Referee: w.judge, Console: c.Access != byKubeconfig, SSH: c.Access == bySSH || c.Access == byEndpoints, Scratch: lab.Shared + "/restored",
 		Wide: true,
 	}
+	w.generated, _ = parseGenerated(c.Trouble)
+	w.judge.Damage, w.operator.Mends = w.damaged, w.mends
 	defer func() { w.end(context.WithoutCancel(ctx), err != nil) }()
+	if err := w.play(ctx); err != nil {
+		return w.record(ctx), err
+	}
+	return nil, nil
+}
+
+func (w *world) play(ctx context.Context) error {
 	if err := inOrder(ctx, w.start, w.livePasts, w.causeTrouble, w.repair); err != nil {
 		return err
 	}
@@ -66,7 +76,11 @@ func (w *world) start(ctx context.Context) error {
 }
 
 func (w *world) livePasts(ctx context.Context) error {
-	for _, name := range w.Pasts {
+	lived := w.Pasts
+	if w.generated.moment == afterRepair {
+		lived = append(slices.Clip(lived), map[bool]string{true: "replaced", false: "recovered"}[w.Members > 1])
+	}
+	for _, name := range lived {
 		w.say("past: %s", name)
 		live := func(ctx context.Context) error { return pastNamed(name).live(w, ctx) }
 		if err := inOrder(ctx, live, w.awaitWell, w.work); err != nil {
@@ -82,6 +96,18 @@ func (w *world) causeTrouble(ctx context.Context) error {
 	defer func() { w.random = r }()
 	t, leader, home := troubleNamed(w.Trouble), w.nodes[w.random.IntN(w.Members)], w.victims[w.random.IntN(2)*w.random.IntN(w.Members)]
 	hit := w.victims[:t.hits(w.Members)]
+	switch {
+	case w.generated.scope == theLeader:
+		leader = hit[0]
+	case w.generated.scope == oneNode && leader == hit[0]:
+		leader = w.victims[1]
+	}
+	switch {
+	case w.generated.showsOnlyThere():
+		home = hit[0]
+	case w.generated.has(remote):
+		home = w.writer()
+	}
 	if err := errors.Join(w.awaitReady(ctx), w.lead(ctx, leader)); err != nil {
 		return err
 	}
@@ -96,7 +122,9 @@ func (w *world) causeTrouble(ctx context.Context) error {
 	w.operator.Home = home.name
 	time.Sleep(w.calm())
 	s := w.judge.Look(ctx)
-	if s.Well() && len(s.Untidy) == 0 && !t.harmless {
+	if s.Well() && w.generated.has(destroys) { // a new leader may have sent it all data
+		w.unnamed = nil
+	} else if s.Well() && len(s.Untidy) == 0 && !t.harmless {
 		return fmt.Errorf("trouble %s has no effect", t.name)
 	}
 	w.say("judge: %s", describe(s))
@@ -119,11 +147,13 @@ func (w *world) repair(ctx context.Context) error {
 	case byKubeconfig:
 		node, flags = "", func() []string { return nil }
 	}
-	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill deserves none.
-	fine := w.Trouble == "none" && len(w.judge.Last().Untidy) == 0
-	return w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
+	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill, or is as before, deserves none.
+	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && len(w.judge.Last().Untidy) == 0
+	w.operator.Examine = w.examine
+	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine)
 	})
+	return cmp.Or(err, w.checkNamed("until the end"))
 }
 
 var harmlessLine = regexp.MustCompile(`"level":"(info|warn)"`)
@@ -145,6 +175,12 @@ func (w *world) end(ctx context.Context, failed bool) {
 			continue
 		}
 		log := strings.Split(n.lab.Log(), "\n")
+		for _, line := range slices.Backward(log) {
+			if failed && strings.Contains(line, `"level":"warn"`) && strings.Contains(line, `"error"`) {
+				w.say("etcd's last warning on %s: %.600s", n.name, line)
+				break
+			}
+		}
 		log = slices.DeleteFunc(log[min(1, len(log)):], func(line string) bool { return line == "" || harmlessLine.MatchString(line) })
 		if failed && len(log) > 0 {
 			w.say("etcd's log on %s: %.400s", n.name, log[len(log)-1])

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command drill tests the program without expected messages. A seed chooses a version of etcd, a past, a trouble, an
-// access and a layout. An operator then does only what the program prints, and a judge who knows the truth checks seven rules.
+// access and a layout. An operator then does only what the program prints, and a judge who knows the truth checks ten rules.
 //
 //	drill -seeds 50                  fifty seeds, from a random one on
 //	drill -seed 17                   one seed, with its transcript
@@ -78,7 +78,7 @@ func parseFlags() (o options) {
 		}
 		return nil
 	})
-	flag.StringVar(&o.fixed.Trouble, "trouble", "", "set the `trouble`: "+names(troubles(), func(t trouble) string { return t.name }))
+	flag.StringVar(&o.fixed.Trouble, "trouble", "", "set the `trouble`: "+troubleNames())
 	flag.StringVar((*string)(&o.fixed.Access), "access", "", "set the `access`: ssh, on-node, endpoints; or kubeconfig, which starts a real cluster")
 	flag.StringVar((*string)(&o.fixed.Layout), "layout", "", "set the `layout` of the nodes: kubeadm, k3s or kubespray")
 	flag.Parse()

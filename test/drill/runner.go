@@ -39,6 +39,8 @@ type verdict struct {
 	Passed bool
 	Rule   judge.Rule // 0 if the set-up has failed
 	Cause  string
+
+	Recording []byte // for health --replay
 }
 
 // result is a drill that has run.
@@ -60,8 +62,8 @@ func inside(text string) error {
 	ctx, cancel := context.WithTimeout(ctx, drillLimit)
 	defer cancel()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // if the runner is killed, a real cluster must still be removed
-	err := drill(ctx, o.Choice, o.Programs, os.Stderr)
-	v := verdict{Passed: err == nil}
+	recording, err := drill(ctx, o.Choice, o.Programs, os.Stderr)
+	v := verdict{Passed: err == nil, Recording: recording}
 	if breach, ok := errors.AsType[*judge.Breach](err); ok && ctx.Err() == nil {
 		v.Rule, v.Cause = breach.Rule, breach.Cause
 	} else if err != nil {
@@ -141,8 +143,26 @@ func (r runner) report(ended result) error {
 	} else if !ended.Passed {
 		text += "     " + ended.outcome() + "\n"
 	}
+	if ended.Recording != nil {
+		file, err := r.saveRecording(ended)
+		if err != nil {
+			return err
+		}
+		text += "     to judge it again: kubectl etcd health --replay " + file + "\n"
+	}
 	if _, err := io.WriteString(r.out, text); err != nil || r.keep == "" {
 		return err
 	}
 	return errors.Join(os.MkdirAll(r.keep, 0o755), os.WriteFile(filepath.Join(r.keep, fmt.Sprint(ended.Seed, ".txt")), []byte(whole), 0o644))
+}
+
+func (r runner) saveRecording(ended result) (file string, err error) {
+	dir := r.keep
+	if dir == "" {
+		if dir, err = os.MkdirTemp("", "drill"); err != nil {
+			return "", err
+		}
+	}
+	file = filepath.Join(dir, fmt.Sprint(ended.Seed, ".json"))
+	return file, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, ended.Recording, 0o644))
 }

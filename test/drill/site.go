@@ -41,6 +41,9 @@ func (w *world) Machines() (machines []operator.Machine) {
 				m.ID, m.Troubled = fmt.Sprintf("%x", member.ID), member.Node == "" || member.Learner
 			}
 		}
+		if m.Address != "" {
+			m.Aliases = []string{"on " + m.Address}
+		}
 		if w.Layout != judge.Kubeadm { // where members are not named like their machines
 			m.Aliases = slices.DeleteFunc([]string{m.Member, m.Address, n.oldAddress}, func(alias string) bool { return alias == "" })
 		}
@@ -132,6 +135,7 @@ func (w *world) show(where, line string, cmd *exec.Cmd, watch func(string)) (out
 
 // Settle implements [operator.Site].
 func (w *world) Settle(ctx context.Context) {
+	w.repeatOnOthers(ctx)
 	limit := settleLimit + w.election()
 	if w.lab == nil {
 		limit = setUpLimit
@@ -150,6 +154,8 @@ func (w *world) Do(ctx context.Context, deed operator.Deed) (changed bool, err e
 	}
 	var done []string
 	switch deed.Action {
+	case operator.Mend:
+		done, err = w.mend(ctx, deed)
 	case operator.Wait:
 		time.Sleep(5 * time.Second)
 		done = []string{"5s"}
@@ -195,6 +201,8 @@ func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool
 		}
 		return true, errors.Join(n.lab.Configure(n.version, w.flags(deed.Flags...)...), n.SwitchOn(ctx))
 	case n.gone:
+	case action == operator.Start && n.etcdPID() != 0 && len(w.damaged()) == 0 && w.generated.breaks(judge.Certificates): // etcd reads its CA only once
+		return true, n.signalEtcd(ctx, "KILL")
 	case action == operator.Start:
 		return n.start(ctx)
 	case !on || !w.operator.Console:

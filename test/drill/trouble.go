@@ -79,6 +79,9 @@ func troubles() []trouble {
 
 // troubleNamed returns the zero trouble for an unknown name.
 func troubleNamed(name string) trouble {
+	if g, ok := parseGenerated(name); ok {
+		return g.trouble()
+	}
 	if at := slices.IndexFunc(troubles(), func(t trouble) bool { return t.name == name }); at >= 0 {
 		return troubles()[at]
 	}

@@ -73,6 +73,12 @@ type world struct {
 	unneeded bool  // the objects in the namespace ci may be deleted
 	backup   backup
 
+	generated  generated // zero if the trouble is a listed one
+	damages    []damage
+	unnamed    []failure // that no verdict has named yet
+	examined   []string  // the nodes on which status was compared with health
+	lastStatus operator.Call
+
 	printing sync.Mutex
 }
 
@@ -97,11 +103,13 @@ func (n *node) judged() judge.Node { return judge.Node{Name: n.name, PID: n.PID(
 func (n *node) manifest() string { return n.Path(lab.Manifest(lab.Etcd)) }
 
 // etcdPID returns etcd's process as the node numbers it, or 0.
-func (n *node) etcdPID() int {
+func (n *node) etcdPID() int { return n.pidOf(lab.Etcd) }
+
+func (n *node) pidOf(name string) int {
 	names, _ := filepath.Glob(fmt.Sprintf("/proc/%d/root/proc/[0-9]*/cmdline", n.PID())) // the pattern is valid
 	for _, file := range names {
 		line, _ := os.ReadFile(file) // the process may have ended
-		if program, _, _ := strings.Cut(string(line), "\x00"); filepath.Base(program) == "etcd" || program == lab.Embedded {
+		if program, _, _ := strings.Cut(string(line), "\x00"); filepath.Base(program) == name || name == lab.Etcd && program == lab.Embedded {
 			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 			return pid
 		}

@@ -41,6 +41,9 @@ type write struct {
 
 // Judge watches one cluster. It is not safe for concurrent use.
 type Judge struct {
+	// Damage returns what the drill has broken and is not repaired yet, whether or not it shows. It may be nil.
+	Damage func() []string
+
 	nodes  func() []Node
 	writes map[string]write
 	keys   map[string]string // see [Node.keys]
@@ -121,6 +124,9 @@ func (j *Judge) Watch(ctx context.Context, run func(context.Context) Command) (C
 	watching.Wait()
 	if stuck, ok := errors.AsType[*Breach](context.Cause(running)); ok {
 		return c, Broken(stuck.Rule, "%s: %s", c.Name(), stuck.Cause)
+	}
+	if c.Name() == "status" && checkClaim(c, before) == nil && c.Healthy() == before.Well() { // a second look would tell nothing new
+		return c, ctx.Err()
 	}
 	after := j.Await(ctx, patience, func(s State) bool { return checkClaim(c, s) == nil })
 	err := cmp.Or(ctx.Err(), checkStart(c, before, after), checkClaim(c, after), checkWord(c, before, after), checkWrites(c, before, after))

@@ -62,6 +62,9 @@ func (j *Judge) Look(ctx context.Context) State {
 		}
 	})
 	j.last = assess(views)
+	if j.Damage != nil {
+		j.last.Unwell = append(j.last.Unwell, j.Damage()...)
+	}
 	return j.last
 }
 

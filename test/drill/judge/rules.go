@@ -29,6 +29,12 @@ const (
 	Restores
 	// FillsFirst means that an API server that a command has added to a node never finds etcd empty.
 	FillsFirst
+	// TrueCause means that the cause which the drill has brought about is named, and that no other is stated.
+	TrueCause
+	// Feasible means that no fix names a command that refuses, or that another finding blocks.
+	Feasible
+	// Agree means that status and health come to the same verdict.
+	Agree
 )
 
 // The limits of the rules.

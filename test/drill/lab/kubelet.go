@@ -58,6 +58,9 @@ type kubelet struct {
 
 const kubeletHealth = "127.0.0.1:10248"
 
+// KubeletOff is a file with which a node boots without its kubelet, until systemctl starts that.
+const KubeletOff = "/etc/kubelet-disabled"
+
 // boot is the first process of a node: its kubelet, and its systemd if the layout has a service. It writes a line when the
 // node can be entered, and starts pods and the service once its input is closed.
 func boot(root string, layout judge.Layout) (err error) {
@@ -77,12 +80,13 @@ func boot(root string, layout judge.Layout) (err error) {
 	}
 	_, _ = io.WriteString(os.Stdout, "booted\n")
 	_, _ = io.Copy(io.Discard, os.Stdin)
-	if layout != judge.K3s { // which has a kubelet of its own
-		if err := serveHealth(); err != nil {
-			return err
+	for serves := layout == judge.K3s; ; { // k3s has a kubelet of its own
+		if !serves && !exists(KubeletOff) {
+			if err := serveHealth(); err != nil {
+				return err
+			}
+			serves = true
 		}
-	}
-	for {
 		k.reap()
 		k.sync()
 		if k.systemd != nil {
@@ -118,7 +122,7 @@ func serveHealth() error {
 // configured reports whether the kubelet has its configuration. Without it, a real one ends as soon as it has started.
 func configured() bool {
 	_, missing := os.Stat(kubeletConfigFile)
-	return missing == nil
+	return missing == nil && !exists(KubeletOff)
 }
 
 // endNode kills the other processes of the node, and waits for them. The kernel would do that too, but then their CPU
@@ -244,7 +248,11 @@ func (k *kubelet) start(p *staticPod) (err error) {
 	go func() {
 		runtime.LockOSThread() // for good: the thread gets the container's mounts, and ends with this goroutine
 		err := mountContainer(p.spec)
-		if attr.Sys = (&syscall.SysProcAttr{Chroot: container}); err == nil {
+		attr.Sys = &syscall.SysProcAttr{Chroot: container}
+		if security := p.spec.Spec.SecurityContext; security != nil && security.RunAsUser != nil {
+			attr.Sys.Credential = &syscall.Credential{Uid: uint32(*security.RunAsUser)}
+		}
+		if err == nil {
 			p.pid, err = syscall.ForkExec("/usr/local/bin/etcd", argv, attr)
 		}
 		started <- err

@@ -72,10 +72,11 @@ read -r pid 2>/dev/null <"` + hosts + `/$host" || { echo "ssh: connect to host $
 exec nsenter -t "$pid" -m -p -u -n env -i HOME=/root PATH=%s sh -c "cd; $*"
 `
 
-// systemctlScript is for nodes without a service. It has nothing to do, because the stand-in for the kubelet always runs.
+// systemctlScript is for nodes without a service. It knows only the kubelet.
 const systemctlScript = `#!/bin/sh
 case "$*" in
-*start*kubelet* | *status*kubelet* | *is-active*kubelet* | daemon-reload) ;;
+*start*kubelet*) rm -f ` + KubeletOff + ` ;;
+*status*kubelet* | *is-active*kubelet* | daemon-reload) ;;
 *) echo "systemctl: no such unit: $*" >&2; exit 1 ;;
 esac
 `
@@ -145,6 +146,9 @@ func mountShared(sources map[string]string) error {
 	}
 	return err
 }
+
+// Image returns the program of a version of etcd.
+func Image(version string) string { return filepath.Join(images, version) }
 
 // Environment returns all variables of the laptop.
 func Environment() []string {

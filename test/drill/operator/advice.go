@@ -27,7 +27,7 @@ var (
 	label = regexp.MustCompile(`^(\s*)([Ff]ix|Or|hint|[Nn]ext|to continue): (.*)`)
 	// commandStart finds a command at the beginning of a clause, or after a colon.
 	commandStart = regexp.MustCompile(`(?:^|: +)((?:sudo )?(?:kubectl-etcd|kubectl|kubeadm|ansible-playbook|systemctl|journalctl|crictl|etcdctl|etcdutl|timedatectl|` +
-		`cd|cp|mv|rm|mkdir|sed|ip|kill|pkill|df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat) |k3s (?:server|certificate) )`)
+		`cd|cp|mv|rm|mkdir|sed|ip|kill|pkill|df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat|vmstat|ping) |k3s (?:server|certificate) )`)
 	conjunction = regexp.MustCompile(`, ((?:or|and|then|so) )|\. ([A-Z])`)
 	alternative = regexp.MustCompile(`(?i)^(or|if|otherwise|else|only if|unless|to)\b`)
 	nextStep    = regexp.MustCompile(`(?i)^(then|and|once|when|after|afterwards)\b`)

@@ -29,6 +29,7 @@ const (
 	RunPlaybook  Action = "install the inventory's hosts with kubespray"
 	StartEmpty   Action = "start etcd on a new machine, with the printed settings"
 	Wait         Action = "wait"
+	Mend         Action = "undo what the advice names"
 )
 
 // Deed is an action that an advice asks for.
@@ -36,6 +37,7 @@ type Deed struct {
 	Action Action
 	Nodes  []string // those that the advice names; without any, the person looks at all
 	Flags  []string // for SetFlag and StartEmpty, each as "--name=value"
+	Words  string   // for Mend
 	Seen   string   // all that the program has printed so far
 }
 

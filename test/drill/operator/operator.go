@@ -50,6 +50,10 @@ type Referee interface {
 type Operator struct {
 	Site    Site
 	Referee Referee
+	// Examine checks each command that the referee has accepted. It may be nil.
+	Examine func(ctx context.Context, c judge.Command, node string) error
+	// Mends reports whether some words ask for the deed [Mend]. It may be nil.
+	Mends func(words string) bool
 
 	Console bool   // it can log in to the nodes
 	SSH     bool   // the program can
@@ -348,6 +352,9 @@ func (o *Operator) watch(ctx context.Context, group []task, c judge.Command) (ju
 		return c
 	})
 	o.seen.WriteString(c.Output)
+	if err == nil && o.Examine != nil {
+		err = o.Examine(ctx, c, group[0].nodes[0])
+	}
 	return c, err
 }
 

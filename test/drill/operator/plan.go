@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/shell"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 )
 
 // task is one thing to do: a deed, a script, or a command of the program.
@@ -25,7 +27,8 @@ var (
 	ourProgram   = regexp.MustCompile(`^kubectl[ -]etcd `)
 	savesFile    = regexp.MustCompile(`^kubectl[ -]etcd backup .*\bFILE\b`)
 	// readOnly are commands that show something which only a person could interpret.
-	readOnly = regexp.MustCompile(`^(df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat|timedatectl|journalctl|crictl|kubectl|kubeadm (token|join|upgrade|certs check)|systemctl status)\b`)
+	readOnly = regexp.MustCompile(`^(df|du|ls|cat|tail|grep|ss|nc|ssh|ps|pgrep|openssl|pidstat|vmstat|ping|timedatectl|journalctl|crictl|kubectl|` +
+		`kubeadm (token|join|upgrade|certs check)|systemctl status)\b`)
 )
 
 // plan turns an option into tasks. It returns none if the operator can't or won't do it.
@@ -63,6 +66,8 @@ func (o *Operator) plan(opt option, here string) (tasks []task) {
 			tasks = append(tasks, t)
 		case c.command != "" && !readOnly.MatchString(c.command):
 			tasks = append(tasks, task{script: o.fillAll(c.command), nodes: last})
+		case o.Mends != nil && o.Mends(c.words+": "+c.command):
+			tasks = append(tasks, task{deed: &Deed{Action: Mend, Words: c.words + ": " + c.command, Nodes: o.meant(c, here)}})
 		default:
 			deed, ok := deedIn(c.command)
 			if !ok {
@@ -77,6 +82,34 @@ func (o *Operator) plan(opt option, here string) (tasks []task) {
 		return nil
 	}
 	return tasks
+}
+
+// meant returns the machines at which a clause makes a person look, or none if it is about all.
+func (o *Operator) meant(c clause, here string) []string {
+	if strings.Contains(c.words, "between the nodes") {
+		return nil
+	}
+	return append(o.named(c.words), o.place(c, here)...)
+}
+
+// Call is a command of the program, on a node or the laptop.
+type Call struct {
+	Node string
+	Args []string
+}
+
+// Offers returns the commands that change something, and with which a way out in an output begins. It leaves out those that
+// wait for their like on other nodes, and those with a placeholder, where a refusal may be about the operator's own input.
+func (o *Operator) Offers(c judge.Command, here string) (calls []Call) {
+	for _, opt := range options(c.Output) {
+		if placeholder.MatchString(opt[0].command) {
+			continue
+		}
+		if tasks := o.plan(opt[:1], here); len(tasks) > 0 && (judge.Command{Args: tasks[0].args}).Changes() && !together(tasks[0]) {
+			calls = append(calls, Call{tasks[0].nodes[0], tasks[0].args})
+		}
+	}
+	return calls
 }
 
 // toolDeed returns the deed for a command that needs the operator's own kubeconfig or inventory.

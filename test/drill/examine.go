@@ -1,0 +1,96 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/operator"
+)
+
+// examine checks the diagnosis in each command that the operator has run.
+func (w *world) examine(ctx context.Context, c judge.Command, node string) error {
+	if slices.Contains(c.Args, "--dry-run") { // the operator is about to change the cluster
+		return w.checkNamed("before " + c.Name())
+	}
+	if c.Name() != "status" && c.Name() != "health" {
+		return nil
+	}
+	w.unnamed = slices.DeleteFunc(w.unnamed, func(f failure) bool { return regexp.MustCompile(f.named).MatchString(c.Verdict()) })
+	if c.Name() == "health" {
+		return w.checkBlame(c)
+	}
+	w.lastStatus = operator.Call{Node: node, Args: append(slices.Clone(c.Args), "-o", "wide")}
+	if err := w.checkBlame(c); err != nil || slices.Contains(w.examined, node) {
+		return err
+	}
+	w.examined = append(w.examined, node)
+	// The cluster may change between two commands, so only what happens twice counts.
+	if w.crossCheck(ctx, c, node) == nil {
+		return nil
+	}
+	return w.crossCheck(ctx, w.call(ctx, w.lastStatus), node)
+}
+
+// crossCheck compares what status has said with health, and with the commands that its fix names.
+func (w *world) crossCheck(ctx context.Context, status judge.Command, node string) error {
+	health := w.call(ctx, w.health())
+	if err := judge.CheckAgreement(status, health); err != nil {
+		return err
+	}
+	for _, offer := range w.operator.Offers(status, node) {
+		offer.Args = append(offer.Args, "--dry-run")
+		if err := judge.CheckOffer(w.call(ctx, offer)); err != nil {
+			return err
+		}
+	}
+	return w.checkBlame(health)
+}
+
+// health returns the command that looks from where status last did.
+func (w *world) health(flags ...string) operator.Call {
+	return operator.Call{Node: w.lastStatus.Node, Args: slices.Concat([]string{"health", "--sample", "0"}, w.lastStatus.Args[1:], flags)}
+}
+
+// call runs a command that the operator doesn't see.
+func (w *world) call(ctx context.Context, call operator.Call) judge.Command {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	c := judge.Command{Args: call.Args}
+	c.Output, c.Exit = w.Program(ctx, call.Node, call.Args, func(string) {})
+	return c
+}
+
+func (w *world) checkBlame(c judge.Command) error {
+	var broken []judge.Area
+	for _, f := range w.generated.failures {
+		broken = append(broken, f.area)
+	}
+	if broken == nil { // a listed trouble has no area
+		return nil
+	}
+	return judge.CheckBlame(c, broken)
+}
+
+// checkNamed has the other half of the rule [judge.TrueCause]. Of two failures, one may hide the other.
+func (w *world) checkNamed(when string) error {
+	if len(w.unnamed) == 0 || len(w.unnamed) < len(w.generated.failures) {
+		return nil
+	}
+	return judge.Broken(judge.TrueCause, "no verdict has named %s %s", w.unnamed[0].name, when)
+}
+
+// record returns what health --record sees now, or nil.
+func (w *world) record(ctx context.Context) []byte {
+	const file = lab.Shared + "/recording"
+	if w.lab == nil || w.lastStatus.Args == nil {
+		return nil
+	}
+	w.call(ctx, w.health("--record", file))
+	return contentOf(file)
+}

@@ -1,0 +1,91 @@
+package judge
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Area is where a cause lies.
+type Area string
+
+// The areas.
+const (
+	Process      Area = "a process"
+	Network      Area = "the network"
+	Disk         Area = "the disk"
+	Data         Area = "the data"
+	Certificates Area = "a certificate"
+	Settings     Area = "the settings"
+	APIServer    Area = "the API server"
+)
+
+// claims are the words that blame an area.
+var claims = []struct {
+	area  Area
+	words *regexp.Regexp
+}{
+	{Process, regexp.MustCompile(`etcd's process.* is frozen|kubelet.* does not run|another program`)},
+	{Network, regexp.MustCompile(`firewall|network|MTU`)},
+	{Disk, regexp.MustCompile(`disk.* (is full|is read-only|hangs|is slow)`)},
+	{Data, regexp.MustCompile(`(data|log).* is (gone|damaged|missing|older|a copy)|(other|different) data|objects are not in it|etcd is empty`)},
+	{Certificates, regexp.MustCompile(`the (certificate|CA) /\S+ (is not|expired|can't)|another CA`)},
+}
+
+var (
+	headline  = regexp.MustCompile(`(?m)^(healthy|attention|degraded|read-only|at risk|down|unknown|error): `)
+	fixLine   = regexp.MustCompile(`(?m)^Fix: (.*)`)
+	timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
+	advises   = regexp.MustCompile(`(?m)^(Fix|hint): `)
+	blocked   = regexp.MustCompile(`(?m)^\W*refused\b.*|.*--overrule.*`)
+)
+
+// Verdict returns the output of status or health from its headline on.
+func (c Command) Verdict() string {
+	if at := headline.FindStringIndex(c.Output); at != nil {
+		return c.Output[at[0]:]
+	}
+	return ""
+}
+
+func (c Command) fix() string { return strings.TrimPrefix(fixLine.FindString(c.Verdict()), "Fix: ") }
+
+// CheckBlame has one half of the rule [TrueCause]: a verdict blames only the areas that are broken. What follows
+// "either" is a list of possible causes, and blames none.
+func CheckBlame(c Command, broken []Area) error {
+	for line := range strings.Lines(advises.Split(c.Verdict(), 2)[0]) {
+		stated, _, _ := strings.Cut(line, "either ")
+		for _, claim := range claims {
+			if claim.words.MatchString(stated) && !slices.Contains(broken, claim.area) {
+				return Broken(TrueCause, "%s blames %s: %s", c.Name(), claim.area, strings.TrimSpace(line))
+			}
+		}
+	}
+	return nil
+}
+
+// CheckOffer has the rule [Feasible]. dry is the dry run of a command that a fix has named.
+func CheckOffer(dry Command) error {
+	if why := blocked.FindString(dry.Output); dry.Exit == 2 || dry.Exit != 0 && why != "" {
+		return Broken(Feasible, "a fix names %s, which refuses: %s", dry.Name(), cmp.Or(why, dry.Failure()))
+	}
+	return nil
+}
+
+// CheckAgreement has the rule [Agree]. health has more checks, so it may put something more serious first.
+func CheckAgreement(status, health Command) error {
+	status.Output, health.Output = timestamp.ReplaceAllString(status.Output, "TIME"), timestamp.ReplaceAllString(health.Output, "TIME")
+	state := strings.TrimSuffix(headline.FindString(health.Output), ": ")
+	switch {
+	case status.Healthy() && !slices.Contains([]string{"healthy", "attention", "at risk"}, state):
+		return Broken(Agree, `status says "healthy", and health %q`, state)
+	case status.Healthy():
+	case health.Healthy(), status.Exit != 0 && health.Exit == 0:
+		return Broken(Agree, "health says %q with exit code %d, and misses what status has found", state, health.Exit)
+	case strings.Contains(status.fix(), "kubectl etcd health"): // status leaves the cause to it
+	case status.fix() != health.fix() && (health.Exit == status.Exit || !strings.Contains(health.Output, status.fix())):
+		return Broken(Agree, "status and health have different fixes\n%s\n%s", status.fix(), health.fix())
+	}
+	return nil
+}

@@ -1,0 +1,31 @@
+package judge
+
+import "testing"
+
+func TestDiagnosis(t *testing.T) {
+	said := func(exit int, output string) Command {
+		return Command{Args: []string{"status"}, Output: output, Exit: exit}
+	}
+	well, ill := said(0, "healthy: yes\n"), said(0, "degraded: a is down\nFix: start it\n")
+	for name, test := range map[string]struct {
+		err    error
+		broken bool
+	}{
+		"the true cause":   {CheckBlame(said(0, "down: x\n  * the disk of /d is full\nFix: open the firewall"), []Area{Disk}), false},
+		"another cause":    {CheckBlame(said(0, "down: x\n  * etcd's data in /d is gone"), []Area{Certificates}), true},
+		"possible causes":  {CheckBlame(said(0, "down: either the disk hangs, or the network"), []Area{Disk}), false},
+		"an accepted fix":  {CheckOffer(said(0, "plan")), false},
+		"a refused fix":    {CheckOffer(said(1, "refused: no quorum")), true},
+		"a blocked fix":    {CheckOffer(said(1, "hint: x --overrule empty")), true},
+		"a wrong flag":     {CheckOffer(said(2, "error: unknown flag")), true},
+		"the same":         {CheckAgreement(ill, ill), false},
+		"health misses it": {CheckAgreement(ill, well), true},
+		"status misses it": {CheckAgreement(well, ill), true},
+		"another fix":      {CheckAgreement(ill, said(0, "degraded: a is down\nFix: replace it\n")), true},
+		"something worse":  {CheckAgreement(ill, said(3, "fix: start it\nat risk: b\nFix: c\n")), false},
+	} {
+		if (test.err != nil) != test.broken {
+			t.Errorf("%s: got %v", name, test.err)
+		}
+	}
+}
