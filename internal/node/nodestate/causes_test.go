@@ -121,7 +121,7 @@ func TestWhatTheLogNoLongerSays(t *testing.T) {
 		probe   = `{"level":"warn","ts":"2026-01-02T04:04:05.678+0100","msg":"prober detected unhealthy status","remote-peer-id":"b2","error":"EOF"}`
 	)
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for runs, counts := range map[[2]string]bool{{fatal, ""}: true, {fatal, listens}: false, {listens + fatal, listens}: true} {
+	for runs, counts := range map[[2]string]bool{{listens + fatal, ""}: true, {fatal, listens}: false, {listens + fatal, listens}: true} {
 		root := t.TempDir()
 		dir := filepath.Join(root, "var/log/pods/kube-system_etcd-a_1/etcd")
 		for i, text := range runs {
@@ -131,8 +131,9 @@ func TestWhatTheLogNoLongerSays(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if exit, _ := readLogs(root, discover.Pod{Namespace: "kube-system", Name: "etcd-a", Container: "etcd"}); (exit != nil) != counts {
-			t.Errorf("%q: got %v", runs, exit)
+		exit, run := readLogs(root, discover.Pod{Namespace: "kube-system", Name: "etcd-a", Container: "etcd"})
+		if (exit != nil) != counts || run.Member != 0xa1 {
+			t.Errorf("%q: got %v, %+v", runs, exit, run)
 		}
 	}
 	r := readRun([]byte(listens + "2026-01-02T03:04:05Z stderr F " + probe))

@@ -134,11 +134,14 @@ func lastLogs(root string, pod discover.Pod) []file {
 func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
 	for i, f := range lastLogs(root, pod) {
 		text := f.tail()
+		run := readRun(text)
 		if i == 0 {
-			latest = readRun(text)
+			latest = run
+		} else if latest.Member == 0 { // it has only just started
+			latest.Member = run.Member
 		}
 		exit := ReadLog(bytes.NewReader(text))
-		if exit != nil && (i == 0 || !latest.Listens || readRun(text).Listens) {
+		if exit != nil && (i == 0 || !latest.Listens || run.Listens) {
 			return exit, latest
 		}
 	}
