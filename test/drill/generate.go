@@ -167,7 +167,8 @@ func (w *world) inflict(ctx context.Context, f failure, hit []*node, when moment
 	w.unnamed = append(w.unnamed, f)
 	strike := func(n *node) error {
 		d, err := f.do(w, ctx, n)
-		if d.failure, d.node = f, n; d.undo != nil {
+		d.failure, d.node = f, n
+		if d.undo != nil {
 			w.damages = append(w.damages, d)
 		}
 		return err

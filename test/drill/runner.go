@@ -159,7 +159,8 @@ func (r runner) report(ended result) error {
 func (r runner) saveRecording(ended result) (file string, err error) {
 	dir := r.keep
 	if dir == "" {
-		if dir, err = os.MkdirTemp("", "drill"); err != nil {
+		dir, err = os.MkdirTemp("", "drill")
+		if err != nil {
 			return "", err
 		}
 	}

@@ -37,7 +37,8 @@ type Trust struct {
 // readTrust adds a CA file to s, and returns its certificates.
 func (s *State) readTrust(flag FileFlag, checks Role) []*x509.Certificate {
 	t := Trust{FileFlag: flag, Checks: checks, CAs: readAuthority(flag.File)}
-	if _, t.Err = readPEM(t.File); t.File == "" || errors.Is(t.Err, fs.ErrPermission) || t.Err != nil && !s.Live {
+	_, t.Err = readPEM(t.File)
+	if t.File == "" || errors.Is(t.Err, fs.ErrPermission) || t.Err != nil && !s.Live {
 		return nil
 	}
 	if t.Err == nil && t.CAs == nil {

@@ -57,7 +57,8 @@ var signs = []struct {
 	{OtherCluster, regexp.MustCompile(mismatch)},
 	{NoData, regexp.MustCompile(`has already been bootstrapped|tocommit\(\d+\) is out of range`)},
 	{Certificates, regexp.MustCompile(`x509: |tls: |\.(crt|key|pem): `)},
-	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap|proto): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|freepages`)},
+	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap|proto): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|` +
+		`freepages`)},
 	{Damaged, regexp.MustCompile(`(?i)page \d+|page expected|checksum|of the backend is missing|does not match with snapshot|checkInitialHashKV`)},
 }
 

@@ -64,7 +64,8 @@ func (s *State) ReadJournal(ctx context.Context, root string, timeout time.Durat
 	}
 	journal, _ := exec.CommandContext(ctx, "journalctl", args...).Output() // a machine without systemd has none
 	journal = journal[max(len(journal)-LogBytes, 0):]
-	if s.Log = lastExit(journal); s.Run.Member == 0 {
+	s.Log = lastExit(journal)
+	if s.Run.Member == 0 {
 		s.Run = readRun(journal)
 	}
 }
