@@ -96,6 +96,9 @@ func look(ctx context.Context, shell node.Shell, file string) (found, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	answer, err := shell.Ask(ctx, `echo "$(uname -m)" "$(sha256sum `+command.Quote(file)+` 2>/dev/null)"`, nil)
+	if err == nil && len(answer) == 0 {
+		err = errors.New("its answer to uname -m is empty; check that the login may run commands there")
+	}
 	fields := append(strings.Fields(string(answer)), "", "")
 	return found{path: file, architecture: architectureOf(fields[0]), sha256: fields[1]}, err
 }
