@@ -10,50 +10,42 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// ConnectToMeasure is [Target.Connect] through relays, which can measure the network between the nodes. It asks first,
-// unless allowed is set. Without them, it connects as the flags say; declined then reports whether the user could
-// have allowed them.
-func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters []*connect.Cluster, declined bool, err error) {
+// ConnectToMeasure is [Target.Connect] with ways to measure the network between the nodes: temporary pods if they are
+// allowed. unasked are the clusters in which such pods could measure more. It may be set
+// with an error too, because those pods need other rights.
+func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters []*connect.Cluster, unasked []discover.Cluster, err error) {
 	options, err := t.ConnectOptions()
 	if err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
 	options.ReadOnly, options.ReadSettings = true, true
 	if options.Kubernetes != nil && !t.relay {
 		k, err := t.Find(ctx)
 		if err != nil {
-			return nil, false, err
+			return nil, nil, err
 		}
-		nodes := relayNodes(k.Clusters)
-		if len(k.Clusters[0].ClientNodes) > 0 { // relays are the only way to it, and connect asks for them
-			nodes, t.podsAllowed = nil, t.podsAllowed || allowed
+		switch nodes := relayNodes(k.Clusters); {
+		case len(k.Clusters[0].ClientNodes) > 0: // relays are the only way to it, and connect asks for them
+			t.podsAllowed = t.podsAllowed || allowed
 			if t.podsAllowed {
 				options.Offer = t.offer
 			}
-		}
-		if len(nodes) > 1 && !allowed && t.AtTerminal() {
-			if err := t.findBuilds(ctx, k.Clusters); err != nil {
-				t.NoticeWrapped("warning: not every round trip can be measured: %v", err)
-				nodes = nil
-			}
-		}
-		if len(nodes) > 1 && !allowed && t.AtTerminal() {
-			if allowed, err = t.askToMeasure(ctx, nodes); err != nil {
-				return nil, false, err
-			}
-		}
-		if declined = len(nodes) > 1 && !allowed; len(nodes) > 1 && allowed {
+		case len(nodes) < 2:
+		case !allowed:
+			unasked = k.Clusters
+		default:
 			relayed := options
 			relayed.Transport, relayed.Files, relayed.Secret, relayed.Notice = connect.Relay, connect.Files{}, "", t.onlyNotes
 			t.Noticef("starting temporary pods on %s", strings.Join(nodes, ", "))
-			if clusters, err = connect.Open(ctx, relayed); err == nil || ctx.Err() != nil {
-				return clusters, false, err
+			clusters, err := connect.Open(ctx, relayed)
+			if err == nil || ctx.Err() != nil {
+				return clusters, nil, err
 			}
 			t.NoticeWrapped("warning: not every round trip can be measured, because the pods don't start: %v", err)
 		}
 	}
 	clusters, err = connect.Open(ctx, options)
-	return clusters, declined, err
+	return clusters, unasked, err
 }
 
 // onlyNotes shows a notice of package connect, unless it announces a pod that the user has just allowed.
@@ -102,7 +94,16 @@ func (t *Target) howRelaysRun() string {
 	return how
 }
 
-func (t *Target) askToMeasure(ctx context.Context, nodes []string) (bool, error) {
+// AskToMeasure asks for the temporary pods of [Target.ConnectToMeasure]. Without a terminal, the answer is no.
+func (t *Target) AskToMeasure(ctx context.Context, unasked []discover.Cluster) (bool, error) {
+	if len(unasked) == 0 || !t.AtTerminal() || ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+	if err := t.findBuilds(ctx, unasked); err != nil {
+		t.NoticeWrapped("warning: not every round trip can be measured: %v", err)
+		return false, nil
+	}
+	nodes := relayNodes(unasked)
 	t.NoticeWrapped("Measuring every round trip needs a temporary pod on each of %s. %s They reach etcd with the nodes' certificates, and change nothing in it.", strings.Join(nodes, ", "), t.howRelaysRun())
 	return t.Confirm(ctx, "Start these pods?")
 }

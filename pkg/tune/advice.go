@@ -72,6 +72,10 @@ type Advice struct {
 	// RTT is the longest round trip between two voters, and Fsync the slowest p99 of a voter.
 	RTT   Fact[time.Duration] `json:"rtt"`
 	Fsync Fact[time.Duration] `json:"fsync"`
+	// RTTIsLimit means that RTT is only an upper limit.
+	RTTIsLimit bool `json:"rttIsLimit,omitempty"`
+	// Undecided means that better measurements of the round trips may change the timeouts.
+	Undecided bool `json:"undecided,omitempty"`
 	// Timing is the recommended timing: the current one if it is good enough. It is nil if none is
 	// possible or not enough is known.
 	Timing  *Timing     `json:"timing,omitempty"`
@@ -123,7 +127,12 @@ func (a Advice) Changes() []Change {
 
 // Advise returns the advice for a cluster.
 func Advise(f Facts, o Options) Advice {
-	a := adviser{facts: f, options: o.withDefaults(), network: newNetwork(f)}
+	return adviseWithLimits(f, o.withDefaults(), newNetwork(f))
+}
+
+func advise(f Facts, o Options, n network) Advice {
+	a := adviser{facts: f, options: o, network: n}
+	a.RTTIsLimit, a.Undecided = n.limited, len(n.unknown) > 0 || n.longest.Value == nil
 	a.fsync, a.fsyncUnknown = slowestFsync(f)
 	a.RTT, a.Fsync = a.network.longest, a.fsync
 	a.judgeTiming()
@@ -195,6 +204,10 @@ const slowCommit = 25 * time.Millisecond
 
 func (a *adviser) summarize() {
 	a.Summary, a.Reasons = a.verdict()
+	a.Reasons = append(a.Reasons, a.network.doubt...)
+	if a.RTTIsLimit {
+		a.Reasons = append(a.Reasons, "by etcd's own probes, which lag by about a minute, a round trip takes "+a.network.sayLongest())
+	}
 	if a.slowDisk() {
 		a.Reasons = append([]string{"then: " + a.Summary}, a.Reasons...)
 		a.Summary = "fix the disk first: fsync p99 " + say(*a.fsync.Value)
@@ -219,6 +232,9 @@ func (a *adviser) verdict() (summary string, reasons []string) {
 			return fmt.Sprintf("no setting suits fsyncs of %s: etcd can't wait that long", say(*a.fsync.Value)), nil
 		}
 		return fmt.Sprintf("no setting suits round trips of %s: etcd can't go that far", say(*a.RTT.Value)), nil
+	}
+	if a.Timing == nil && a.network.doubt != nil {
+		return "etcd's own probes are too slow to prove that the timeouts fit", nil
 	}
 	if a.Timing == nil {
 		return "no advice on the timeouts: no round trip was measured", []string{a.RTT.why()}

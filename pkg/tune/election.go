@@ -126,11 +126,20 @@ func (a *adviser) explain(level Level, want Timing, unknown error) (heartbeat, e
 	switch {
 	case a.fsync.Value != nil && *a.fsync.Value/2 > max(rtt, defaultHeartbeat):
 		trip = fmt.Sprintf("an fsync takes %s; with less than half of that, heartbeats would be late", fsync)
+	case a.network.farthest != "" && want.Heartbeat == defaultHeartbeat:
+		trip = fmt.Sprintf("etcd's default is enough: the longest round trip takes %s (%s)", a.network.sayLongest(), a.network.farthest)
 	case a.network.farthest != "":
-		trip = fmt.Sprintf("the longest round trip, %s (%s), rounded up; at least 100", say(rtt), a.network.farthest)
+		trip = fmt.Sprintf("the longest round trip, %s (%s), rounded up; at least 100", a.network.sayLongest(), a.network.farthest)
 	}
 	heartbeat = ruling{level, flagMillis(want.Heartbeat), trip}
-	election = ruling{level, flagMillis(want.Election), fmt.Sprintf("ten times the sum of round trip (%s) and fsync (%s), rounded up", say(rtt), fsync)}
+	election = ruling{level, flagMillis(want.Election),
+		fmt.Sprintf("ten times the sum of round trip (%s) and fsync (%s), rounded up", a.network.sayLongest(), fsync)}
+	switch {
+	case a.network.farthest == "":
+		election.reason = fmt.Sprintf("ten times an fsync (%s), and at least etcd's default", fsync)
+	case want.Election == defaultElection:
+		election.reason = fmt.Sprintf("etcd's default is enough for the round trip (%s) and an fsync (%s)", a.network.sayLongest(), fsync)
+	}
 	if want == a.options.Usual {
 		heartbeat.reason = "the distribution's own value is long enough for the round trips"
 		election.reason = "the distribution's own value is long enough for the round trips and the disks"

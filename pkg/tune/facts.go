@@ -91,6 +91,8 @@ type RTT struct {
 	Confidence string              `json:"confidence,omitempty"` // the probe's estimate of its error
 	// Unreliable means that the measurements vary too much to be used.
 	Unreliable bool `json:"unreliable,omitempty"`
+	// AtMost is an upper limit, for a round trip without a P50. It may be far too high. 0 means that none is known.
+	AtMost time.Duration `json:"atMost,omitempty"`
 }
 
 // Method says how a round trip was measured.
@@ -100,7 +102,7 @@ type Method string
 const (
 	MethodConnect   Method = "connect"   // TCP connects, which take one round trip without TLS or disk
 	MethodReadIndex Method = "readindex" // linearizable minus serializable reads; only between the leader and others
-	MethodMetric    Method = "metric"    // etcd's own average since it started; it is never used, because it includes outages
+	MethodMetric    Method = "metric"    // etcd's own probes; only AtMost is used, because outages raise them
 	MethodSimulated Method = "simulated" // given by the user
 )
 

@@ -33,6 +33,8 @@ type network struct {
 	farthest string   // the pair with the longest round trip
 	unknown  []string // pairs that could not be measured, and why
 	notes    []string
+	limited  bool     // longest is only an upper limit
+	doubt    []string // what upper limits say, if they don't decide the timing
 }
 
 // newNetwork chooses among the measurements. Only voters count.
@@ -112,7 +114,7 @@ func (n *network) choose(p pair, found map[Method]time.Duration) Fact[time.Durat
 }
 
 // Best returns, for each pair of members, the measurements of the best method that worked, in both
-// directions if available. If none worked, it returns the first one, which says why.
+// directions if available. If none worked, it returns the lowest upper limit, or else the first one, which says why.
 func Best(all []RTT) []RTT {
 	best := map[pair]Method{}
 	for _, method := range methods {
@@ -128,6 +130,9 @@ func Best(all []RTT) []RTT {
 	for _, r := range all {
 		p := pairOf(r.From, r.To)
 		method, found := best[p]
+		if limit, ok := lowestLimit(p, all); ok && !found {
+			r = limit
+		}
 		if found && r.Method == method && r.P50.Value != nil || !found && !seen[p] {
 			kept = append(kept, r)
 		}

@@ -61,6 +61,7 @@ func TestTuneAfterAnOutage(t *testing.T) {
 	}
 	shown := tuneWith(t, "--suggest --yes", 0)
 	shown.wantStdout(t, "set heartbeat-interval=160", "kubectl etcd tune --apply")
+	time.Sleep(40 * time.Second) // until each of etcd's own probers has reported the delay
 	helped := tuneWith(t, "--suggest --helper --sample 0", 0)
 	helped.wantStdout(t, "it can be measured only on one of their nodes", "--yes")
 	if strings.Contains(helped.stdout, "metric") {

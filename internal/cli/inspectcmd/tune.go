@@ -1,6 +1,7 @@
 package inspectcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/probes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -40,8 +42,8 @@ const tuneLong = `Measures network round trips and disks, and recommends heartbe
 --suggest checks every flag of etcd, and says what to set and why. -o wide adds the flags that are fine,
 the disks, and how long a write takes with 1, 3, 5 and 7 members.
 
-To measure every pair of members, it asks to start a temporary pod on each control plane node. Without
-these pods, it estimates the leader's round trips from reads, and names what it could not measure.
+etcd's own probes give an upper limit of the round trips. Only if that
+doesn't decide the timeouts, it asks to start a temporary pod on each control plane node.
 
 --apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.
 A member that doesn't come back gets its old manifest. If it is interrupted, run it again.
@@ -76,7 +78,7 @@ func NewTuneCommand(s *cli.Session) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.BoolVar(&o.suggest, "suggest", false, "check every flag, and recommend values")
-	flags.DurationVar(&o.sample, "sample", 5*time.Second, "`TIME` to measure the disks; 0 to leave them out")
+	flags.DurationVar(&o.sample, "sample", 5*time.Second, "`TIME` to measure the disks; 0 waits for nothing")
 	flags.StringVar(&o.forVersion, "for-version", "", "list the flags that this `VERSION` of etcd no longer has, such as 3.8")
 	flags.StringVar(&o.simulate, "simulate", "", "calculate without a cluster: `rtt=TIME,fsync=TIME,members=N`")
 	o.addApplyFlags(flags)
@@ -124,20 +126,28 @@ func (o *tuneOptions) run(ctx context.Context) (err error) {
 // advise measures the clusters, and calls show before it waits for its temporary pods to end. allowed means that the user
 // has agreed to these.
 func (o *tuneOptions) advise(ctx context.Context, allowed bool, show func([]tuneReport) error) (err error) {
-	reached, withoutPods, err := o.ConnectToMeasure(ctx, allowed)
-	if err != nil {
-		return err
+	reached, unasked, unreached := o.ConnectToMeasure(ctx, allowed)
+	if unreached != nil && !errors.As(unreached, new(*connect.MissingRightsError)) {
+		return unreached
 	}
 	defer func() { err = errors.Join(err, connect.Close(reached)) }()
-	if o.sample > 0 {
+	if o.sample > 0 && unreached == nil {
 		o.NoticeTTY("measuring the disks for %s (--sample)", render.Duration(o.sample))
 	}
 	reports := make([]tuneReport, len(reached))
 	for i, c := range reached { // one after the other, because parallel reads would slow each other
 		reports[i] = o.measure(ctx, c)
-		reports[i].needsPods = withoutPods && c.Transport != connect.Relay
+		reports[i].needsPods = unasked != nil && reports[i].Undecided
 	}
-	if err := ctx.Err(); err != nil {
+	if unreached != nil || slices.ContainsFunc(reports, func(r tuneReport) bool { return r.needsPods }) {
+		switch agreed, err := o.AskToMeasure(ctx, unasked); {
+		case err != nil:
+			return err
+		case agreed:
+			return o.advise(ctx, true, show)
+		}
+	}
+	if err := cmp.Or(ctx.Err(), unreached); err != nil {
 		return err
 	}
 	for i, c := range reached {
@@ -155,10 +165,14 @@ func (o *tuneOptions) advise(ctx context.Context, allowed bool, show func([]tune
 
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
 	found, collected := facts.Tune(ctx, c, o.sample, o.Timeout, o.Log)
-	report := newTuneReport(found)
+	judge := newTuneReport
 	if system := facts.Recognise(ctx, c, collected.Overview, o.Timeout); system.Known() {
-		report = newOwnersReport(found, system)
+		judge = func(f tune.Facts) tuneReport { return newOwnersReport(f, system) }
 	}
+	if judge(found).Undecided {
+		found = o.withLimits(ctx, found, facts.NewProbes(c, collected), judge)
+	}
+	report := judge(found)
 	report.overview = collected.Overview
 	for _, m := range c.Members {
 		if m.Pod != nil && m.Pod.Settings != nil {
@@ -174,6 +188,22 @@ func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneRepor
 		report.ForVersion, report.Removed = o.forVersion, removedFlags(found, *o.version)
 	}
 	return report
+}
+
+// withLimits adds what etcd's own probes prove. It waits for their next results only while the advice depends on them.
+func (o *tuneOptions) withLimits(ctx context.Context, found tune.Facts, own *facts.Probes, judge func(tune.Facts) tuneReport) tune.Facts {
+	measured := found.RTTs
+	for first := true; ; first = false {
+		limits, pending := own.Limits()
+		found.RTTs = slices.Concat(measured, limits)
+		if !pending || o.sample == 0 || !judge(found).Undecided {
+			return found
+		}
+		if first {
+			o.NoticeTTY("waiting up to %s for etcd's own next probes", probes.Period)
+		}
+		own.Next(ctx, o.Timeout)
+	}
 }
 
 // removedFlags returns the flags of each member that a version does not have. If a member's specification is
@@ -215,7 +245,7 @@ type tuneReport struct {
 	Patch *distro.Patch `json:"patch,omitempty"`
 
 	silent    []string // the notes on endpoints that don't answer
-	needsPods bool     // temporary pods would measure more
+	needsPods bool     // temporary pods may change the advice
 	canApply  bool
 	system    distro.System
 	overview  etcd.Overview

@@ -173,6 +173,9 @@ func viewRoundTrips(s *render.Screen, shown []tune.RTT) {
 			method, confidence = method+" "+confidence, ""
 		}
 		row := []render.Cell{{Text: r.From}, {Text: r.To}, {Text: latencyText(r.P50, "?")}, {Text: latencyText(r.P99, "?")}, {Text: strconv.Itoa(r.Samples)}, {Text: method}, {Text: views.Dash(confidence)}}
+		if r.AtMost > 0 {
+			row[2].Text = "<" + render.Duration(r.AtMost)
+		}
 		pairs.Rows = append(pairs.Rows, row)
 	}
 	if len(pairs.Rows) > 0 {
