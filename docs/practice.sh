@@ -9,7 +9,7 @@
 #
 # - Put the keys of the store into the environment. If the key file does not name the archive, set KUBECTL_ETCD_ARCHIVE.
 # - With encryption at rest, pass the file of --encryption-provider-config, or the API server never becomes ready.
-#   "export --node-files" gets it from the archive. A KMS plugin cannot reach its key from the namespace.
+#   "export --node-files-out" gets it from the archive. A KMS plugin cannot reach its key from the namespace.
 # - Use the --service-cluster-ip-range of your cluster, and add its --etcd-prefix if it has one.
 # - A custom resource that needs a conversion webhook cannot be listed. Remove it from "types".
 set -euo pipefail

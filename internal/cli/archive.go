@@ -53,7 +53,8 @@ type ArchiveFlags struct {
 func (f *ArchiveFlags) AddPlace(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+ArchiveEnv+")")
 	flags.StringVar(&f.ArchiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
-	flags.StringVar(&f.CAFile, "ca-file", "", "CA `FILE` of the archive's object store (or "+CAFileEnv+")")
+	flags.StringVar(&f.CAFile, "store-ca", "", "CA `FILE` of the archive's object store (or "+CAFileEnv+")")
+	AddSpelling(flags, "store-ca", "ca-file")
 }
 
 // AddWriter adds the flags of commands that write to an archive.

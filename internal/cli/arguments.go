@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 )
@@ -47,4 +50,31 @@ func TakePlace(args []string, file, location *string) (rest []string, err error)
 		return nil, AgainWithout(Usagef("leave out %q: only one etcd cluster can be named", rest[1]), rest[1])
 	}
 	return rest, nil
+}
+
+// argumentIsFlag is the annotation of a command whose argument stands for a flag. Corrected commands show that flag.
+const argumentIsFlag = "kubectl-etcd/argument-is-flag"
+
+// TakeArgumentAs lets a command take a file or an archive as its argument, in place of the flag that flagFor returns.
+func TakeArgumentAs(c *cobra.Command, flagFor func(arg string) string) {
+	c.Annotations = map[string]string{argumentIsFlag: "true"}
+	c.Args = cobra.MatchAll(cobra.MaximumNArgs(1), func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		flag := flagFor(args[0])
+		switch {
+		case !IsFile(args[0]) && source.KindOf(args[0]) == source.KindUnknown:
+			return fmt.Errorf("%q is not a file, a folder or a URL", args[0])
+		case c.Flags().Changed(flag):
+			return fmt.Errorf("both %s and --%s are given: leave out one", WithoutPassword(args[0]), flag)
+		}
+		return c.Flags().Set(flag, args[0])
+	})
+}
+
+// TakeArchive lets a command take the value of --archive as its argument.
+func TakeArchive(c *cobra.Command) {
+	c.Use += " [LOCATION]"
+	TakeArgumentAs(c, func(string) string { return "archive" })
 }

@@ -26,6 +26,7 @@
 // modes, and printed commands leave out the connection flags that they don't use.
 //
 // cli.AddSpelling lets an earlier name keep working. Help, errors and corrected commands show only the current one.
+// A switch that turns a check off gets a row in waivers (internal/cli/overrule.go), and is then shown as --overrule NAME.
 //
 // # Corrected commands
 //

@@ -20,7 +20,7 @@ import (
 // The name may be the mistake, but the location is known.
 func TestNotFoundListsTheUsersLocation(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--archive /a --archive-name n --ca-file c --etcd e": "kubectl etcd backups --archive /a --ca-file c",
+		"--archive /a --archive-name n --store-ca c --etcd e": "kubectl etcd backups --archive /a --store-ca c",
 		"--archive-name n": "kubectl etcd backups", // the location is in the environment
 	} {
 		s, _, _ := testSession(nil)

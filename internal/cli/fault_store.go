@@ -14,7 +14,7 @@ const SecretVariables = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for s3://, 
 
 var (
 	otherServerHint = command.Textf("s3://BUCKET means AWS, unless an endpoint is set; for another S3 server, write https://HOST/BUCKET/PREFIX")
-	withCA          = rerun.Set("--ca-file", rerun.File)
+	withCA          = rerun.Set("--store-ca", rerun.File)
 )
 
 // StoreRules are for a failure of the archive's store.

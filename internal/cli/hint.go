@@ -38,8 +38,11 @@ func typed(c *cobra.Command) command.Line {
 	if dash := c.ArgsLenAtDash(); dash >= 0 {
 		line.Arguments = slices.Insert(line.Arguments, dash, "--")
 	}
+	if c.Annotations[argumentIsFlag] != "" {
+		line.Arguments = nil
+	}
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name != "verbose" && ShownName(f) == f.Name && !slices.Contains(secretFlags, f.Name) {
+		if f.Name != "verbose" && ShownName(f) == f.Name && !slices.Contains(secretFlags, f.Name) && !onlyWaives(f) {
 			line.Flags = append(line.Flags, asTyped(f))
 		}
 	})
@@ -110,7 +113,7 @@ func isLogin(f *pflag.Flag) bool { return slices.Contains(kubeflags.Login(), "--
 func archived(flags *pflag.FlagSet) (argv []string) {
 	return given(flags, func(f *pflag.Flag) bool {
 		_, about := f.Annotations[TargetGroup]
-		return f.Name == "archive" || f.Name == "archive-name" || f.Name == "ca-file" || f.Name == "etcd" && !about
+		return f.Name == "archive" || f.Name == "archive-name" || f.Name == "store-ca" || f.Name == "etcd" && !about
 	})
 }
 

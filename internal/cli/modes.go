@@ -171,7 +171,7 @@ func (s *Session) checkModes(modes []Mode) error {
 		if !u.refused {
 			continue
 		}
-		m := Usagef("%s can't be used here: %s", u.list(), u.reason())
+		m := Usagef("%s can't be used here: %s", overruleOf(s.flags).asGiven(u.list()), u.reason())
 		if u.enter != nil {
 			return RunThis(m, u.enter(line))
 		}
@@ -197,7 +197,7 @@ func (s *Session) Leave(m Mode) {
 }
 
 func (s *Session) warnOf(u unused) {
-	s.Noticef("warning: %s %s ignored: %s", u.list(), u.number("is", "are"), u.reason())
+	s.Noticef("warning: %s %s ignored: %s", overruleOf(s.flags).asGiven(u.list()), u.number("is", "are"), u.reason())
 }
 
 func (u unused) list() string {
@@ -220,7 +220,7 @@ func (u unused) number(one, several string) string {
 }
 
 // trim is [command.Flags.Trim]. It leaves out the flags that lead to etcd or Kubernetes, if a printed command would warn
-// of them. It only reads the commands, because any goroutine may print.
+// of them, and shows each waiver by its name. It only reads the commands, because any goroutine may print.
 func (s *Session) trim(argv []string) []string {
 	var c *cobra.Command
 	var words int
@@ -242,7 +242,7 @@ func (s *Session) trim(argv []string) []string {
 	kept, carried := slices.Clone(argv[:words]), strings.Fields(TargetFlags+" "+KubectlFlags)
 	for i, name := range owners {
 		if !slices.Contains(carried, name) || !slices.Contains(dropped, dashed(name)) {
-			kept = append(kept, argv[words+i])
+			kept = append(kept, overruleOf(c.Flags()).shown(argv[words+i], name)...)
 		}
 	}
 	return kept

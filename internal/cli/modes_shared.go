@@ -52,8 +52,8 @@ func Finding(reads func(Line) bool) Mode {
 // those of on-node, node-root, relay and helper-image that the command has.
 func Fetching(snapshot func(Line) string, nodeFlags string) []Mode {
 	return []Mode{
-		{Name: "for a snapshot in a bucket", Uses: "ca-file", On: func(l Line) bool { return source.IsAddress(snapshot(l)) }},
-		{Name: "for the name of a k3s or RKE2 snapshot", Uses: "ca-file " + nodeFlags + " " + KubeconfigFlags, On: func(l Line) bool {
+		{Name: "for a snapshot in a bucket", Uses: "store-ca", On: func(l Line) bool { return source.IsAddress(snapshot(l)) }},
+		{Name: "for the name of a k3s or RKE2 snapshot", Uses: "store-ca " + nodeFlags + " " + KubeconfigFlags, On: func(l Line) bool {
 			return IsSnapshotName(snapshot(l))
 		}},
 	}

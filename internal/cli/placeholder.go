@@ -28,7 +28,7 @@ var placeholders = []struct {
 	{words: "--out-dir DIR", meaning: command.Textf("DIR is any folder that does not exist yet, such as restored-2; to see which disk has space: df -h")},
 	{words: "--to-revision REVISION", meaning: command.Textf("REVISION is a number; to restore all of a snapshot or data directory, leave out --to-revision"), unless: " revision"},
 	{words: "--endpoints URL", meaning: command.Textf("each URL is a member's client address, such as https://10.0.0.1:2379")},
-	{words: "--ca-file FILE", meaning: command.Textf("FILE is the CA certificate in PEM format, such as ca.crt; the store's administrator has it")},
+	{words: "--store-ca FILE", meaning: command.Textf("FILE is the CA certificate in PEM format, such as ca.crt; the store's administrator has it")},
 	{words: "--cacert FILE --cert FILE --key FILE", meaning: command.Textf("the files are etcd's CA certificate, a client certificate and its key; kubeadm has them in /etc/kubernetes/pki/etcd: ca.crt, healthcheck-client.crt, healthcheck-client.key")},
 	{words: "--cacert FILE", meaning: command.Textf("with kubeadm, FILE is a copy of /etc/kubernetes/pki/etcd/ca.crt from a control plane node"), unless: "--cert FILE"},
 	{words: "--encryption-config FILE", meaning: command.Textf("to find FILE, run on a control plane node: grep encryption-provider-config /etc/kubernetes/manifests/kube-apiserver.yaml")},

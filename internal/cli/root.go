@@ -44,8 +44,8 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		Args:              OnlyCommands,
 		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
 			conflict := mergeSpellings(c.Flags())
+			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
 			s.HintFlags.Typed, s.HintFlags.Trim = typed(c), s.trim
 			if conflict != nil {
 				return conflict
@@ -81,6 +81,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	markArgsErrors(root)
 	widenDurations(root)
 	acceptYes(root)
+	addOverrule(root)
 	return root
 }
 
@@ -126,7 +127,7 @@ func refuseEmpty(c *cobra.Command) error {
 	var err error
 	own := c.LocalNonPersistentFlags() // a copy, which does not record which flags were given
 	c.Flags().Visit(func(f *pflag.Flag) {
-		empty := f.Value.Type() == "string" && f.Value.String() == ""
+		empty := strings.HasPrefix(f.Value.Type(), "string") && f.Value.String() == "" && !onlyWaives(f)
 		if list, ok := f.Value.(pflag.SliceValue); ok {
 			empty = len(list.GetSlice()) == 0
 		}

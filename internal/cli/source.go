@@ -69,7 +69,7 @@ func ArchiveArgs(a source.Archive) (argv []string) {
 		values []string
 	}{
 		{"--archive", []string{a.Location}}, {"--archive-name", []string{a.Name}}, {"--timeline", []string{string(a.Timeline)}},
-		{"--ca-file", []string{a.CAFile}}, {"--identity", a.Identities}, {"--trusted-writer", a.Trusted},
+		{"--store-ca", []string{a.CAFile}}, {"--identity", a.Identities}, {"--trusted-writer", a.Trusted},
 	} {
 		for _, value := range one.values {
 			if value != "" {

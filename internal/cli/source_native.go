@@ -180,7 +180,8 @@ func (f *fetcher) fromCluster(ctx context.Context, k *connect.Kubernetes, set na
 	case errors.Is(err, native.ErrElsewhere):
 		return WithHints(err, copySnapshot)
 	}
-	return WithHints(err, command.Textf("put keys that may read this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; a private CA needs --ca-file"), copySnapshot)
+	return WithHints(err,
+		command.Textf("put keys that may read this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; a private CA needs --store-ca"), copySnapshot)
 }
 
 func (f *fetcher) throughPod(ctx context.Context, k *connect.Kubernetes, pod discover.Pod, script string, w io.Writer) error {

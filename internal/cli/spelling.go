@@ -11,9 +11,13 @@ import (
 const spellingOf = "kubectl-etcd/spelling-of"
 
 // AddSpelling accepts other in place of the flag name. Help, errors and corrected commands show only name.
-// A command may define other first, if it has a type other than string.
+// A command may define other first, if it has a type other than string or bool.
 func AddSpelling(flags *pflag.FlagSet, name, other string) {
-	if flags.Lookup(other) == nil {
+	switch {
+	case flags.Lookup(other) != nil:
+	case flags.Lookup(name).Value.Type() == "bool":
+		flags.Bool(other, false, "")
+	default:
 		flags.String(other, "", "")
 	}
 	f := flags.Lookup(other)
@@ -40,7 +44,12 @@ func mergeSpellings(flags *pflag.FlagSet) (err error) {
 			err = flags.Set(shown.Name, otherValue)
 			return
 		}
-		err = Usagef("--%s is another name of %s, but their values differ: give only one", other.Name, name).Hints(
+		differ := Usagef("--%s is another name of %s, but their values differ: give only one", other.Name, name)
+		if shown.Value.Type() == "bool" {
+			err = RunThis(differ, rerun.Without("--yes"))
+			return
+		}
+		err = differ.Hints(
 			command.Textf("run this: %s", rerun.Set(name, rerun.From(&value))),
 			command.Textf("or this: %s", rerun.Set(name, rerun.From(&otherValue))))
 	})

@@ -31,6 +31,12 @@ func flagError(c *cobra.Command, err error) error {
 	if errors.As(err, &unknown) && strings.Contains(unknown.GetSpecifiedShortnames(), ":") { // it may be -uNAME:PASSWORD
 		err = fmt.Errorf("unknown shorthand flag: -%s", unknown.GetSpecifiedName())
 	}
+	if unknown != nil && unknown.GetSpecifiedName() == "f" {
+		files := slices.DeleteFunc([]string{"from-file", "manifest"}, func(name string) bool { return c.Flags().Lookup(name) == nil })
+		if len(files) > 0 {
+			err = fmt.Errorf("%w; did you mean --%s?", err, strings.Join(files, " or --"))
+		}
+	}
 	if unknown == nil || len(unknown.GetSpecifiedName()) < 2 {
 		return Usage(err).seeHelp(c)
 	}

@@ -152,7 +152,8 @@ func (s *Store) trustUntried(trust *handover.Trust) {
 	}
 	named, leftOut := trust.Named()
 	if s.CA = string(named); leftOut && s.Location.Endpoint() != "" {
-		s.Warnings = append(s.Warnings, "the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --ca-file")
+		s.Warnings = append(s.Warnings,
+			"the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --store-ca")
 	}
 }
 

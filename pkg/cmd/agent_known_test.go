@@ -119,7 +119,7 @@ func TestCommandsKnowTheNodeFiles(t *testing.T) {
 		status, health, fix string
 		exit                int // of agent status
 	}{
-		{"--every=30m", nil, "rebuild: not from this backup: it lacks", "warning", "agent install --node-files", 0},
+		{"--every=30m", nil, "rebuild: not from this backup: it lacks", "warning", "agent install --store-node-files", 0},
 		{"--node-files=false", nil, "rebuild: not from this backup: it is set", "info", "", 0},
 		{"--no-encryption", nil, "rebuild: not from this backup: it is set", "info", "", 0},
 		{"--node-files=true", &filebackup.Report{Waiting: "it is starting"}, "rebuild: not known", "ok", "", 0},

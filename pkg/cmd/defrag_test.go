@@ -191,7 +191,8 @@ func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 		for _, more := range []string{"", " --dry-run", " --relay --relay-image x"} {
 			code, _, stderr := upkeep(t.Context(), test.line+more, server)
 			if code != cli.ExitError || !strings.Contains(stderr, test.owner+" manages etcd") || !strings.Contains(stderr, test.advice) ||
-				!strings.HasSuffix(stderr, " --override-owner\n") || !strings.Contains(stderr, "hint: to do it anyway: kubectl etcd "+strings.Fields(test.line)[0]) || strings.Contains(stderr, "temporary pod on") {
+				!strings.HasSuffix(stderr, " --overrule owner\n") ||
+				!strings.Contains(stderr, "hint: to do it anyway: kubectl etcd "+strings.Fields(test.line)[0]) || strings.Contains(stderr, "temporary pod on") {
 				t.Errorf("%s%s: code %d\n%s", test.line, more, code, stderr)
 			}
 		}

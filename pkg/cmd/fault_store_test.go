@@ -23,8 +23,8 @@ func TestPrivateCA(t *testing.T) {
 		flag, variable string
 		want           []string
 	}{
-		{"", "", []string{"unknown authority", "--ca-file FILE"}},
-		{ca.File, "", []string{"there is no archive", "--ca-file " + ca.File}},
+		{"", "", []string{"unknown authority", "--store-ca FILE"}},
+		{ca.File, "", []string{"there is no archive", "--store-ca " + ca.File}},
 		{"", ca.File, []string{"there is no archive"}},
 		{os.DevNull, "", []string{"contains no certificate"}},
 	} {

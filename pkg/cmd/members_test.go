@@ -48,7 +48,7 @@ func TestMemberWithOtherData(t *testing.T) {
 	name := odd.Server.Config().Name
 
 	if code, stdout, _ := upkeep(t.Context(), "status", all); code != cli.ExitFindings ||
-		!strings.Contains(stdout, "at risk: "+name+" has other data") || !strings.Contains(stdout, "member replace "+name+" --force") {
+		!strings.Contains(stdout, "at risk: "+name+" has other data") || !strings.Contains(stdout, "member replace "+name+" --overrule running") {
 		t.Errorf("status: code %d\n%s", code, stdout)
 	}
 	if code, stdout, _ := upkeep(t.Context(), "health --sample 0 --check H40", all); code != cli.ExitFindings || !strings.Contains(stdout, "different data: "+name) {

@@ -34,11 +34,16 @@ func eachCommand(c *cobra.Command, visit func(*cobra.Command)) {
 	}
 }
 
+// setsOnlySwitches reports whether f is an --overrule whose help ends with a waiver's risk. The modes name its switches.
+func setsOnlySwitches(f *pflag.Flag) bool {
+	return f.Name == "overrule" && strings.HasSuffix(f.Usage, ")")
+}
+
 // flagsOf returns all flags that a command accepts, by their names in modes.
 func flagsOf(c *cobra.Command) map[string]*pflag.Flag {
 	all := map[string]*pflag.Flag{}
 	add := func(f *pflag.Flag) {
-		if cli.ShownName(f) == f.Name && f.Name != "help" {
+		if cli.ShownName(f) == f.Name && f.Name != "help" && !setsOnlySwitches(f) {
 			all[cli.NameInModes(f)] = f
 		}
 	}
@@ -66,7 +71,7 @@ func TestEveryFlagIsDeclared(t *testing.T) {
 			}
 		}
 		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if !slices.Contains(claimed, cli.ShownName(f)) {
+			if !slices.Contains(claimed, cli.ShownName(f)) && !setsOnlySwitches(f) {
 				t.Errorf("%s: no mode uses --%s: add it to Session.Declare", c.CommandPath(), f.Name)
 			}
 		})
@@ -143,12 +148,12 @@ var modeLines = map[string]string{
 	"status --watch":                            "fail-on",
 	"status --endpoints e":                      "context n relay-image program helper-image interval",
 	"status --on-node":                          "kubeconfig all-members",
-	"health":                                    "archive-name ca-file trusted-writer",
+	"health":                                    "archive-name store-ca trusted-writer",
 	"health --archive a":                        "",
 	"status --ssh a":                            "cacert relay context",
 	"health --ssh r@{node}":                     "cacert helper-image",
 	"health --replay f":                         "archive record deep sample endpoints on-node context",
-	"defrag":                                    "archive-name ca-file",
+	"defrag":                                    "archive-name store-ca",
 	"defrag --archive a":                        "",
 	"tune":                                      "set unset dry-run force give-up-after ssh",
 	"tune --simulate rtt=1ms":                   "sample cacert context",
@@ -158,15 +163,15 @@ var modeLines = map[string]string{
 	"tune -o patch":                             "for-version",
 	"top":                                       "identity timeline trusted-writer",
 	"top --endpoints e":                         "n",
-	"top s.db":                                  "timeline archive-name ca-file endpoints etcd trusted-writer",
+	"top s.db":                                  "timeline archive-name store-ca endpoints etcd trusted-writer",
 	"top s3://b/s.db":                           "timeline",
 	"top on-demand-a-1700000000":                "cacert",
 	"top --since 1h":                            "cacert",
-	"backup -f s.db":                            "rate every flush metrics spool-max scratch-dir ca-file archive-name archive-etcd sign-key follow dry-run",
+	"backup -f s.db":                            "rate every flush metrics spool-max scratch-dir store-ca archive-name archive-etcd sign-key follow dry-run",
 	"backup -f - --endpoints e":                 "n overwrite",
 	"backup s3://b/p":                           "every metrics spool-max overwrite",
 	"backup --archive a --follow --dry-run":     "",
-	"backups --on-node":                         "archive-name ca-file etcd identity context",
+	"backups --on-node":                         "archive-name store-ca etcd identity context",
 	"backups --archive a":                       "context",
 	"index --archive a":                         "context",
 	"prune":                                     "n context",
@@ -185,7 +190,7 @@ var modeLines = map[string]string{
 	"undelete":                                  "recursive",
 	"undelete --manifest m --through-api":       "all-namespaces force",
 	"undelete cm -l a=b -A":                     "namespace",
-	"undelete cm/a --from-file s.db":            "timeline archive-name ca-file trusted-writer",
+	"undelete cm/a --from-file s.db":            "timeline archive-name store-ca trusted-writer",
 	"member replace a --kubeadm-join":           "name peer-urls",
 	"member replace a --ssh a":                  "name peer-urls kubeadm-join",
 	"member replace a --ssh a,b":                "context cacert relay",
@@ -204,7 +209,7 @@ var modeLines = map[string]string{
 	"recover status --on-node":                  "ssh",
 	"recover status --ssh r@{node}":             "helper-image",
 	"export":                                    "node",
-	"export --node-files t":                     "timeline",
+	"export --node-files-out t":                 "timeline",
 	"agent status":                              "cacert relay",
 	"agent install --image i":                   "program etcd-user",
 	"agent manifest":                            "schedule settle dry-run scratch-dir endpoints",

@@ -47,11 +47,11 @@ func TestChangesArePrintedInTheDistributionsWords(t *testing.T) {
 		{"k3s", "member replace node1", cli.ExitError, []string{"delete node node1", "systemctl stop k3s", "server: https://", "k3s manages etcd"}},
 		{"k3s", "member add node7 --peer-urls https://10.0.0.8:2380", cli.ExitError, []string{"Let node7 join"}},
 		{"k3s", "member add node1 --peer-urls https://10.0.0.8:2380", cli.ExitError, []string{"node1 has a member already", "member replace node1"}},
-		{"k3s", "member remove nobody", cli.ExitError, []string{`no server node has the member "nobody"`, "--override-owner"}},
+		{"k3s", "member remove nobody", cli.ExitError, []string{`no server node has the member "nobody"`, "--overrule owner"}},
 		{"k3s", "member replace node1 --ssh root@node1", cli.ExitError, []string{"nothing was changed", "adds its members itself"}},
 		{"rke2", "member replace etcd-node1", cli.ExitError, []string{"delete node node1", ":9345"}},
 		{"kubespray", "member replace etcd3", cli.ExitError, []string{"remove-node.yml", "were not asked", "--ssh USER@NODE"}},
-		{"external", "member remove etcd3", cli.ExitError, []string{"systemctl stop etcd", "--override-owner"}},
+		{"external", "member remove etcd3", cli.ExitError, []string{"systemctl stop etcd", "--overrule owner"}},
 	} {
 		wantOwnWords(t, test.line, clitest.APIServer(t, test.cluster), test.code, test.wants...)
 	}
@@ -82,7 +82,8 @@ func TestUpkeepNeedsNoOverride(t *testing.T) {
 	t.Parallel()
 	for _, cluster := range []string{"k3s", "rke2", "kubespray", "external"} {
 		for _, line := range []string{"defrag", "compact --keep 5m", "alarm disarm", "member move-leader"} {
-			if code, _, stderr := upkeep(t.Context(), line+" --etcd main", clitest.APIServer(t, cluster)); code == cli.ExitUsage || code == cli.ExitNotFound || strings.Contains(stderr, "--override-owner") {
+			code, _, stderr := upkeep(t.Context(), line+" --etcd main", clitest.APIServer(t, cluster))
+			if code == cli.ExitUsage || code == cli.ExitNotFound || strings.Contains(stderr, "--overrule owner") {
 				t.Errorf("%s, %s: code %d\n%s", cluster, line, code, stderr)
 			}
 		}

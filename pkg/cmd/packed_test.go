@@ -168,7 +168,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	restore := []string{"restore", "-", "--data-dir", volume, "--member", "a"}
-	if code, output := withStdin(t, bare, restore...); code != cli.ExitError || !strings.Contains(output, "--skip-hash-check") {
+	if code, output := withStdin(t, bare, restore...); code != cli.ExitError || !strings.Contains(output, "--overrule no-checksum") {
 		t.Errorf("a bare database: code %d\n%s", code, output)
 	}
 	restore = append(restore, "--skip-hash-check")

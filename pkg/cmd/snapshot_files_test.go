@@ -352,6 +352,7 @@ func TestClusterUIDGuardsEveryBackup(t *testing.T) {
 		}{
 			{nil, state.file}, {[]string{"-f", "s.db"}, state.file}, {[]string{"-f", "-"}, state.file}, {[]string{"--keep-last", "1"}, state.file},
 			{archive, state.archive}, {append(slices.Clip(archive), "--archive-etcd", "events"), true},
+			{append(slices.Clip(archive), "--etcd", "events"), true},
 		} {
 			t.Chdir(t.TempDir())
 			code, stdout, stderr := runIn(t, nil, slices.Concat([]string{"backup", "--cluster-uid", ownUID}, place.flags, site.reach)...)

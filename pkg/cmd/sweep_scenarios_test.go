@@ -113,10 +113,12 @@ func pastSituations() []sweep.Situation {
 		}},
 		{Name: "restored copy", Given: givens{sweep.Accident, sweep.Copy}, Scenarios: scenarios{
 			{
-				Line: "undelete cm/lost -n default --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force",
-				Despite: "api GET .*/kube-system silent", // the missing objects may be why the API server is down
+				Line: "undelete cm/lost -n default --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true,
+				Overrule: "--overrule other-cluster",
+				Despite:  "api GET .*/kube-system silent", // the missing objects may be why the API server is down
 			},
-			{Line: "revert cm/settings -n default --at 10 --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true, Overrule: "--force"},
+			{Line: "revert cm/settings -n default --at 10 --dry-run {direct} {kube}", Code: 1, Shows: "restored copy", Guard: true,
+				Overrule: "--overrule other-cluster"},
 		}},
 	}
 }
@@ -154,7 +156,7 @@ func memberSituations() []sweep.Situation {
 		}},
 		{Name: "three members", Members: 3, Scenarios: scenarios{
 			{
-				Line: "member replace c --dry-run {kube}", Code: 1, Shows: "it is not lost", Guard: true, Overrule: "--force",
+				Line: "member replace c --dry-run {kube}", Code: 1, Shows: "it is not lost", Guard: true, Overrule: "--overrule running",
 				Despite: "etcd-c/portforward (refused|late|silent)", // a lost node looks the same
 			},
 		}},
@@ -187,7 +189,7 @@ func memberSituations() []sweep.Situation {
 			{Line: defrag + "--dry-run {direct}", Code: 1, Shows: "defragmented already"},
 		}},
 		{Name: "managed", Given: givens{sweep.Managed}, Scenarios: scenarios{
-			{Line: add + "--dry-run {kube}", Code: 1, Shows: "manages etcd", Guard: true, Overrule: "--override-owner"},
+			{Line: add + "--dry-run {kube}", Code: 1, Shows: "manages etcd", Guard: true, Overrule: "--overrule owner"},
 		}},
 		{Name: "expired certificate", Given: givens{sweep.ExpiredCertificate}, Scenarios: scenarios{
 			{Line: "status {node}", Code: 3, Shows: "server.crt"},

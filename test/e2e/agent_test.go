@@ -31,7 +31,7 @@ func TestAgentJourney(t *testing.T) {
 	o.run("status").wantStdout(t, "backup: none")
 	untrusted := o.runIn(o.store.env()[:3], readmeInstall+" --yes")
 	untrusted.wantExit(t, 1)
-	untrusted.wantStderr(t, "nothing was changed", "--ca-file")
+	untrusted.wantStderr(t, "nothing was changed", "--store-ca")
 	o.run(readmeInstall).wantExit(t, 2) // there is no terminal to confirm at
 	wantFiles(t, o.dir)
 	wantNoAgent(t)
@@ -235,7 +235,7 @@ func TestAgentTakesOver(t *testing.T) {
 	got := o.runIn(nil, "agent install --yes")
 	got.wantExit(t, 0)
 	got.wantStdout(t, "replaces  Deployment old-agent", "in full every 20m", "--keep-within 72h", "the keys in Secret etcd-archive")
-	got.wantStderr(t, "don't store the cluster's keys", "--node-files")
+	got.wantStderr(t, "don't store the cluster's keys", "--store-node-files")
 	if left := kubectl(t, "get", "deployments", "-n", "kube-system", "-o", "name"); strings.Contains(left, "old-agent") {
 		t.Errorf("these are left: %s", left)
 	}

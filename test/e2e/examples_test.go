@@ -78,19 +78,19 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd backup --on-node -f snapshot.db": {
 		without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd restore": {exit: 2, says: "snapshot.db"},
-	"kubectl etcd restore --from-file snapshot.db --out-dir restored": {
+	"kubectl etcd restore snapshot.db --out-dir restored": {
 		then: "test -f restored/node0/member/snap/db && test -f restored/node2/member/snap/db"},
-	"kubectl etcd restore --from-file snapshot.db --data-dir /var/lib/etcd-new --member node0": {
+	"kubectl etcd restore snapshot.db --data-dir /var/lib/etcd-new --member node0": {
 		then: "test -f /var/lib/etcd-new/member/snap/db && rm -rf /var/lib/etcd-new"},
-	"kubectl etcd restore --from-file snapshot.db --out-dir restored --dry-run --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380": {
+	"kubectl etcd restore snapshot.db --out-dir restored --dry-run --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380": {
 		says: "plan: restore snapshot.db", then: "test ! -e restored"},
-	"kubectl etcd restore --from-file snapshot.db --out-dir restored --live": {
+	"kubectl etcd restore snapshot.db --out-dir restored --live": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd restore --from-file snapshot.db --to-revision 12345 --out-dir restored": {exit: 1}, // the snapshot ends earlier
-	"kubectl etcd restore --from-data-dir /mnt/node1/var/lib/etcd --out-dir restored":     {exit: 1}, // no such disk
-	"kubectl etcd keygen -f archive-key.txt":                                              {without: "archive-key.txt", then: "grep -q AGE-SECRET-KEY archive-key.txt"},
-	"kubectl etcd keygen --signing -f writer-key":                                         {says: "ssh-ed25519 ", then: "grep -q 'BEGIN OPENSSH PRIVATE KEY' writer-key"},
-	"kubectl etcd backup --archive archive --recipient age1…":                             {env: certificatesInEnv, then: "test $(ls archive/*/main/*/*.info | wc -l) = 2"},
+	"kubectl etcd restore snapshot.db --to-revision 12345 --out-dir restored":         {exit: 1}, // the snapshot ends earlier
+	"kubectl etcd restore --from-data-dir /mnt/node1/var/lib/etcd --out-dir restored": {exit: 1}, // no such disk
+	"kubectl etcd keygen -f archive-key.txt":                                          {without: "archive-key.txt", then: "grep -q AGE-SECRET-KEY archive-key.txt"},
+	"kubectl etcd keygen --signing -f writer-key":                                     {says: "ssh-ed25519 ", then: "grep -q 'BEGIN OPENSSH PRIVATE KEY' writer-key"},
+	"kubectl etcd backup --archive archive --recipient age1…":                         {env: certificatesInEnv, then: "test $(ls archive/*/main/*/*.info | wc -l) = 2"},
 	"kubectl etcd backup --follow --archive archive --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd tail": {
@@ -195,8 +195,6 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
 	"kubectl etcd top --archive archive --identity archive-key.txt --since 12h": {says: "GROWTH"},
 	// Commands from the documentation.
-	"kubectl etcd restore snapshot.db --out-dir restored": {
-		then: "test -f restored/node0/member/snap/db"},
 	"kubectl etcd tail --into archive --recipient age1…": {
 		env: certificatesInEnv, goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd version": {says: "etcd server"},
@@ -212,7 +210,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl-etcd status --on-node":                               {says: "3 of 3 members"},
 	"kubectl-etcd backup --on-node -f snapshot.db":                {without: "snapshot.db", then: "etcdutl snapshot status snapshot.db"},
 	"kubectl etcd status -o jsonpath='{.items[*].verdict.level}'": {says: "ok"},
-	"kubectl-etcd restore --on-node --live --from-file snapshot.db --out-dir restored": {
+	"kubectl-etcd restore --on-node --live snapshot.db --out-dir restored": {
 		then: "test -f restored/node2/member/snap/db"},
 	"kubectl etcd status --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key": {
 		says: "MEMBER"},

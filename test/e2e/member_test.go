@@ -27,7 +27,7 @@ func TestMemberRefusals(t *testing.T) {
 	}{
 		{[]string{"remove", "nobody", "--yes"}, []string{"nobody", "node0", "node1", "node2"}},
 		{[]string{"promote", "node1", "--yes"}, []string{"node1", "voter"}},
-		{[]string{"replace", "node1", "--yes"}, []string{"node1", "answers", "--force"}},
+		{[]string{"replace", "node1", "--yes"}, []string{"node1", "answers", "--overrule running"}},
 		{[]string{"add", "node1", "--peer-urls", "https://10.0.0.9:2380", "--yes"}, []string{"node1"}},
 		{[]string{"add", "node9", "--peer-urls", "https://" + node(t, "node1").IP + ":2380", "--yes"}, []string{"node1"}},
 		{[]string{"move-leader", "nobody", "--yes"}, []string{"nobody", "node0"}},

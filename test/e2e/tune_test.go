@@ -224,7 +224,7 @@ func TestTuneApplyToTheOnlyMember(t *testing.T) {
 	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-alone", Nodes: 1, Log: os.Stderr})
 	before := manifests(t)[0]
 	const broken = "--apply --yes --set log-outputs=/no/such/etcd.log --give-up-after 40s"
-	tuneWith(t, broken, 1).wantStderr(t, "it has only one", "--force")
+	tuneWith(t, broken, 1).wantStderr(t, "it has only one", "--overrule outage")
 	tuneWith(t, broken+" --force", 1).wantStderr(t, "did not start", "it has its old manifest again")
 	if manifests(t)[0] != before {
 		t.Error("the manifest was changed")

@@ -81,7 +81,7 @@ func TestNodeFilesThatCommandsRefuse(t *testing.T) {
 		export + "out --node node7":                                        "use one of node0",
 		export + "out --at 2h":                                             "later than --at",
 		export + "out -f snapshot.db":                                      "can't be combined",
-		export + "other.txt":                                               "--node-files FILE",
+		export + "other.txt":                                               "--node-files-out FILE",
 	} {
 		streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 		if code := cmd.Main(t.Context(), strings.Fields(line), streams); code == 0 || !strings.Contains(out.String()+errOut.String(), says) {

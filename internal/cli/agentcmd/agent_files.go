@@ -38,7 +38,8 @@ type agentFiles struct {
 
 func (f *agentFiles) addFlags(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.BoolVar(&f.wanted, "node-files", true, "store each node's keys and manifests, to rebuild lost machines; installed agents keep their setting")
+	flags.BoolVar(&f.wanted, "store-node-files", true, "store each node's keys and manifests, for a rebuild; installed agents keep their setting")
+	cli.AddSpelling(flags, "store-node-files", "node-files")
 	flags.StringArrayVar(&f.recipients, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, or a file of keys, instead of --recipient")
 	flags.StringArrayVar(&f.folders, "node-files-folder", nil, "one more `FOLDER` in which the agents may read files that static pods need")
 }
@@ -47,8 +48,8 @@ func (f *agentFiles) on() bool { return f.value == "true" }
 
 // given returns the flag with which the user has asked for the node files, or "".
 func (f *agentFiles) given() string {
-	for _, name := range []string{"node-files-recipient", "node-files-folder", "node-files"} {
-		if f.flags.Changed(name) && (name != "node-files" || f.wanted) {
+	for _, name := range []string{"node-files-recipient", "node-files-folder", "store-node-files"} {
+		if f.flags.Changed(name) && (name != "store-node-files" || f.wanted) {
 			return "--" + name
 		}
 	}
@@ -58,7 +59,7 @@ func (f *agentFiles) given() string {
 // check checks the flags by themselves.
 func (f *agentFiles) check() error {
 	if flag := f.given(); flag != "" && !f.wanted {
-		return cli.AgainWithout(cli.Usagef("--node-files=false and %s can't be combined: leave out one", flag), flag, "--yes")
+		return cli.AgainWithout(cli.Usagef("--store-node-files=false and %s can't be combined: leave out one", flag), flag, "--yes")
 	}
 	for _, folder := range f.folders {
 		if !path.IsAbs(folder) || path.Clean(folder) == "/" {
@@ -92,11 +93,13 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 	case flag != "" && plain:
 		return cli.Usagef("%s needs an encrypted archive, because the node files have the cluster's CA keys", flag).Hints(
 			command.Textf("encrypt it: %s", rerun.Set("--recipient", rerun.Key).Without("--no-encryption")),
-			command.Textf("or store no node files: %s", rerun.Without("--node-files", "--node-files-recipient", "--node-files-folder")))
+			command.Textf("or store no node files: %s", rerun.Without("--store-node-files", "--node-files-recipient", "--node-files-folder")))
 	case flag != "" && toKeep(cluster) != "":
-		return cli.AgainWithout(cli.Usagef("%s is only for the main etcd of a cluster that kubeadm has made; %s", flag, toKeep(cluster)), "--node-files", "--node-files-recipient", "--node-files-folder")
+		return cli.AgainWithout(cli.Usagef("%s is only for the main etcd of a cluster that kubeadm has made; %s", flag, toKeep(cluster)),
+			"--store-node-files", "--node-files-recipient", "--node-files-folder")
 	case flag != "" && !facts.HasNodeFiles(cluster):
-		return cli.AgainWithout(cli.Usagef("%s is only for the main etcd of a cluster that kubeadm has made", flag), "--node-files", "--node-files-recipient", "--node-files-folder")
+		return cli.AgainWithout(cli.Usagef("%s is only for the main etcd of a cluster that kubeadm has made", flag),
+			"--store-node-files", "--node-files-recipient", "--node-files-folder")
 	case flag != "" || !f.wanted:
 		f.value = strconv.FormatBool(f.wanted)
 	case was == "false":
@@ -106,7 +109,7 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 		f.notice = command.Textf("note: the node files are stored only encrypted, so this backup can't rebuild lost machines")
 	case installed != nil && was == "":
 		f.notice = command.Textf("warning: the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
-			"store them, or end this warning with --node-files=false: %s", rerun.Add("--node-files").Without("--yes"))
+			"store them, or end this warning with --store-node-files=false: %s", rerun.Add("--store-node-files").Without("--yes"))
 	default:
 		f.value = "true"
 	}
@@ -180,5 +183,5 @@ func (f *agentFiles) price() string {
 	if len(f.recipients) > 0 {
 		key = "the key of --node-files-recipient"
 	}
-	return "whoever has the bucket and " + key + " is then an administrator of the cluster; --node-files=false turns that off"
+	return "whoever has the bucket and " + key + " is then an administrator of the cluster; --store-node-files=false turns that off"
 }

@@ -1,6 +1,7 @@
 package agentcmd
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 	kubeadm := discover.Cluster{Name: "main", Distro: "kubeadm", ControlPlane: true}
 	events, rke2, managed := kubeadm, kubeadm, kubeadm
 	events.Name, rke2.Distro, managed.Owner.Managed = "events", "rke2", true
+	podFlag := regexp.MustCompile(`--node-files(=| |$)`) // the pods keep the name that older agents know
 	const on, off, older = "--node-files=true", "--node-files=false", "run"
 	for _, test := range []struct {
 		cluster          discover.Cluster
@@ -49,7 +51,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 	} {
 		var f agentFiles
 		f.addFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
-		if err := f.flags.Parse(strings.Fields(test.flags)); err != nil {
+		if err := f.flags.Parse(strings.Fields(podFlag.ReplaceAllString(test.flags, "--store-node-files$1"))); err != nil {
 			t.Fatal(err)
 		}
 		var installed *corev1.PodSpec

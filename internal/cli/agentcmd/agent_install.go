@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -93,6 +94,9 @@ func (o *installOptions) command() *cobra.Command {
 }
 
 func (o *installOptions) complete(args []string) error {
+	if len(args) > 0 && o.Given("store-node-files") && slices.Contains([]string{".tar", ".tgz", ".gz"}, path.Ext(args[0])) {
+		return cli.AgainWithout(cli.Usagef("--store-node-files takes no file, because the agents read the nodes' own"), args[0])
+	}
 	if len(args) > 0 && o.Location != "" {
 		return cli.AgainWithout(cli.Usagef("both %s and --archive name a location: leave out one", cli.WithoutPassword(args[0])), "--archive", "--yes")
 	}

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -76,6 +78,8 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 	o.addAgentFlags(flags)
 	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
 	o.AddArchiveFlags(flags)
+	flags.Lookup("follow").Hidden = true // an agent always follows
+	flags.VisitAll(func(f *pflag.Flag) { f.Usage = strings.TrimPrefix(f.Usage, "with --follow: ") })
 	o.AddFlags(flags)
 	declareManifest(s, c)
 	return c
@@ -184,7 +188,7 @@ func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster
 func (o *manifestOptions) withoutInstalled(c discover.Cluster, cause error) error {
 	var hints []command.Text
 	if facts.HasNodeFiles(c) && !o.NoEncryption && o.files.wanted && o.files.given() == "" {
-		hints = append(hints, command.Textf("say whether the agents store the nodes' keys (--node-files=false if not): %s", rerun.Add("--node-files")))
+		hints = append(hints, command.Textf("say whether the agents store the nodes' keys (--store-node-files=false if not): %s", rerun.Add("--store-node-files")))
 	}
 	if o.place.Folder() != "" && o.node == "" && !o.sharedFolder {
 		hints = append(hints, command.Textf("say which node has the archive: %s", rerun.Set("--node", rerun.Node)))

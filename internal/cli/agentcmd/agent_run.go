@@ -55,7 +55,8 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	addDaemonFlags(c.Flags(), &o.port, &o.proveEvery)
 	o.AddArchiveFlags(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`")
-	c.Flags().BoolVar(&o.nodeFiles, "node-files", false, "store this node's keys and manifests")
+	c.Flags().BoolVar(&o.nodeFiles, "store-node-files", false, "store this node's keys and manifests")
+	cli.AddSpelling(c.Flags(), "store-node-files", "node-files")
 	c.Flags().StringArrayVar(&o.filesFor, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, instead of --recipient")
 	c.Flags().StringVar(&o.filesRoot, "node-files-root", "/", "`FOLDER` below which the node's paths are mounted")
 	o.AddFlags(c.Flags())
@@ -75,7 +76,7 @@ func (o *agentRunOptions) complete([]string) (err error) {
 		return err
 	}
 	if o.nodeFiles && !o.Writer.Encrypts() {
-		return cli.AgainWithout(cli.Usagef("--node-files needs an encrypted archive, because the node files have the cluster's CA keys"), "--node-files")
+		return cli.AgainWithout(cli.Usagef("--store-node-files needs an encrypted archive, because the node files have the cluster's CA keys"), "--store-node-files")
 	}
 	if o.recipients = o.Writer.Recipients; len(o.filesFor) > 0 { // before the proof's key is added
 		if o.recipients, err = store.ParseRecipients(o.filesFor); err != nil {

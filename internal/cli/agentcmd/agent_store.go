@@ -20,7 +20,7 @@ import (
 
 // storeWay is what the plan says about the agents' way to the store, besides their login.
 type storeWay struct {
-	cas   []string // that are copied from this machine, without --ca-file
+	cas   []string // that are copied from this machine, without --store-ca
 	proxy string
 }
 

@@ -175,17 +175,17 @@ func TestInstallChoosesTheKey(t *testing.T) {
 func TestInstallUsage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for flags, want := range map[string]string{
-		"":                                                       "--archive is missing",
-		"--archive backups":                                      "use an absolute path",
-		"--archive /":                                            "use an absolute path",
-		"--archive /a --metrics 9979":                            "is not an address with a port",
-		"--archive /a --agent-port 70000":                        "is not a port",
-		"--archive /a --prove-every 1m":                          "too short",
-		"--archive /a --defrag --schedule never":                 "is not a cron schedule",
-		"--archive /a --recipient nonsense":                      "nonsense",
-		"--archive /a --node-files-recipient nonsense":           "nonsense",
-		"--archive /a --node-files-folder /":                     "use an absolute path",
-		"--archive /a --node-files-folder /a --node-files=false": "can't be combined",
+		"":                                             "--archive is missing",
+		"--archive backups":                            "use an absolute path",
+		"--archive /":                                  "use an absolute path",
+		"--archive /a --metrics 9979":                  "is not an address with a port",
+		"--archive /a --agent-port 70000":              "is not a port",
+		"--archive /a --prove-every 1m":                "too short",
+		"--archive /a --defrag --schedule never":       "is not a cron schedule",
+		"--archive /a --recipient nonsense":            "nonsense",
+		"--archive /a --node-files-recipient nonsense": "nonsense",
+		"--archive /a --node-files-folder /":           "use an absolute path",
+		"--archive /a --node-files-folder /a --store-node-files=false": "can't be combined",
 	} {
 		_, err := settled(t, flags, nil)
 		clitest.CheckUsage(t, flags, err, want)

@@ -16,7 +16,7 @@ const (
 	findFlags        = "all-etcd etcd timeout " + cli.KubectlFlags
 	certificateFlags = "all-members cacert cert cert-secret etcd-user helper key node-root relay relay-image"
 
-	daemonFlags = "agent-port archive archive-etcd archive-name ca-file every flush keep-all metrics no-encryption node-files node-files-recipient " +
+	daemonFlags = "agent-port archive archive-etcd archive-name store-ca every flush keep-all metrics no-encryption store-node-files node-files-recipient " +
 		"prove-every rate recipient spool-max " + backupcmd.RuleFlags
 	podFlags     = "env-from node-files-folder service-account sign-key-from"
 	cronJobFlags = "disk-speed min-fragmentation min-free min-quota-usage schedule settle"

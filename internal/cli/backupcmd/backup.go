@@ -131,6 +131,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	o.Keep.add(flags)
 	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its namespace kube-system has this `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
+	flags.Lookup("archive-etcd").Hidden = true // the agents' pods have it; people use --etcd
 	flags.BoolVar(&o.Keep.All, "keep-all", false, "keep all backups forever, as without any rule; --follow needs this or a rule")
 }
 
@@ -138,6 +139,12 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 func (o *Options) Complete(args []string) (err error) {
 	if args, err = cli.TakePlace(args, &o.file, &o.Location); err != nil {
 		return err
+	}
+	if len(o.Endpoints) > 0 && o.archiveEtcd == "" && o.file == "" && (o.Location != "" || o.Getenv(cli.ArchiveEnv) != "") {
+		o.archiveEtcd, o.Name = o.Name, "" // the addresses choose the etcd, so --etcd only names it in the archive
+		if at := slices.Index(o.HintFlags.Cluster, "--etcd"); at >= 0 {
+			o.HintFlags.Cluster = slices.Delete(o.HintFlags.Cluster, at, at+2)
+		}
 	}
 	if err := o.Target.Complete(args); err != nil {
 		return err

@@ -48,7 +48,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 	o := &backupsOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "backups", Short: "Show which times can be restored from an archive",
-		Long: backupsLong, Example: backupsExample, Args: cobra.NoArgs,
+		Long: backupsLong, Example: backupsExample,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if o.onNode || o.Given("node-root") {
 				return o.runOnNode()
@@ -58,6 +58,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 	}
 	o.AddPlace(c.Flags())
 	c.Flags().StringArrayVar(&o.Identities, "identity", nil, "key `FILE` that names the archive, if no agent does (or "+cli.IdentityEnv+")")
+	cli.TakeArchive(c)
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "list the snapshots of k3s or RKE2 on this server; run it as root")
 	c.Flags().StringVar(&o.nodeRoot, "node-root", "/", "with --on-node: `DIR` where the node's disk is mounted")

@@ -41,10 +41,11 @@ func NewIndexCommand(s *cli.Session) *cobra.Command {
 	o := &indexOptions{Session: s}
 	c := &cobra.Command{
 		Use: "index", Short: "Write or repair an archive's index, which speeds up searches",
-		Long: indexLong, Example: indexExample, Args: cobra.NoArgs,
+		Long: indexLong, Example: indexExample,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}
 	o.AddReader(c.Flags())
+	cli.TakeArchive(c)
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "also encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign the index with this private key `FILE` (or "+cli.SignKeyEnv+")")

@@ -50,7 +50,7 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 	o := &pruneOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
 		Use: "prune", Short: "Delete old backups from an archive",
-		Long: pruneLong, Example: pruneExample, Args: cobra.NoArgs,
+		Long: pruneLong, Example: pruneExample,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.keep.complete(); err != nil {
 				return err
@@ -64,10 +64,11 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 	o.AddPlace(c.Flags())
 	c.Flags().StringArrayVar(&o.Trusted, "trusted-writer", nil, "public `KEY` that your backups are signed with, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
 	o.keep.add(c.Flags())
+	cli.TakeArchive(c)
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	cli.AddYes(c.Flags(), &o.yes)
-	s.Declare(c, "archive archive-name ca-file dry-run etcd trusted-writer "+RuleFlags)
+	s.Declare(c, "archive archive-name store-ca dry-run etcd trusted-writer "+RuleFlags)
 	return c
 }
 

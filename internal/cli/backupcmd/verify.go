@@ -69,7 +69,7 @@ type verification struct {
 func NewVerifyCommand(s *cli.Session) *cobra.Command {
 	o := &verifyOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
-		Use: "verify [SNAPSHOT]", Short: "Check that a backup can be restored",
+		Use: "verify [SNAPSHOT | LOCATION]", Short: "Check that a backup can be restored",
 		Long: verifyLong, Example: verifyExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args); err != nil {

@@ -145,7 +145,7 @@ func (c *rebuildCheck) exit() error {
 	return nil
 }
 
-var storeNodeFiles = command.New(command.Kubernetes, "agent", "install", "--node-files")
+var storeNodeFiles = command.New(command.Kubernetes, "agent", "install", "--store-node-files")
 
 func (o *verifyOptions) viewRebuild(s *render.Screen, c *rebuildCheck) {
 	if c == nil {

@@ -46,7 +46,7 @@ var lessUsed = []string{
 	"overrule", "override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
 	"etcd-prefix", "from-wal-dir", "program", "skip-hash-check",
-	"ca-file", "helper-image", "into", "port", "recursive",
+	"store-ca", "helper-image", "into", "port", "recursive",
 	"cri-socket", "node-address", "node-name",
 }
 

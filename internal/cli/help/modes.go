@@ -25,7 +25,7 @@ func Modes(modes []cli.Mode, flags *pflag.FlagSet) (lines []string) {
 	for _, m := range modes {
 		var names []string
 		flags.VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden && slices.Contains(m.Flags(), f.Name) && !slices.Contains(always, f.Name) {
+			if !f.Hidden && f.Name != "overrule" && slices.Contains(m.Flags(), f.Name) && !slices.Contains(always, f.Name) {
 				names = append(names, "--"+f.Name)
 			}
 		})

@@ -18,7 +18,7 @@ func declareHealth(s *cli.Session, c *cobra.Command) {
 	live := cli.Without("replay")
 	s.Declare(c, "check fail-on replay set skip", append(connecting("without --replay and --ssh", cli.Without("replay ssh")),
 		cli.Mode{Name: "without --replay", On: live, Uses: "deep sample", Owns: "archive record ssh"},
-		cli.Mode{Name: "with --archive", On: func(l cli.Line) bool { return live(l) && cli.NamesArchive(l) }, Uses: "archive-name ca-file trusted-writer"},
+		cli.Mode{Name: "with --archive", On: func(l cli.Line) bool { return live(l) && cli.NamesArchive(l) }, Uses: "archive-name store-ca trusted-writer"},
 	)...)
 }
 

@@ -45,7 +45,7 @@ room. Every database must therefore be below 90% of its quota first; defrag --co
 disarms the alarm too. The command succeeds only after etcd has taken a write.
 
 CORRUPT stays active. It means that a member has different data, and disarming it repairs nothing.
-After you have rebuilt that member, use --disarm-corrupt.`
+After you have rebuilt that member, add --overrule corrupt.`
 
 // NewAlarmCommand builds "kubectl etcd alarm".
 func NewAlarmCommand(s *cli.Session) *cobra.Command {
@@ -165,7 +165,7 @@ func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
 	o.AddFlags(c.Flags())
 	o.guard.AddFlag(c.Flags(), rules.DisarmCorrupt)
 	s.Declare(c, "disarm-corrupt force "+cli.ConsentFlags,
-		append(cli.Connecting("", nil), cli.Mode{Name: "with --disarm-corrupt", On: cli.With("disarm-corrupt"), Uses: "overrule"})...)
+		append(cli.Connecting("", nil), cli.Mode{Name: "with --overrule corrupt", On: cli.With("disarm-corrupt"), Uses: "overrule"})...)
 	return c
 }
 

@@ -43,7 +43,7 @@ A member does not answer while it is defragmented. Cluster health is checked bef
 defrag stops at the first problem. If you interrupt it, it stops after the current member. It is refused
 while another defrag, member, tune --apply or recover runs, unless etcd has no space for their lock (NOSPACE).
 
-It refuses to start when a member is unhealthy, when the cluster can't do without one (see --force),
+It refuses to start when a member is unhealthy, when the cluster can't do without one (see --overrule),
 with the alarm CORRUPT, while a learner joins or a snapshot is taken, before etcd 3.5.6, and when the
 pause could make the kubelet restart etcd. The pause is estimated from earlier ones or from
 --disk-speed, otherwise from 20 MiB per second.
@@ -104,7 +104,7 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	o.AddFlags(flags)
 	o.guard.AddFlag(flags, rules.Defragment|rules.Compact)
 	s.Declare(c, "archive auto compact disk-speed force healthy-within max-pause min-fragmentation min-free min-quota-usage overrule settle "+cli.ConsentFlags,
-		append(cli.Connecting("", nil), cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name ca-file"})...)
+		append(cli.Connecting("", nil), cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name store-ca"})...)
 	return c
 }
 

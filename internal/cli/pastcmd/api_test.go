@@ -97,7 +97,7 @@ func TestEtcdOfAnotherCluster(t *testing.T) {
 		s.serve(api)
 		s.says(0, "undelete", "clusterrole reader")
 		for _, line := range []string{"undelete clusterrole/reader" + atOnce, "undelete --since 1" + atOnce, revert} {
-			if all := s.says(1, line, "not that of your kubeconfig's cluster", want, "--force"); strings.Contains(all, "--yes") {
+			if all := s.says(1, line, "not that of your kubeconfig's cluster", want, "--overrule other-cluster"); strings.Contains(all, "--yes") {
 				t.Errorf("a hint skips the question:\n%s", all)
 			}
 		}
@@ -129,8 +129,8 @@ func TestEtcdThatCannotBeCompared(t *testing.T) {
 			revert := fmt.Sprint("revert cm/settings -n default --yes --at ", s.remove(role))
 			s.put(settings, `/"data": {"color": "red"}`)
 			s.serve(server{uid: ownUID, faults: map[string]int{path: code}})
-			s.says(1, "undelete clusterrole/reader --dry-run", "--force")
-			s.says(1, "undelete clusterrole/reader"+atOnce, "nothing was changed", "--force")
+			s.says(1, "undelete clusterrole/reader --dry-run", "--overrule other-cluster")
+			s.says(1, "undelete clusterrole/reader"+atOnce, "nothing was changed", "--overrule other-cluster")
 			s.says(1, revert)
 			s.want(false, role)
 			s.want(true, settings)
@@ -160,7 +160,7 @@ func TestKubeconfigThatCannotBeUsed(t *testing.T) {
 		s.remove(role)
 		s.reach = slices.Concat(s.reach[:3], flags, []string{"--cache-dir", t.TempDir()})
 		for _, line := range []string{"undelete clusterrole/reader", "undelete --since 1"} {
-			s.says(1, line+atOnce, uncompared, "--force")
+			s.says(1, line+atOnce, uncompared, "--overrule other-cluster")
 		}
 		s.want(false, role)
 		s.says(0, "undelete", "clusterrole reader") // the list needs no guard

@@ -13,7 +13,7 @@ const pastFlags = "archive etcd-prefix from-file identity scratch-dir timeout " 
 
 // sourceModes are those of addSource. Without a backup, an archive is read if etcd has forgotten the moment.
 func sourceModes() []cli.Mode {
-	return append([]cli.Mode{{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name ca-file etcd timeline trusted-writer"}},
+	return append([]cli.Mode{{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name store-ca etcd timeline trusted-writer"}},
 		cli.Fetching(cli.FromFile, "helper-image node-root on-node relay")...)
 }
 

@@ -104,6 +104,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.force, "force", false, "write to this etcd even if it is not known to be that of your kubeconfig's cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
+	flags.Lookup("yes").Usage += ", and on removing objects that are stuck in deletion"
 	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to check that the objects stay; 0 to skip the check (default until they are safe)")
 	declareUndelete(s, c)
 	return c

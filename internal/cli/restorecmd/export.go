@@ -33,9 +33,9 @@ Secret unencrypted. It appears only when it is complete.
 Add --bump-revision 1000000000 if k3s, RKE2 or Talos will restore the file. They let the revision go
 back, and Kubernetes' clients then trust their old caches.
 
-With --from-file, it reads another snapshot instead: a packed one, or one of k3s or RKE2 by its name.
+With FILE and -f, it reads another snapshot instead: a packed one, or one of k3s or RKE2 by its name.
 
-With --node-files, it writes a tar of the keys and manifests that an agent has stored for its node: the
+With --node-files-out, it writes a tar of the keys and manifests that an agent has stored for its node: the
 newest, or with --at those of that time. The tar contains the private keys of the cluster's CAs.
 
 ` + cli.FindsArchive
@@ -58,8 +58,8 @@ type exportOptions struct {
 func NewExportCommand(s *cli.Session) *cobra.Command {
 	o := &exportOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
-		Use: "export", Short: "Write any captured state to a plain snapshot file",
-		Long: exportLong, Example: exportExample, Args: cobra.NoArgs,
+		Use: "export [FILE | LOCATION]", Short: "Write any captured state to a plain snapshot file",
+		Long: exportLong, Example: exportExample,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.RefuseNamespace("export", o.ReadAgain()); err != nil {
 				return err
@@ -96,10 +96,25 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringVar(&o.fromFile, "from-file", "", "snapshot `FILE` to read instead of an archive, or the name of a snapshot of k3s or RKE2")
 	cli.AddYesToFetch(c.Flags())
 	c.Flags().Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise the revision by, above the highest in the archive")
-	c.Flags().StringVar(&o.tar, "node-files", "", "write a node's keys and manifests to this tar `FILE`, and no snapshot; it must not exist")
-	c.Flags().StringVar(&o.node, "node", "", "with --node-files: `NAME` of the node (default the one whose files are the newest)")
+	c.Flags().StringVar(&o.tar, "node-files-out", "", "write a node's keys and manifests to this tar `FILE`, and no snapshot; it must not exist")
+	c.Flags().StringVar(&o.node, "node", "", "with --node-files-out: `NAME` of the node (default the one whose files are the newest)")
+	cli.AddSpelling(c.Flags(), "node-files-out", "node-files")
+	cli.TakeArgumentAs(c, func(arg string) string { return exportFlagFor(arg, c.Flags().Changed) })
 	declareExport(s, c)
 	return c
+}
+
+// exportFlagFor returns the flag that the argument stands for. It is read, unless only the file to write is missing.
+func exportFlagFor(arg string, given func(flag string) bool) string {
+	switch kind := source.KindOf(arg); {
+	case kind == source.KindArchive || kind == source.KindFolder:
+		return "archive"
+	case given("file") || cli.IsLocation(arg):
+		return "from-file"
+	case kind == source.KindUnknown || given("archive") || given("from-file") || given("latest") || given("at"):
+		return "file"
+	}
+	return "from-file"
 }
 
 func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err error) {

@@ -35,14 +35,14 @@ type exportedFiles struct {
 	Warnings []string             `json:"warnings,omitempty"`
 }
 
-// filesMoment checks the flags of export --node-files, and returns the time of --at; zero for the newest.
+// filesMoment checks the flags of export --node-files-out, and returns the time of --at; zero for the newest.
 func (o *exportOptions) filesMoment() (time.Time, error) {
 	switch {
 	case o.tar == "-":
-		return time.Time{}, cli.RunThis(cli.Usagef("--node-files can't write to standard output: name a file"), rerun.Set("--node-files", rerun.File))
+		return time.Time{}, cli.RunThis(cli.Usagef("--node-files-out can't write to standard output: name a file"), rerun.Set("--node-files-out", rerun.File))
 	case o.file != "":
-		return time.Time{}, cli.Usagef("-f and --node-files can't be combined: export one after the other").Hints(
-			command.Textf("the snapshot: %s", rerun.Without("--node-files", "--node")),
+		return time.Time{}, cli.Usagef("-f and --node-files-out can't be combined: export one after the other").Hints(
+			command.Textf("the snapshot: %s", rerun.Without("--node-files-out", "--node")),
 			command.Textf("the node's files: %s", rerun.Without("--file")))
 	case o.bump != 0:
 		return time.Time{}, cli.AgainWithout(cli.Usagef("a node's files have no revision to raise"), "--bump-revision")
@@ -60,7 +60,7 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	}
 	file, err := durable.Create(o.tar, false)
 	if err != nil {
-		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files", rerun.File))
+		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
 	defer file.Discard()
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
@@ -84,7 +84,7 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 		return err
 	}
 	if err := writeTar(file, set, strings.HasSuffix(o.tar, "gz")); err != nil {
-		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files", rerun.File))
+		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
 	r := exportedFiles{Path: o.tar, Node: from.Node, Stored: nodefiles.When(from), Object: from.String(), Size: set.Size(), LeftOut: set.LeftOut, Origin: a.Origin()}
 	for _, f := range set.Files {
@@ -112,7 +112,7 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	switch {
 	case len(all) == 0:
 		return nil, cli.WithHint(fmt.Errorf("archive %s has no node files", command.Quote(a.Location())),
-			"only agents store them; while the cluster runs, turn that on: %s", command.New(command.Kubernetes, "agent", "install", "--node-files"))
+			"only agents store them; while the cluster runs, turn that on: %s", command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
 	case o.node != "" && !slices.Contains(nodes, o.node):
 		return nil, cli.RunThis(cli.Usagef("--node: the archive has no files of %q; use one of %s", o.node, strings.Join(nodes, ", ")), rerun.Set("--node", rerun.Node))
 	}

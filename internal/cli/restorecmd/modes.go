@@ -39,7 +39,7 @@ func findsArchive(l cli.Line) bool {
 // sourceModes are those of addSource. archiveFlags are more flags for an archive, and nodeFlags are for [cli.Fetching].
 func sourceModes(archiveFlags, nodeFlags string) []cli.Mode {
 	return append([]cli.Mode{
-		{Name: "with an archive", On: readsArchive, Uses: "archive-name ca-file timeline trusted-writer " + archiveFlags},
+		{Name: "with an archive", On: readsArchive, Uses: "archive-name store-ca timeline trusted-writer " + archiveFlags},
 		{Name: "with a snapshot", On: func(l cli.Line) bool { return fileOf(l) != "" }, Uses: "skip-hash-check"},
 		{Name: "with an archive or a snapshot", On: cli.Without("from-data-dir from-this-node"), Uses: "identity"}, // alone, it gets a hint
 	}, cli.Fetching(fileOf, nodeFlags)...)
@@ -92,13 +92,13 @@ func declareRecover(s *cli.Session, c *cobra.Command) {
 }
 
 func declareExport(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "archive at bump-revision file from-file identity latest node-files to-revision", append([]cli.Mode{
+	s.Declare(c, "archive at bump-revision file from-file identity latest node-files-out to-revision", append([]cli.Mode{
 		{Refuses: "n"},
-		{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name ca-file etcd trusted-writer"},
-		{Name: "without --from-file and --node-files", On: cli.Without("from-file node-files"), Uses: "timeline"},
+		{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name store-ca etcd trusted-writer"},
+		{Name: "without --from-file and --node-files-out", On: cli.Without("from-file node-files-out"), Uses: "timeline"},
 		{
-			Name: "with --node-files", On: cli.With("node-files"), Owns: "node",
-			Enter: func(cli.Line) rerun.Line { return rerun.Set("--node-files", rerun.File).Without("--file") },
+			Name: "with --node-files-out", On: cli.With("node-files-out"), Owns: "node",
+			Enter: func(cli.Line) rerun.Line { return rerun.Set("--node-files-out", rerun.File).Without("--file") },
 		},
 		cli.Finding(cli.Without("from-file")),
 	}, cli.Fetching(cli.FromFile, "")...)...)

@@ -35,30 +35,30 @@ const restoreExample = `  # List the snapshots in this folder
   kubectl etcd restore
 
   # Create one data directory per member
-  kubectl etcd restore --from-file snapshot.db --out-dir restored
+  kubectl etcd restore snapshot.db --out-dir restored
 
   # Restore an archive to its newest state, or to 15 minutes ago; show the plan first
   kubectl etcd restore --archive archive --identity archive-key.txt --latest --out-dir restored --dry-run
   kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored
 
   # Create the data directory of one member only
-  kubectl etcd restore --from-file snapshot.db --data-dir /var/lib/etcd-new --member node0
+  kubectl etcd restore snapshot.db --data-dir /var/lib/etcd-new --member node0
 
   # Restore for a cluster with other members; show the plan only
-  kubectl etcd restore --from-file snapshot.db --out-dir restored --dry-run \
+  kubectl etcd restore snapshot.db --out-dir restored --dry-run \
     --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380
 
   # Restore for the members of the running cluster
-  kubectl etcd restore --from-file snapshot.db --out-dir restored --live
+  kubectl etcd restore snapshot.db --out-dir restored --live
 
   # Restore from the disk of one surviving member
   kubectl etcd restore --from-data-dir /mnt/node1/var/lib/etcd --out-dir restored
 
   # Restore an earlier revision that the snapshot still contains
-  kubectl etcd restore --from-file snapshot.db --to-revision 12345 --out-dir restored
+  kubectl etcd restore snapshot.db --to-revision 12345 --out-dir restored
 
   # On a control plane node, as root, when the API server is down
-  kubectl etcd restore --from-file snapshot.db --out-dir restored --live --on-node`
+  kubectl etcd restore snapshot.db --out-dir restored --live --on-node`
 
 const restoreLong = `Makes etcd data directories from a snapshot or an archive, and says how to put them in place.
 It changes no cluster. To restore a whole cluster with one command, see kubectl etcd recover.

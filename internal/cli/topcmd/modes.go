@@ -17,7 +17,7 @@ func declareTop(s *cli.Session, c *cobra.Command) {
 	s.Declare(c, "archive by from-file limit scratch-dir since timeout until", slices.Concat(
 		cli.Connecting("for the running etcd", func(l cli.Line) bool { return !backup(l) }),
 		[]cli.Mode{
-			{Name: "with an archive", On: archive, Uses: "archive-name ca-file etcd identity timeline trusted-writer"},
+			{Name: "with an archive", On: archive, Uses: "archive-name store-ca etcd identity timeline trusted-writer"},
 			{Name: "with a snapshot", On: func(l cli.Line) bool { return file(l) != "" }, Uses: "identity"},
 			{On: backup, Uses: "context kubeconfig", Refuses: "n"}, // the remedies get these
 			{On: finds, Uses: "endpoints on-node"},                 // they say whether the kubeconfig's agent is meant

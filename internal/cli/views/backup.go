@@ -142,7 +142,8 @@ func lastWriter(writer agent.Agent, agents []agent.Agent) agent.Agent {
 // FilesFix returns the next step for a backup that lacks files of the nodes, unless the user wants it so.
 func FilesFix(b agent.Backup) command.Text {
 	if b.NodeFiles != nil && b.NodeFiles.Setting == filebackup.Undecided {
-		return command.Textf("store the cluster's keys too (Helm: nodeFiles.enabled=true): %s", command.New(command.Kubernetes, "agent", "install", "--node-files"))
+		return command.Textf("store the cluster's keys too (Helm: nodeFiles.enabled=true): %s",
+			command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
 	}
 	for _, a := range b.Agents {
 		switch r := a.Report; {
@@ -168,7 +169,7 @@ func RebuildSummary(b agent.Backup) string {
 	case files.Setting == filebackup.Off:
 		return "not from this backup: it is set to store no keys of the nodes"
 	case files.Setting == filebackup.Undecided:
-		return "not from this backup: it lacks the cluster's keys, which agent install --node-files adds"
+		return "not from this backup: it lacks the cluster's keys, which agent install --store-node-files adds"
 	case files.ExternalCA:
 		return "not from this backup alone: a CA's private key is not on the nodes"
 	case len(files.Stored) == 0:

@@ -157,10 +157,10 @@ func ReadCA(path string) ([]byte, error) {
 	}
 	ca, err := input.ReadLines(path)
 	if err != nil {
-		return nil, fmt.Errorf("read --ca-file: %w", err)
+		return nil, fmt.Errorf("read --store-ca: %w", err)
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("read --ca-file: %w", store.ErrCA)
+		return nil, fmt.Errorf("read --store-ca: %w", store.ErrCA)
 	}
 	return ca, nil
 }

@@ -55,7 +55,7 @@ func missing(a Agent) Gap {
 		needs = append(needs, a.needsSecret(name, "create Secret "+a.Namespace+"/"+name+" again if it is gone"))
 	}
 	if a.StoreCA {
-		args, needs = append(args, "--ca-file", rerun.File.String()), append(needs, "put the store's CA in FILE")
+		args, needs = append(args, "--store-ca", rerun.File.String()), append(needs, "put the store's CA in FILE")
 	}
 	if a.Location == "" {
 		needs = append(needs, "write your archive instead of LOCATION")
@@ -78,7 +78,7 @@ func older(restored, latest Agent) Gap {
 		}
 	}
 	if latest.StoreCA && !restored.StoreCA {
-		args, needs = append(args, "--ca-file", rerun.File.String()), append(needs, "put the store's CA in FILE")
+		args, needs = append(args, "--store-ca", rerun.File.String()), append(needs, "put the store's CA in FILE")
 	}
 	if len(args) > given {
 		problems = append(problems, "older settings")
