@@ -1,8 +1,10 @@
 package cmd
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +21,7 @@ var topics = map[string]string{
 	"events-etcd":      docs.EventsEtcd,
 }
 
-// newTopic builds "kubectl etcd help NAME", which shows one of topics.
+// newTopic builds "kubectl etcd help NAME", which shows one of topics. A long one has parts: "help NAME 2", "help NAME all".
 func newTopic(s *cli.Session, name, short string) *cobra.Command {
 	c := &cobra.Command{
 		Use:    name,
@@ -30,7 +32,16 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 	}
 	c.SetHelpFunc(func(c *cobra.Command, _ []string) {
 		screen := help.Screen(s, c.OutOrStdout())
-		help.WritePage(screen, topics[name], slices.Collect(maps.Keys(topics)))
+		names, page := slices.Collect(maps.Keys(topics)), topics[name]
+		parts := help.Parts(page, cli.CommandName+" help "+name, names)
+		asked, _, _ := c.Root().Find([]string{"help"}) // cobra doesn't pass its further arguments on
+		part := cmp.Or(asked.Flags().Arg(1), "1")
+		if n, err := strconv.Atoi(part); err == nil && n >= 1 && n <= len(parts) {
+			page = parts[n-1]
+		} else if part != "all" {
+			defer s.Noticef("note: there is no part %q, so this is the whole page", part)
+		}
+		help.WritePage(screen, page, names)
 		_ = screen.Flush()
 	})
 	return c

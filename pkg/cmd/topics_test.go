@@ -43,6 +43,8 @@ an error
 	}
 }
 
+var nextPart = regexp.MustCompile(`The next part: kubectl etcd (.*)`)
+
 // No topic shows Markdown, and all its code can be copied from one line.
 func TestTopics(t *testing.T) {
 	t.Parallel()
@@ -50,6 +52,9 @@ func TestTopics(t *testing.T) {
 	code := regexp.MustCompile("(?s)```\\w*\n(.*?)```|`(.*?)`")
 	for name, page := range topics {
 		exit, out, errOut := upkeep(t.Context(), "help "+name, nil)
+		for part := out; nextPart.MatchString(part); out += part {
+			_, part, _ = upkeep(t.Context(), nextPart.FindStringSubmatch(part)[1], nil)
+		}
 		if left := markdown.FindString(out); exit != 0 || left != "" {
 			t.Errorf("help %s: exit code %d, Markdown %q: %s", name, exit, left, errOut)
 		}

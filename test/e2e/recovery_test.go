@@ -18,7 +18,7 @@ import (
 // addresses, what `kubectl etcd help recovery-by-hand` says, and the steps that its
 // commands print.
 func TestRecovery(t *testing.T) {
-	help := run(t, "help", "recovery-by-hand")
+	help := run(t, "help", "recovery-by-hand", "all")
 	help.wantExit(t, 0)
 	document := documentOf(t, help.stdout)
 	kubectl(t, "create", "configmap", "-n", "default", "saved", "--from-literal=by=the-survivor")

@@ -35,7 +35,7 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
   # Write it to a file of your choice, with the client certificate of a node
   kubectl etcd backup -f snapshot.db --helper
 
-  # Write a snapshot into this folder, and keep only the last 7 that were written with a --keep rule
+  # Keep only the last 7 snapshots in this folder that a --keep rule has written
   kubectl etcd backup --keep-last 7
 
   # Encrypt it; --identity reads it, and so does age -d
@@ -58,7 +58,7 @@ const backupLong = `Writes an etcd snapshot to a file, or backs up into an archi
 The snapshot comes from the least busy follower; if that member fails, another one is used. The
 checksum is verified, and the file appears only when it is complete. It is a normal etcd snapshot, so
 etcdutl can restore it as well. With --recipient it is encrypted while it arrives, so that no plain
-text reaches the disk. Commands then read it with --identity, and age -d decrypts it.
+text reaches the disk.
 
 Without a client certificate at a terminal, the command offers to use a node's. In scripts choose
 --relay (the key stays on the node) or --helper (the key is read into memory).
@@ -76,7 +76,7 @@ grows to --abort-at-quota of its quota.
 A backup has only etcd's data. To rebuild a control plane whose machines are lost, you also need a
 node's keys and manifests. The agent stores them; otherwise the report shows how to save them.
 
-You can back up a member even when quorum is lost. The latest writes may be missing; the report says so.`
+It works without a quorum too, but the latest writes may then be missing.`
 
 // Options are the options of "kubectl etcd backup".
 type Options struct {

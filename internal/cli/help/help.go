@@ -20,7 +20,12 @@ const helpWidth = 120
 func Install(s *cli.Session, root *cobra.Command) {
 	show := func(c *cobra.Command, all bool) error {
 		screen := Screen(s, c.OutOrStdout())
-		writeHelp(screen, c, s.Modes(c), all)
+		named := 0
+		write := func(screen *render.Screen) { writeHelp(screen, c, s.Modes(c), all, families[:named]) }
+		for named < len(families) && !fits(screen.Terminal, write) {
+			named++
+		}
+		write(screen)
 		return screen.Flush()
 	}
 	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
@@ -40,18 +45,18 @@ func Screen(s *cli.Session, w io.Writer) *render.Screen {
 
 // lessUsed are the flags that only "kubectl etcd help COMMAND" shows, unless an example of the short help has them.
 var lessUsed = []string{
-	"abort-at-quota", "agent-name", "agent-namespace", "archive-etcd", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
+	"abort-at-quota", "agent-name", "agent-namespace", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
-	"overrule", "override-owner", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
+	"overrule", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "node", "prove-every", "shared-folder", "skip-store-check",
-	"etcd-prefix", "from-wal-dir", "program", "skip-hash-check",
+	"etcd-prefix", "from-wal-dir", "program",
 	"store-ca", "helper-image", "into", "port", "recursive",
 	"cri-socket", "node-address", "node-name",
 }
 
 // writeHelp writes the help of a command: all of it, or what fits on one screen.
-func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool) {
+func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool, named []family) {
 	about, examples := c.Long, strings.Split(c.Example, "\n\n")
 	if about == "" {
 		about = c.Short + "."
@@ -65,14 +70,14 @@ func writeHelp(s *render.Screen, c *cobra.Command, modes []cli.Mode, all bool) {
 	s.Line(render.Cell{Text: "  " + UsageLine(c)})
 	if c.Example != "" {
 		title(s, "Examples")
-		writeLines(s, strings.Join(examples, "\n\n"))
+		writeLines(s, strings.Join(examples, "\n"))
 	}
 	writeCommands(s, c)
 	switch {
 	case !c.HasParent():
 		s.Line(render.Cell{Text: "When something is wrong: " + cli.CommandName + " help emergency"})
 	case all:
-		writeFlags(s, c, modes)
+		writeFlags(s, c, modes, named)
 	default:
 		writeCommonFlags(s, c, strings.Fields(strings.Join(examples, " ")))
 	}
@@ -89,14 +94,22 @@ func title(s *render.Screen, text string) {
 	s.Line(render.Cell{Text: text + ":", Tone: render.Strong})
 }
 
-// writeLines writes examples unchanged. Comments are dimmed.
+// writeLines writes commands unchanged. Comments are dimmed and wrapped.
 func writeLines(s *render.Screen, text string) {
 	for _, line := range strings.Split(text, "\n") {
-		tone := render.Plain
-		if strings.HasPrefix(strings.TrimSpace(line), "#") {
-			tone = render.Dim
+		if !strings.HasPrefix(line, "  # ") {
+			s.Line(render.Cell{Text: line})
+			continue
 		}
-		s.Line(render.Cell{Text: line, Tone: tone})
+		comment := "  #"
+		for _, word := range strings.Fields(line)[1:] {
+			if len(comment)+1+len(word) > s.Width {
+				s.Line(render.Cell{Text: comment, Tone: render.Dim})
+				comment = "  #"
+			}
+			comment += " " + word
+		}
+		s.Line(render.Cell{Text: comment, Tone: render.Dim})
 	}
 }
 
@@ -172,14 +185,14 @@ func writeCommands(s *render.Screen, c *cobra.Command) {
 	s.Line(render.Cell{Text: c.CommandPath() + " COMMAND --help shows how to use it."})
 }
 
-func writeFlags(s *render.Screen, c *cobra.Command, modes []cli.Mode) {
+func writeFlags(s *render.Screen, c *cobra.Command, modes []cli.Mode, named []family) {
 	own, target := FlagsOf(c)
-	WriteSection(s, "Flags", own)
-	WriteModes(s, Modes(modes, own))
+	explained := writeOwnFlags(s, c, own, named)
+	WriteModes(s, Modes(modes, explained))
 	s.Line()
 	shared := "Exit codes, and the flags of every command"
 	if target.HasAvailableFlags() {
-		shared = "Exit codes, the flags of every command, and those to connect to etcd"
+		shared = "Exit codes, shared flags, and those to connect to etcd"
 	}
 	s.Line(render.Cell{Text: shared + ": " + cli.CommandName + " options"})
 }
@@ -189,14 +202,6 @@ const (
 	ConnectTitle = "Flags to choose an etcd and connect to it"
 	SharedTitle  = "Flags of every command"
 )
-
-// WriteSection adds a list of flags to the help.
-func WriteSection(s *render.Screen, heading string, flags *pflag.FlagSet) {
-	if usages := flags.FlagUsagesWrapped(s.Width); usages != "" {
-		title(s, heading)
-		writeLines(s, strings.TrimRight(usages, "\n"))
-	}
-}
 
 // writeCommonFlags lists the common flags and those among the words of the examples, and says how to see the others.
 func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {

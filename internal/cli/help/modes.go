@@ -49,7 +49,7 @@ func WriteModes(s *render.Screen, lines []string) {
 		title(s, ModesTitle)
 	}
 	for _, line := range lines {
-		s.Text(2, line, render.Plain)
+		hang(s, 4, "  "+line)
 	}
 }
 
