@@ -6,6 +6,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -26,7 +27,7 @@ func viewBackup(s *render.Screen, r saved, next command.Command) {
 	views.Fact(s, "size", "%s (%d bytes)", render.Bytes(r.Size), r.Size)
 	if c := r.Contents; c != nil {
 		views.Fact(s, "revision", "%d (%s)", c.Revision, compacted(c.CompactRevision))
-		views.Fact(s, "keys", "%d (%d with their history)", c.Keys, c.Records)
+		views.Fact(s, "keys", "%d, in %s", c.Keys, etcd.Count(c.Records, "stored version"))
 		views.Fact(s, "hash", "%x (as etcdutl snapshot status prints it)", c.Hash)
 		views.Fact(s, "hashKV", "%d (as a member's HashKV answers at that revision)", c.HashKV)
 		views.Fact(s, "storage", "%s", views.Dash(c.StorageVersion))
