@@ -25,7 +25,7 @@ var neverOne = []string{
 	"raft entries behind", "voters have no quorum", "answers, want one", "members survive", "probes are not between",
 	"encrypted with %d keys", "%d voters: ", "belong to %d clusters", "%d raft terms", "has all %d members", "members hold the same",
 	"bases of the last hour", "%d timelines", "in about %d minutes", "agents: choose one", "changes ago, and more than",
-	"names a cluster", "proposals or more", "events wait to be sent", "times a minute", "revisions a second",
+	"names a cluster", "proposals or more", "events wait to be sent", "times a minute", "revisions a second", "not finished in %.0f hours",
 }
 
 // longEnough are parts of lines whose time is known to be longer than the unit that it is rounded to.
