@@ -87,7 +87,7 @@ func (o *memberReplaceOptions) complete(names []string) (err error) {
 	case o.Given("ssh") && (len(o.ssh) == 0 || slices.Contains(o.ssh, "")):
 		return cli.RunThis(cli.Usagef("--ssh has an empty host"), rerun.Set("--ssh", rerun.Login))
 	case len(names) > 1 && o.how.Force:
-		return cli.RunThis(cli.Usagef("--force replaces one member at a time"), rerun.For(rerun.From(&names[0])))
+		return cli.RunThis(cli.Usagef("--overrule running replaces one member at a time"), rerun.For(rerun.From(&names[0])))
 	case len(names) > 1 && len(o.ssh) == 0:
 		return cli.RunThis(cli.Usagef("several members can be replaced only with --ssh"), rerun.Set("--ssh", rerun.Login))
 	case o.wait <= 0:

@@ -67,7 +67,7 @@ func viewReplacementPlan(s *render.Screen, done replacement) {
 	case len(plan.Steps) > 0:
 		s.Line(render.Cell{Text: "plan for etcd " + done.Cluster + ":", Tone: render.Strong})
 	case len(plan.Refusals) == 0:
-		text := ": replaced earlier, and healthy: " + strings.Join(done.names(), " and ") + "; --force replaces a member again"
+		text := ": replaced earlier, and healthy: " + strings.Join(done.names(), " and ") + "; --overrule running replaces a member again"
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: text, Tone: render.Strong})
 	}
 	for i, step := range plan.Steps {
