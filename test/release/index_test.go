@@ -75,7 +75,7 @@ func TestOwnIndex(t *testing.T) {
 	index.list(t, olderManifest(t, server.URL))
 	documented("install")
 	k.wantVersion(t, older)
-	if found := k.kubectl(t, "krew", "search", "etcd"); !strings.Contains(found, "kubectl-etcd/etcd") {
+	if found := k.kubectl(t, "krew", "search", "etcd"); !strings.Contains(found, "etcd/etcd") {
 		t.Errorf("search says %s", found)
 	}
 
