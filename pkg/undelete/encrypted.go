@@ -94,7 +94,8 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		}
 		doubtful := (together || len(periods) == 0 || err != nil) && !strings.HasPrefix(o.Name, "sh.helm.release.v1.")
 		if doubtful && !likely.have(o) && o.Namespace != "" { // if its namespace is gone, that explains it
-			if doubtful, err = w.hasNamespace(ctx, o.Namespace); err != nil {
+			doubtful, err = w.hasNamespace(ctx, o.Namespace)
+			if err != nil {
 				return nil, err
 			}
 		}
