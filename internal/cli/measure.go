@@ -11,14 +11,14 @@ import (
 )
 
 // ConnectToMeasure is [Target.Connect] with ways to measure the network between the nodes: temporary pods if they are
-// allowed. unasked are the clusters in which such pods could measure more. It may be set
+// allowed, and otherwise the agents that run. unasked are the clusters in which such pods could measure more. It may be set
 // with an error too, because those pods need other rights.
 func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters []*connect.Cluster, unasked []discover.Cluster, err error) {
 	options, err := t.ConnectOptions()
 	if err != nil {
 		return nil, nil, err
 	}
-	options.ReadOnly, options.ReadSettings = true, true
+	options.ReadOnly, options.ReadSettings, options.Measure = true, true, true
 	if options.Kubernetes != nil && !t.relay {
 		k, err := t.Find(ctx)
 		if err != nil {

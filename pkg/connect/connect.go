@@ -53,6 +53,8 @@ type Options struct {
 	ReadOnly bool
 	// ReadSettings means that the caller judges etcd's settings. On kubespray, further pods then read them from the nodes.
 	ReadSettings bool
+	// Measure means that the caller times the network. Members in pods then get Connects through the backup agents that run.
+	Measure bool
 	// Transport is Relay or Helper to use the certificates on the nodes. If it is empty, Offer is asked.
 	Transport   Transport
 	RelayImage  string // relays are only offered if it is set; without it, Relay copies Program to the nodes
@@ -137,6 +139,9 @@ func (o *opener) open(ctx context.Context) ([]*Cluster, error) {
 	clusters, err := o.openEach(k.Clusters, k.member, func(i int) (*Cluster, error) { return o.openPods(ctx, k, k.Clusters[i]) })
 	for _, c := range clusters {
 		c.Kubernetes, c.Notes = k, k.Notes
+		if o.Measure && c.Transport != Relay && len(c.Members) > 1 {
+			o.measureInAgents(ctx, k, c)
+		}
 	}
 	return clusters, err
 }

@@ -42,7 +42,8 @@ func (o *opener) openPodless(ctx context.Context, k *Kubernetes, cluster discove
 	c := &Cluster{Cluster: cluster, Transport: Relay, notice: o.Notice}
 	if w.relays, err = o.startRelays(ctx, k, c, nodes, places); isFull(err) {
 		c.closeRelays = nil // startRelays has closed them
-		if w.relays = o.relaysInAgents(ctx, k, c, places); len(w.relays) > 0 {
+		w.relays = o.relaysInAgents(ctx, k, c, places, "--cacert", "--cert", "--key")
+		if len(w.relays) > 0 {
 			o.Notice("note: etcd is full, so no pod can start; the backup agents' pods are used instead")
 			err = nil
 		}

@@ -34,7 +34,8 @@ func isFull(err error) bool {
 
 // relaysInAgents starts the relays as further processes in the backup agents' pods, which have this program, the node's
 // network and its certificate. That is the only way to a full etcd, which can't store a new pod. c closes them.
-func (o *opener) relaysInAgents(ctx context.Context, k *Kubernetes, c *Cluster, places []relay.Place) (relays []nodeRelay) {
+// They get the agent's values of flags.
+func (o *opener) relaysInAgents(ctx context.Context, k *Kubernetes, c *Cluster, places []relay.Place, flags ...string) (relays []nodeRelay) {
 	bounded, cancel := context.WithTimeout(ctx, APITimeout)
 	defer cancel()
 	pods, err := k.Client.CoreV1().Pods(c.Namespace).List(bounded, metav1.ListOptions{LabelSelector: agentSelector, ResourceVersion: "0"})
@@ -46,7 +47,7 @@ func (o *opener) relaysInAgents(ctx context.Context, k *Kubernetes, c *Cluster, 
 		if at < 0 {
 			return nodeRelay{}
 		}
-		guest := &guestRelay{dialer: k.dialer, pod: &pods.Items[at]}
+		guest := &guestRelay{dialer: k.dialer, pod: &pods.Items[at], flags: flags}
 		if _, err := guest.caller(bounded); err != nil {
 			o.Logger.Info("no relay in the agent's pod", "pod", guest.pod.Name, "because", err)
 			return nodeRelay{}
@@ -60,6 +61,23 @@ func (o *opener) relaysInAgents(ctx context.Context, k *Kubernetes, c *Cluster, 
 	return relays
 }
 
+// measureInAgents gives Connects to each member on whose node an agent runs. These relays get no certificate, so the user
+// needn't be asked.
+func (o *opener) measureInAgents(ctx context.Context, k *Kubernetes, c *Cluster) {
+	var places []relay.Place
+	for _, pod := range c.Pods {
+		if pod.NodeReady && c.ControlPlane {
+			places = append(places, relay.Place{Node: pod.Node})
+		}
+	}
+	w := ways{relays: o.relaysInAgents(ctx, k, c, places)}
+	for _, m := range c.Members {
+		if own := w.on(m.Node); own != nil {
+			m.Connects = own.Connects
+		}
+	}
+}
+
 // isAgentOn reports whether an agent runs in the network of a node. A kubelet can make up a mirror pod.
 func isAgentOn(pod *corev1.Pod, node string) bool {
 	return pod.Spec.NodeName == node && pod.Spec.HostNetwork && pod.Status.Phase == corev1.PodRunning &&
@@ -70,6 +88,7 @@ func isAgentOn(pod *corev1.Pod, node string) bool {
 type guestRelay struct {
 	dialer dialer
 	pod    *corev1.Pod
+	flags  []string // those of the agent that it gets too
 
 	mu      sync.Mutex
 	current *relay.Caller
@@ -90,7 +109,7 @@ func (g *guestRelay) caller(ctx context.Context) (*relay.Caller, error) {
 	}
 	container, id := g.pod.Spec.Containers[0], tunnel.Pod{Namespace: g.pod.Namespace, Name: g.pod.Name}
 	argv := []string{"/" + node.Program, "relay", "--caller=" + key.Pin().String(), "--anywhere", "--listen=127.0.0.1:0"}
-	for _, flag := range []string{"--cacert", "--cert", "--key"} {
+	for _, flag := range g.flags {
 		if i := slices.Index(container.Args, flag); i >= 0 && i+1 < len(container.Args) {
 			argv = append(argv, flag, container.Args[i+1])
 		}

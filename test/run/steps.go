@@ -60,8 +60,9 @@ func releaseSteps() []step {
 		return step{name: name, about: about, suite: release, calls: calls}
 	}
 	return []step{
-		rare("slow", "the mutants, the memory of at, and every failure of every request",
+		rare("slow", "the mutants, the memory of at, tune without pods, and every failure of every request",
 			only("^(TestMemory|TestMutantsAreSeen)$", tagged("slow", "./pkg/past/serve", "./test/mutants")),
+			tagged("slow", "./test/tuning"),
 			only("^TestSweep(InFull|WithoutAnswers|OfEtcdctl)$", tagged("slow", "./pkg/cmd")),
 			call{flags: []string{"-tags=slow", "-short"}, packages: []string{"./test/sweep"}, cluster: true}),
 		rare("versions", "every version of etcd",

@@ -42,7 +42,7 @@ const tuneLong = `Measures network round trips and disks, and recommends heartbe
 --suggest checks every flag of etcd, and says what to set and why. -o wide adds the flags that are fine,
 the disks, and how long a write takes with 1, 3, 5 and 7 members.
 
-etcd's own probes give an upper limit of the round trips. Only if that
+Running agents measure the round trips. Otherwise etcd's own probes give an upper limit. Only if that
 doesn't decide the timeouts, it asks to start a temporary pod on each control plane node.
 
 --apply shows the change to each manifest, asks, and restarts one member at a time, the leader last.

@@ -59,6 +59,9 @@ func Read(before, now *etcd.Metrics, peer etcd.ID, secure bool) Limit {
 	if slowest, _ := now.Quantile(1, nil, histogram, "To", id); slowest.Value > slowest.Least && slowest.Value < calm {
 		offer(slowest.Value, int(count)) // the latest observation is one of them
 	}
+	if slowest, _ := now.Quantile(1, before, histogram, "To", id); slowest.Value > slowest.Least && slowest.Value < lastEdge {
+		offer(slowest.Value, added)
+	}
 	lowest, ok := now.Quantile(1e-12, before, histogram, "To", id) // the lower edge of its bucket
 	if !ok || lowest.Value < lowest.Least {                        // the first bucket has the zeros
 		return limit
@@ -72,7 +75,7 @@ func Read(before, now *etcd.Metrics, peer etcd.ID, secure bool) Limit {
 			trips++
 		}
 		offer((sum-sumBefore)/float64(trips*added/2), added)
-		limit.Pending = false
+		limit.Pending = risen(now, id, count) < 0.8
 	}
 	return limit
 }
