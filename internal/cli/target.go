@@ -264,7 +264,8 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	}
 	t.noteSystem(distro.ByPath(o.Files.CA))
 	o.Admit = func(c discover.Cluster) error { t.noteSystem(facts.SystemOf(c)); return nil }
-	if o.Username, o.Password, err = t.Login(); err != nil {
+	o.Username, o.Password, err = t.Login()
+	if err != nil {
 		return o, err
 	}
 	if t.relay {

@@ -111,7 +111,8 @@ type typist struct {
 }
 
 func (y *typist) Write(p []byte) (n int, err error) {
-	if y.screen += string(p); len(y.replies) > 0 && strings.Contains(y.screen, y.replies[0].prompt) {
+	y.screen += string(p)
+	if len(y.replies) > 0 && strings.Contains(y.screen, y.replies[0].prompt) {
 		_, err = io.WriteString(y.keyboard, y.replies[0].keys)
 		y.replies = y.replies[1:]
 	}

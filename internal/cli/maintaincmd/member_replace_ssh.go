@@ -39,7 +39,8 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 	place := "the etcd on " + strings.Join(o.ssh, ", ")
 	if !onlySSH(o.Line()) {
 		o.AskOthers = true // the plan depends on every member
-		if c, err = o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWayInPlace); err != nil {
+		c, err = o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWayInPlace)
+		if err != nil {
 			return o.explainUnreached(err)
 		}
 		defer func() { err = errors.Join(err, c.Close()) }()
@@ -67,14 +68,16 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		overview = etcd.Observe(ctx, sources, o.Timeout)
 	}
 	engine := &replace.Cluster{Sources: sources, Force: o.how.Force, Timeout: o.Timeout, Wait: o.wait, Progress: o.showProgress}
-	if engine.Machines, err = replace.Match(overview, machines, names); err != nil {
+	engine.Machines, err = replace.Match(overview, machines, names)
+	if err != nil {
 		return cmp.Or(failed, err)
 	}
 	if failed != nil {
 		o.NoticeWrapped("warning: %v", failed)
 	}
 	done := &replacement{Cluster: c.Name, Namespace: c.Namespace, machines: engine.Machines}
-	if done.Plan, err = engine.Plan(ctx, overview); err != nil {
+	done.Plan, err = engine.Plan(ctx, overview)
+	if err != nil {
 		return err
 	}
 	for _, name := range strangers {
@@ -112,7 +115,8 @@ func (o *memberReplaceOptions) openMachines(ctx context.Context, c *connect.Clus
 	}
 	targets := o.ssh.Targets(o.Session, pods)
 	slices.SortFunc(targets, func(a, b node.Target) int { return strings.Compare(a.Name, b.Name) })
-	if targets = slices.CompactFunc(targets, func(a, b node.Target) bool { return a.Name == b.Name }); len(targets) == 0 {
+	targets = slices.CompactFunc(targets, func(a, b node.Target) bool { return a.Name == b.Name })
+	if len(targets) == 0 {
 		return nil, cli.WithHint(errors.New("the names for {node} are not known"), "name the machine: %s", rerun.Set("--ssh", rerun.Login))
 	}
 	user, password, err := o.Login()

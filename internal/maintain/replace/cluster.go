@@ -59,13 +59,15 @@ func (c *Cluster) askMachines(ctx context.Context, overview etcd.Overview) etcd.
 	c.sourceOf = map[*Machine]string{}
 	for _, m := range c.Machines {
 		view := viewOf(overview, m)
-		if c.sourceOf[m] = view.Source; view.Member != nil && view.Status == nil {
+		c.sourceOf[m] = view.Source
+		if view.Member != nil && view.Status == nil {
 			c.use(m)
 		}
 	}
 	overview = etcd.Observe(ctx, c.Sources, c.Timeout)
 	sources, strangers := control.WithoutStrangers(c.Sources, overview)
-	if c.Sources = sources; len(strangers) > 0 {
+	c.Sources = sources
+	if len(strangers) > 0 {
 		overview = etcd.Observe(ctx, c.Sources, c.Timeout)
 	}
 	return overview

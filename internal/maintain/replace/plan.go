@@ -130,7 +130,8 @@ func (p *planner) leaveOut(m *Machine) {
 
 func (p *planner) remove(m *Machine, view etcd.MemberView, force bool) {
 	removal := maintain.PlanReplace(p.rest, view, maintain.ReplaceOptions{Force: force || view.Member.Learner})
-	if p.refusals = append(p.refusals, removal.Refusals...); removal.Empty() {
+	p.refusals = append(p.refusals, removal.Refusals...)
+	if removal.Empty() {
 		return
 	}
 	p.add(m, removal.Steps...)

@@ -42,7 +42,8 @@ func (w *world) interrupt(point string, nth int, names ...string) {
 	defer cancel()
 	w.point = func(what string) error {
 		if what == point {
-			if nth--; nth == 0 {
+			nth--
+			if nth == 0 {
 				cancel()
 				return ctx.Err()
 			}

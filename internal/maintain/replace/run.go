@@ -80,7 +80,8 @@ func (r *run) changeMembers(ctx context.Context, step Step, notify func(string))
 			notify(e.Waiting)
 		}
 	}})
-	if r.report.After = report.After; len(report.Done) > 0 {
+	r.report.After = report.After
+	if len(report.Done) > 0 {
 		r.report.Done = append(r.report.Done, step)
 	}
 	switch {

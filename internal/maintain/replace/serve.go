@@ -77,7 +77,8 @@ func (s *site) serve(ctx context.Context, r request) (a answer) {
 	case opStart:
 		err = s.start(ctx, r.Roster, r.Learner)
 	}
-	if a.Survey = s.survey(ctx); err != nil {
+	a.Survey = s.survey(ctx)
+	if err != nil {
 		a.Failure = err.Error()
 	}
 	return a

@@ -84,7 +84,8 @@ func findSite(root string) (*site, error) {
 
 func (s *site) usePod(pods node.StaticPods) (err error) {
 	s.host = pods
-	if s.dataDir, err = pods.File(node.Etcd, "data-dir"); err != nil {
+	s.dataDir, err = pods.File(node.Etcd, "data-dir")
+	if err != nil {
 		return err
 	}
 	if dir := s.file(node.Etcd, "wal-dir"); dir != "" && filepath.Clean(dir) != filepath.Join(s.member(), "wal") {

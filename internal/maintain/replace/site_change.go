@@ -139,12 +139,14 @@ func (s *site) awaitStart(ctx context.Context, last node.Run, began time.Time) e
 	var restart error
 	for steady := 0; !exits.Repeated(time.Now()) && wait.Sleep(ctx, s.second) == nil; {
 		if s.listens(ctx) {
-			if steady++; steady == steadyTime {
+			steady++
+			if steady == steadyTime {
 				return nil
 			}
 			continue
 		}
-		if steady = 0; mayRestart && time.Since(began) > kubeletTime*s.second && s.host.Latest(node.Etcd) == last {
+		steady = 0
+		if mayRestart && time.Since(began) > kubeletTime*s.second && s.host.Latest(node.Etcd) == last {
 			mayRestart, restart = false, pods.RestartKubelet()
 		}
 	}

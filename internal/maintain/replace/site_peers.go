@@ -29,7 +29,8 @@ type roster struct {
 func (s *site) askPeers(ctx context.Context, want roster) (list []etcd.Member, err error) {
 	err = errors.New("no other voter is healthy")
 	for _, peer := range want.Peers {
-		if list, err = s.askPeer(ctx, peer, want); err == nil {
+		list, err = s.askPeer(ctx, peer, want)
+		if err == nil {
 			break
 		}
 	}
@@ -39,7 +40,8 @@ func (s *site) askPeers(ctx context.Context, want roster) (list []etcd.Member, e
 func (s *site) askPeer(ctx context.Context, peer string, want roster) (list []etcd.Member, err error) {
 	transport := &http.Transport{DisableKeepAlives: true}
 	if strings.HasPrefix(peer, "https:") {
-		if transport.TLSClientConfig, err = s.peerTLS(); err != nil {
+		transport.TLSClientConfig, err = s.peerTLS()
+		if err != nil {
 			return nil, fmt.Errorf("read its peer certificate: %w", err)
 		}
 	}
