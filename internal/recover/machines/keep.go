@@ -58,7 +58,7 @@ func Keep(ctx context.Context, r Recovery) (result Result, writes map[string][]b
 		if err := r.carry(ctx, keys, writes); err != nil {
 			return result, nil, err
 		}
-		if slices.Contains(r.Members, name) || slices.Contains(r.Members, m.member) || m.member == "" && !slices.Contains(r.Lost, name) {
+		if r.takesPart(name, m) || m.member == "" && !slices.Contains(r.Lost, name) {
 			continue
 		}
 		// Its mirror pods would pass for a member and an API server. A kubelet that still runs them creates them again.
@@ -70,6 +70,11 @@ func Keep(ctx context.Context, r Recovery) (result Result, writes map[string][]b
 		}
 	}
 	return result, writes, nil
+}
+
+// takesPart reports whether a machine has a member in the new cluster. m may be nil.
+func (r Recovery) takesPart(name string, m *machine) bool {
+	return slices.Contains(r.Members, name) || m != nil && slices.Contains(r.Members, m.member)
 }
 
 // newerKeys returns the keys of a machine that are taken from today's state.
@@ -106,29 +111,31 @@ func (r Recovery) carry(ctx context.Context, keys []string, writes map[string][]
 			if err != nil {
 				return err
 			}
-			writes[key] = withFormerMarks(now.Value, decode[corev1.Node](backup.plain(then)))
+			former := decode[corev1.Node](backup.plain(then))
+			writes[key] = withFormerMarks(now.Value, former, r.takesPart(former.Name, r.Backup.machines[former.Name]))
 		}
 	}
 	return nil
 }
 
 // withFormerMarks gives a stored Node the labels and taints that the same machine had, and lost when it registered again.
-// Its role and its conditions are today's.
-func withFormerMarks(stored []byte, then corev1.Node) []byte {
+// Its conditions are today's. So is its role, unless it has a member and has lost that too.
+func withFormerMarks(stored []byte, then corev1.Node, hasMember bool) []byte {
 	now, changed := decode[corev1.Node](stored), false
 	was, is := then.Status.NodeInfo, now.Status.NodeInfo
 	if was.MachineID == "" || was.MachineID != is.MachineID || was.SystemUUID != is.SystemUUID {
 		return stored
 	}
+	lostRole := hasMember && !hasRole(&now)
 	for key, value := range then.Labels {
-		if !metav1.HasLabel(now.ObjectMeta, key) && !isRole(key) {
+		if !metav1.HasLabel(now.ObjectMeta, key) && (lostRole || !isRole(key)) {
 			metav1.SetMetaDataLabel(&now.ObjectMeta, key, value)
 			changed = true
 		}
 	}
 	for _, taint := range then.Spec.Taints {
 		condition := strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "node.cloudprovider.kubernetes.io/")
-		if !hasTaint(&now, taint) && !isRole(taint.Key) && !condition && then.UID != now.UID {
+		if !hasTaint(&now, taint) && (lostRole || !isRole(taint.Key)) && !condition && then.UID != now.UID {
 			now.Spec.Taints, changed = append(now.Spec.Taints, taint), true
 		}
 	}

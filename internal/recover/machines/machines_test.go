@@ -213,6 +213,10 @@ func TestNodeThatWasDeletedByAccident(t *testing.T) {
 	if after.get(nodeKeys+"waiting") == nil {
 		t.Error("the other Node is not back")
 	}
+	after, _ = w.backTo(backup, "of-again")
+	if n := after.node("again"); !hasRole(&n) || !hasTaint(&n, corev1.Taint{Key: control}) {
+		t.Errorf("the only member's Node has the labels %v, and the taints %v", n.Labels, n.Spec.Taints)
+	}
 }
 
 func TestClusterThatStartedEmptyShowsNoMachines(t *testing.T) {
