@@ -152,6 +152,27 @@ func (s newCluster) Range(ctx context.Context, span past.Span, revision int64) i
 	}
 }
 
+// silent returns the nodes that have not reported to the new cluster. One that joined after the backup has no Lease until then.
+func (j *Journal) silent(ctx context.Context, client *clientv3.Client) ([]string, error) {
+	prefix := j.Node.prefix()
+	names, _, err := silentNodes(ctx, client, prefix, j.NewRevision)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range j.machines.With(machines.Joined) {
+		exists := clientv3.Compare(clientv3.Version(prefix.of(nodeKeys)+name), ">", 0)
+		noLease := clientv3.Compare(clientv3.Version(prefix.of(leaseKeys)+name), "=", 0)
+		answer, err := client.Txn(ctx).If(exists, noLease).Commit()
+		if err != nil {
+			return nil, err
+		}
+		if answer.Succeeded {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
 // gone returns those of the silent nodes that have left the cluster, or its control plane.
 func (j *Journal) gone(silent []string) (names []string) {
 	for _, name := range silent {
@@ -168,7 +189,7 @@ func (j *Journal) unfit(ctx context.Context, own etcd.Source) []string {
 	defer cancel()
 	var silent []string
 	if own.Err == nil {
-		silent, _, _ = silentNodes(ctx, own.Client.Raw(), j.Node.prefix(), j.NewRevision) // the proof reads them again, and reports an error
+		silent, _ = j.silent(ctx, own.Client.Raw()) // the proof reads them again, and reports an error
 	}
 	return slices.Concat(j.State.Plan.Lost, j.gone(silent))
 }

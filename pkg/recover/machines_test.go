@@ -66,6 +66,11 @@ func TestMachinesAreKept(t *testing.T) {
 	if j, _ := ReadJournal(first.Kubernetes); !slices.Equal(j.gone([]string{"former", "worker"}), []string{"former"}) {
 		t.Errorf("the journal has %+v", j.machines)
 	}
+	write(t, first.open(), leaseKeys+"node1")
+	journal, _ := ReadJournal(first.Kubernetes)
+	if silent, err := journal.silent(t.Context(), first.open()); err != nil || !slices.Equal(silent, []string{"worker"}) {
+		t.Errorf("these nodes have not reported: %q, %v", silent, err)
+	}
 
 	p.recover(Options{Back: true}, Options{Back: true})
 	wantNodes(t, first.open(), today...)

@@ -205,7 +205,8 @@ const kubeletLimit = 30 * time.Second
 func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof) (err error) {
 	prefix := j.Node.prefix()
 	for deadline := time.Now().Add(kubeletLimit); ; {
-		if p.Silent, _, err = silentNodes(ctx, client, prefix, j.NewRevision); err != nil {
+		p.Silent, err = j.silent(ctx, client)
+		if err != nil {
 			return err
 		}
 		awaited := slices.ContainsFunc(p.Silent, func(node string) bool {
