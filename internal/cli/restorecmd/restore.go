@@ -3,6 +3,8 @@ package restorecmd
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/url"
@@ -269,8 +271,12 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
 	o.compareAgents(ctx, from, found)
 	name := cmp.Or(from.Label, plan.Snapshot.Path)
+	sum, err := o.shownSHA256(ctx, from)
+	if err != nil {
+		return err
+	}
 	if o.dryRun {
-		plan.Snapshot.Path = name
+		plan.Snapshot.Path, plan.Snapshot.SHA256 = name, sum
 		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space, o.gaps, o.KubeFlags()) })
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
@@ -278,10 +284,22 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	report.Plan.Snapshot.Path, report.Duration = name, time.Since(began) // reading the backup is most of the work
+	report.Plan.Snapshot.SHA256 = sum
 	for i, built := range report.Built {
 		report.Built[i].Command = withFlags(built.Command, o.ownFlags(built.Target, slices.Concat(found.seats, stored), space))
 	}
 	return o.printReport(report, found, from, space)
+}
+
+// shownSHA256 returns the snapshot's hash for the output. After changes were applied, no such file exists, and only a
+// program's output is worth the time to calculate it.
+func (o *restoreOptions) shownSHA256(ctx context.Context, from *source.Restorable) (string, error) {
+	if from.File.SHA256 != "" || !o.Format.Structured() {
+		return from.File.SHA256, nil
+	}
+	hash := sha256.New()
+	err := from.File.Copy(ctx, hash)
+	return hex.EncodeToString(hash.Sum(nil)), err
 }
 
 // plan takes the members from the user, or else from the running cluster, or else from the backup.
