@@ -59,7 +59,7 @@ type client struct {
 func newClient(config *rest.Config) (*client, error) {
 	if config.QPS == 0 { // client-go's default of 5 a second is less than waiting for a pod on each node needs
 		config = rest.CopyConfig(config)
-		config.QPS, config.Burst = 50, 100
+		config.QPS = -1 // a limiter would also report a missed deadline as its own error
 	}
 	shared, err := rest.HTTPClientFor(config)
 	if err != nil {
