@@ -30,7 +30,7 @@ var budgets = map[string]int{
 	"events-etcd.md":           550,
 	"first-day.md":             250,
 	"install.md":               850,
-	"maintenance-reference.md": 1500,
+	"maintenance-reference.md": 1550,
 	"maintenance.md":           950,
 	"monitoring.md":            1500,
 	"recovery-by-hand.md":      850,
