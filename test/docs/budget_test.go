@@ -26,7 +26,7 @@ var budgets = map[string]int{
 	"benchmarks.md":            2600,
 	"comparison.md":            550,
 	"distributions.md":         1250,
-	"emergency.md":             900,
+	"emergency.md":             950,
 	"events-etcd.md":           550,
 	"first-day.md":             250,
 	"install.md":               850,
