@@ -172,10 +172,10 @@ func (d *defrag) move(ctx context.Context, overview etcd.Overview, step DefragSt
 	if client == nil {
 		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
+	ctx = context.WithoutCancel(ctx)
 	if err := checkCaughtUp(ctx, client, step.ToID, step.To, d.Timeout, func(text string) { d.report.Unchecked = text }); err != nil {
 		return err
 	}
-	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
 	if err := client.MoveLeader(bounded, step.ToID); err != nil {
