@@ -35,7 +35,7 @@ func TestConnectHints(t *testing.T) {
 		{&connect.NoSecretError{Namespace: "a b", Err: errors.New("none")}, ExitError, []string{"kubectl get secrets -n 'a b'"}},
 		{fmt.Errorf("etcd %q %w", "main", connect.ErrNeedsCertificate), ExitError, []string{"--helper", "--yes", "--key FILE", "healthcheck-client.key"}},
 		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, &connect.CertificateError{Err: errors.New("no such file")}), ExitError, []string{"--key FILE", "healthcheck-client.key"}},
-		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, noAuthority), ExitError, []string{"copy that CA file", "--key FILE"}},
+		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, noAuthority), ExitError, []string{"the API server on this node", "--key FILE", "healthcheck-client.key"}},
 		{fmt.Errorf("%w: %w", connect.ErrNodeCertificates, etcd.ErrExpired), ExitError, []string{"correct this machine's clock"}},
 	} {
 		s, _, _ := testSession(nil)
