@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
@@ -112,7 +113,7 @@ var sentinels = map[string]error{
 	"tune.ErrNoStart":     tune.ErrNoStart,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"recording.ErrNotRecording": recording.ErrNotRecording, "recording.ErrDamaged": recording.ErrDamaged, "recording.ErrNewer": recording.ErrNewer,
-	"recording.ErrTooLarge": recording.ErrTooLarge, "dial.ErrSlowCtl": dial.ErrSlowCtl,
+	"recording.ErrTooLarge": recording.ErrTooLarge, "dial.ErrSlowCtl": dial.ErrSlowCtl, "machines.ErrEncrypted": machines.ErrEncrypted,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,
 }
 
@@ -132,6 +133,7 @@ var within = map[string]bool{
 	"etcd.ErrTooLarge":      true, // a smaller transaction
 	"segment.ErrTimeBack":   true, // another segment is begun
 	"undelete.ErrCollector": true, // a note
+	"machines.ErrEncrypted": true, // a warning
 	"cli.ErrCancelled":      true, // the user's own answer needs no hint
 
 	"bringback.ErrMayBeCopy": true, // undelete and revert add their own hints

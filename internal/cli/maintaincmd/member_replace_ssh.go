@@ -94,7 +94,7 @@ func (o *memberReplaceOptions) ownersWayInPlace(c discover.Cluster) (how string,
 
 func (o *memberReplaceOptions) explainUnreached(err error) error {
 	if system := distro.Of(o.found.Distro); system.AddsOwnMembers() {
-		return cli.WithHints(fmt.Errorf("nothing was changed: --ssh can't replace a member of %s, which adds its members itself", system.Name()), replace.ByHand)
+		return cli.WithHints(fmt.Errorf("nothing was changed: %s adds its members itself, so --ssh can't replace one", system.Name()), replace.ByHand)
 	}
 	if _, owned := o.ownersWayInPlace(o.found); !owned && !o.OnNode && len(o.URLs) == 0 {
 		o.Noticef("note: if --ssh names the machines of all members, this command needs no Kubernetes")
