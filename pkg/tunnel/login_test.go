@@ -140,7 +140,7 @@ func TestLoginByOIDCEndsWithItsRequest(t *testing.T) {
 		"idp-issuer-url": issuer.URL, "client-id": t.Name(), "refresh-token": "first",
 	}}})
 	request := must(http.NewRequestWithContext(ctx, http.MethodGet, config.Host, nil))
-	_, err := must(rest.HTTPClientFor(config)).Do(request) //nolint:bodyclose // there is no response
+	_, err := must(rest.HTTPClientFor(config)).Do(request)
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "the kubeconfig's login") {
 		t.Error(err)
 	}

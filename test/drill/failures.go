@@ -55,8 +55,8 @@ func processFailures() []failure {
 	manifest := lab.Manifest(lab.Etcd)
 	return slices.Concat(
 		in(judge.Process, 0, 0,
-			failure{name: "process:gone", do: stopEtcd, traits: ofProcess, named: `start etcd|moved away|does not run|is stopped`},
-			failure{name: "process:hung", do: freezeEtcd, traits: ofProcess, named: `frozen|not answer|no member answers|no answer`},
+			failure{name: "process:gone", do: (*world).stopEtcd, traits: ofProcess, named: `start etcd|moved away|does not run|is stopped`},
+			failure{name: "process:hung", do: (*world).freezeEtcd, traits: ofProcess, named: `frozen|not answer|no member answers|no answer`},
 		),
 		in(judge.Process, onlyKubeadm, 0,
 			failure{name: "client-port:duplicated", do: secondEtcd("127.0.0.1:2379"), traits: ofProcess | single, named: stranger, cure: stop},
@@ -67,10 +67,10 @@ func processFailures() []failure {
 		in(judge.Settings, onlyKubeadm, 0,
 			failure{name: "image:gone", do: rewrite(manifest, replace("/etcd:3.", "/etcd:33.")), named: `kubelet|image`, cure: `-u kubelet`},
 			failure{name: "manifest:wrong", do: rewrite(manifest, replace("\nspec:", "\n\tspec:")), named: `its manifest`, cure: `fix that manifest`},
-			failure{name: "manifest:duplicated", do: copyManifest, traits: local | single, named: `two manifests`, cure: `move .* out`},
+			failure{name: "manifest:duplicated", do: (*world).copyManifest, traits: local | single, named: `two manifests`, cure: `move .* out`},
 		),
 		in(judge.APIServer, onlyKubeadm, local,
-			failure{name: "api-server:hung", do: freezeAPIServer, traits: ofProcess, named: `API server`},
+			failure{name: "api-server:hung", do: (*world).freezeAPIServer, traits: ofProcess, named: `API server`},
 		),
 	)
 }
@@ -98,21 +98,21 @@ func storageFailures() []failure {
 		in(judge.Disk, 0, 0,
 			failure{name: "disk:hung", do: delaySync("900s"), needs: notK3s, traits: ofProcess | single, named: `disk`, cure: `disk`},
 			failure{name: "disk:slow", do: delaySync("8s"), needs: notK3s, traits: ofProcess, named: `disk`, cure: `disk`},
-			failure{name: "disk:refused", do: mountReadOnly, needs: notK3s, traits: whileOff | single, named: `read-only`, cure: `for writing`},
+			failure{name: "disk:refused", do: (*world).mountReadOnly, needs: notK3s, traits: whileOff | single, named: `read-only`, cure: `for writing`},
 		),
 		in(judge.Settings, onlyKubeadm, whileOff,
 			failure{name: "data-owner:wrong", do: disown("/var/lib/etcd/member/snap/db"), named: `permission denied`, cure: `\bown(er|s)\b`},
 			failure{name: "key-owner:wrong", do: disown(etcdPKI + "peer.key"), named: `permission denied`, cure: `\bown(er|s)\b`},
 		),
 		in(judge.Data, notK3s, whileOff|destroys,
-			failure{name: "database:gone", do: loseDatabase, traits: single, named: lost},
+			failure{name: "database:gone", do: (*world).loseDatabase, traits: single, named: lost},
 			failure{name: "database:wrong", do: spoil(database, overwrite(0, 16<<10)), named: lost},
 			failure{name: "log:gone", do: spoil(log, nothing), traits: single, named: `write-ahead log`},
 			failure{name: "log:wrong", do: spoil(log, overwrite(2000, 64)), named: `damaged`},
 			failure{name: "value:wrong", do: spoil(database, replace("\x0aorder-0001", "\x0aorder-000X")), needs: onlyKubeadm, traits: single,
 				named: `(other|different) data`},
-			failure{name: "data:stale", do: rollBack, traits: single, named: `older`},
-			failure{name: "data:duplicated", do: cloneData, traits: single, named: `copy of`},
+			failure{name: "data:stale", do: (*world).rollBack, traits: single, named: `older`},
+			failure{name: "data:duplicated", do: (*world).cloneData, traits: single, named: `copy of`},
 		),
 	)
 }
@@ -145,7 +145,7 @@ func certificateFailures() (all []failure) {
 		failure{name: "ca:gone", do: rewrite(authority+".crt", nothing), named: `ca\.crt`, cure: putBack},
 		failure{name: "ca:wrong", do: copyFile(pki+"front-proxy-ca.crt", authority+".crt"), named: `ca\.crt`, cure: putBack},
 		failure{name: "ca:stale", do: reissue(authority, lab.Expired), named: `ca\.crt.* expired`, cure: `\bCA\b`},
-		failure{name: "ca:duplicated", do: ownAuthority, traits: single, named: `another CA`, cure: putBack},
+		failure{name: "ca:duplicated", do: (*world).ownAuthority, traits: single, named: `another CA`, cure: putBack},
 	)...)
 }
 

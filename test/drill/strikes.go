@@ -82,7 +82,7 @@ func copyFile(from, to string) strike {
 }
 
 // copyManifest leaves a backup with other settings in the kubelet's folder.
-func copyManifest(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) copyManifest(ctx context.Context, n *node) (damage, error) {
 	older := replace("--snapshot-count=10000", "--snapshot-count=5000")(contentOf(n.manifest()))
 	return rewrite(lab.Manifest(lab.Etcd)+".bak", text(string(older)))(w, ctx, n)
 }
@@ -94,7 +94,7 @@ func reissue(path string, flaw lab.Flaw) strike {
 }
 
 // ownAuthority is a node on which kubeadm has made a second CA, and certificates of it.
-func ownAuthority(_ *world, _ context.Context, n *node) (damage, error) {
+func (*world) ownAuthority(_ context.Context, n *node) (damage, error) {
 	return n.changeFiles(n.lab.NewAuthority, etcdPKI+"ca.crt", etcdPKI+"ca.key")
 }
 
@@ -117,15 +117,15 @@ func filter(arriving, leaving string) strike {
 	}
 }
 
-func stopEtcd(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) stopEtcd(ctx context.Context, n *node) (damage, error) {
 	return damage{}, w.stop(ctx, []*node{n})
 }
 
-func freezeEtcd(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) freezeEtcd(ctx context.Context, n *node) (damage, error) {
 	return damage{}, w.freeze(ctx, []*node{n})
 }
 
-func freezeAPIServer(_ *world, ctx context.Context, n *node) (damage, error) {
+func (*world) freezeAPIServer(ctx context.Context, n *node) (damage, error) {
 	pid := n.pidOf(lab.APIServer)
 	if pid == 0 { // another failure keeps it from running
 		return damage{}, nil
@@ -173,7 +173,7 @@ func delaySync(delay string) strike {
 	}
 }
 
-func mountReadOnly(_ *world, _ context.Context, n *node) (damage, error) {
+func (*world) mountReadOnly(_ context.Context, n *node) (damage, error) {
 	dir := n.lab.DataDir()
 	undo := func(ctx context.Context) error {
 		return offline(ctx, []*node{n}, func(*node) error { return syscall.Unmount(dir, 0) })
@@ -212,7 +212,7 @@ func (w *world) takePart(ctx context.Context, n *node) error {
 }
 
 // loseDatabase lets the member take a snapshot first. Before that, its log alone has everything.
-func loseDatabase(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) loseDatabase(ctx context.Context, n *node) (damage, error) {
 	if err := errors.Join(n.setFlags("--snapshot-count=5"), w.takePart(ctx, n), n.setFlags("--snapshot-count=10000")); err != nil {
 		return damage{}, err
 	}
@@ -224,13 +224,13 @@ func copyData(ctx context.Context, from, to string) error {
 }
 
 // rollBack is a virtual machine that was taken back to a snapshot of its disk.
-func rollBack(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) rollBack(ctx context.Context, n *node) (damage, error) {
 	const earlier = lab.Laptop + "/earlier"
 	return damage{}, errors.Join(copyData(ctx, n.lab.DataDir(), earlier), w.takePart(ctx, n), copyData(ctx, earlier, n.lab.DataDir()))
 }
 
 // cloneData gives a node the data directory of another member.
-func cloneData(w *world, ctx context.Context, n *node) (damage, error) {
+func (w *world) cloneData(ctx context.Context, n *node) (damage, error) {
 	time.Sleep(time.Second) // the last writes reach its database
 	from := w.writer()
 	return damage{}, errors.Join(from.signalEtcd(ctx, "STOP"), copyData(ctx, from.lab.DataDir(), n.lab.DataDir()), from.signalEtcd(ctx, "CONT"))

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		m.Run()
 	case err != nil:
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		os.Exit(1) //nolint:forbidigo // this is the main of a stand-in
 	}
 }
 
