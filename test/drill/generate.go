@@ -88,7 +88,7 @@ func (g generated) possible() bool {
 }
 
 func (g generated) trouble() trouble {
-	t := trouble{name: g.String(), hits: one, cause: g.cause}
+	t := trouble{name: g.String(), hits: one, cause: func(w *world, ctx context.Context, hit []*node) error { return g.cause(ctx, w, hit) }}
 	for _, f := range g.failures {
 		t.needs |= f.needs
 	}
@@ -139,7 +139,7 @@ type damage struct {
 }
 
 // cause lets the failures happen.
-func (g generated) cause(w *world, ctx context.Context, hit []*node) error {
+func (g generated) cause(ctx context.Context, w *world, hit []*node) error {
 	if g.has(destroys) && (len(hit) > 1 || w.Members == 1) {
 		if err := w.secure(ctx); err != nil {
 			return err
