@@ -163,10 +163,11 @@ func (s podState) err() error {
 }
 
 // fatalReasons lists the kubelet's reasons for containers that are not going to start
-// (pkg/kubelet/images/types.go, pkg/kubelet/kuberuntime/kuberuntime_container.go).
+// (pkg/kubelet/images/types.go, pkg/kubelet/kuberuntime/kuberuntime_container.go). CreateContainerConfigError and
+// CreateContainerError are not among them: the kubelet tries again, and they are usual just after an outage.
 var fatalReasons = []string{
 	"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName", "ImageInspectError",
-	"CreateContainerConfigError", "CreateContainerError", "RunContainerError", "CrashLoopBackOff",
+	"RunContainerError", "CrashLoopBackOff",
 }
 
 func describe(pod *corev1.Pod) podState {
