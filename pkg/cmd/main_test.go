@@ -78,8 +78,8 @@ func TestKubeFlagsAreListedByOptions(t *testing.T) {
 	if code := s.Execute(t.Context(), newRootCommand(s), []string{"options"}); code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
-	for _, want := range []string{"--context", "--kubeconfig", "--namespace", "--as-group", "--color", "-o, --output"} {
-		if !strings.Contains(out.String(), want) {
+	for _, want := range []string{"--context", "--kubeconfig", "-n, --namespace", "--as-group", "--color", "-o, --output"} {
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 			t.Errorf("%s is missing", want)
 		}
 	}

@@ -29,7 +29,12 @@ func WriteSection(s *render.Screen, heading string, flags *pflag.FlagSet) {
 // WriteNames adds only the names of flags, under a heading that says where they are explained.
 func WriteNames(s *render.Screen, heading string, flags *pflag.FlagSet) {
 	var names []string
-	flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Shorthand != "" {
+			names = append(names, "-"+f.Shorthand)
+		}
+		names = append(names, "--"+f.Name)
+	})
 	if names != nil {
 		hang(s, 2, heading+": "+strings.Join(names, ", "))
 	}
