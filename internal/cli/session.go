@@ -317,7 +317,7 @@ type NoKubeconfigError struct{ error }
 func noKubeconfig(err error) error {
 	return WithHints(&NoKubeconfigError{err},
 		command.Textf("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File)),
-		OnNodeHint, endpointsHint)
+		sshHint, orOnNodeHint, endpointsHint)
 }
 
 func wrongContext(wanted string, names []string) error {
