@@ -4,3 +4,8 @@ package advice
 func NameOneCluster() Action {
 	return say("name only the nodes of one cluster in --ssh").Unless(Condition{"if these should be one"}, KeepOne())
 }
+
+// ReachFromAPIServer is for a control plane node that can't use an external etcd which works.
+func ReachFromAPIServer() Action {
+	return say("check the firewall before etcd's client port, and the API server's --etcd-servers and certificate")
+}

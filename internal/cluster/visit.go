@@ -28,7 +28,11 @@ func WidestFirst(a, b *Observation) int { return slices.Compare(b.width(), a.wid
 
 func (o *Observation) width() []int {
 	answering := slices.DeleteFunc(slices.Clone(o.Members), func(m etcd.MemberView) bool { return m.Status == nil })
-	return []int{o.Verdict.Healthy, len(answering), len(o.Members)}
+	apiServers := 1
+	if o.Node != nil && o.Node.LocalCluster.APIServer == nil { // the checks of stored objects need its flags
+		apiServers = 0
+	}
+	return []int{o.Verdict.Healthy, len(answering), len(o.Members), apiServers}
 }
 
 // On says on which nodes a text was found, which may call each "this node".

@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
 
@@ -45,6 +46,7 @@ func mergeCluster(answers []Answer, name string) recording.Cluster {
 			notes.Add(visit.Name(), a.Clusters[at].Notes...)
 		}
 	}
+	shareOwnRows(views)
 	slices.SortStableFunc(views, func(a, b recording.Cluster) int {
 		return cmp.Or(order.FalseFirst(b.Facts.Deep, a.Facts.Deep), cluster.WidestFirst(a.Facts.Observation, b.Facts.Observation))
 	})
@@ -58,6 +60,20 @@ func mergeCluster(answers []Answer, name string) recording.Cluster {
 	return whole
 }
 
+// shareOwnRows tells each node about the members that serve only their own machines, as on k0s.
+func shareOwnRows(views []recording.Cluster) {
+	var rows []etcd.MemberView
+	for _, view := range views {
+		seen := view.Facts.Observation
+		if at := slices.IndexFunc(seen.Members, func(m etcd.MemberView) bool { return m.Source == seen.Own }); at >= 0 {
+			rows = append(rows, seen.Members[at])
+		}
+	}
+	for _, view := range views {
+		view.Facts.Observation.Overview = view.Facts.Observation.CompletedBy(rows)
+	}
+}
+
 // isSameNode reports whether two logins have led to one machine.
 func isSameNode(a, b recording.Cluster) bool {
 	x, y := a.Facts.Observation.Node, b.Facts.Observation.Node
@@ -67,12 +83,15 @@ func isSameNode(a, b recording.Cluster) bool {
 // addOwnMember adds what only a member's own node can read. What the checks compare stays, because one node has read it
 // from all members, at one time and by one clock.
 func addOwnMember(members []health.Member, from health.Facts) {
-	isOwn := func(m health.Member) bool { return m.View.Source != "" && m.View.Source == from.Observation.Own }
+	isOwn := func(m health.Member) bool {
+		return from.Observation.Own != "" && cmp.Or(m.View.Source, m.View.Name) == from.Observation.Own
+	}
 	here, there := slices.IndexFunc(members, isOwn), slices.IndexFunc(from.Members, isOwn)
 	if here < 0 || there < 0 {
 		return
 	}
 	m, own := &members[here], from.Members[there]
+	m.Pod, m.View.Node = cmp.Or(own.Pod, m.Pod), cmp.Or(own.View.Node, m.View.Node) // its API server is known by that name
 	if own.Settings.Known() {
 		m.Settings, m.Pending, m.OnlyFlags = own.Settings, own.Pending, own.OnlyFlags
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -68,8 +69,13 @@ func (v view) learnQuorum(widest *cluster.Observation) {
 			v.Members[i].Member = cmp.Or(m.Member, widest.Members[at].Member)
 		}
 	}
-	if v.Verdict.Level == etcd.LevelOK {
-		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, "etcd works, but can't be used from "+v.node
+	unusable := "etcd works, but can't be used from " + v.node
+	switch {
+	case v.Node == nil && v.hasQuorum() && v.Verdict.Level != etcd.LevelCritical: // it has an API server, and no member
+		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary, v.Verdict.Topic = etcd.LevelCritical, etcd.AtRisk, unusable, topic.Other
+		v.Verdict.Fix = advice.ReachFromAPIServer().Text(SiteOf(v.Observation))
+	case v.Verdict.Level == etcd.LevelOK:
+		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, unusable
 	}
 }
 

@@ -53,6 +53,10 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		"full":        {[...]cluster.Visit{visit(0, 2), visit(1, 2), with(visit(2, 2), full)}, etcd.Degraded, "Fix: on node2: free space", "status"},
 		"cut off":     {[...]cluster.Visit{visit(0, 2), visit(1, 2), visit(2, 0, 1)}, etcd.Degraded, "node2: open port 2380", "recover|start etcd"},
 		"stale cache": {[...]cluster.Visit{visit(0), with(visit(1), stale), visit(2)}, etcd.AtRisk, "on node1: the API server is ahead", "node[02]"},
+		"no way from the API server": {
+			[...]cluster.Visit{visit(0), visit(1), with(visit(2, 0, 1, 2), func(o *cluster.Observation) { o.Node, o.Own = nil, "" })},
+			etcd.AtRisk, "can't be used from root@node2.*firewall", "recover|start etcd",
+		},
 		"two clusters": {
 			[...]cluster.Visit{visit(0), visit(1), with(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",
 		},

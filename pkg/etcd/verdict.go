@@ -45,6 +45,28 @@ func judge(o Overview) Verdict {
 	return j.Verdict
 }
 
+// CompletedBy fills in the members that were not asked from rows that other machines have read, and judges the result.
+// It returns o itself unless all members are healthy then.
+func (o Overview) CompletedBy(rows []MemberView) Overview {
+	if !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.NotAsked }) {
+		return o
+	}
+	members := slices.Clone(o.Members)
+	for i, m := range members {
+		if at := slices.IndexFunc(rows, func(row MemberView) bool { return row.ID() == m.ID() }); m.NotAsked && at >= 0 {
+			m = rows[at]
+		}
+		if !m.Healthy {
+			return o
+		}
+		m.passed = !m.learner()
+		members[i] = m
+	}
+	o.Members = members
+	o.Verdict = judge(o)
+	return o
+}
+
 // Fixes that several problems share.
 var (
 	seeHealth  = command.Textf("find the cause: %s", command.New(command.Cluster, "health"))

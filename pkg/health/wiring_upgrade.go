@@ -12,8 +12,7 @@ import (
 func judgeHandMade(f *Facts, _ Limits, o *outcome) {
 	switch {
 	case !f.HandMade.Known():
-		o.unknown("", f.HandMade.Reason)
-		return
+		o.unknown("", f.HandMade.Reason) // with --ssh, other nodes may still have been read
 	case len(f.HandMade.Value) == 0:
 		o.unknown("", "no pod of kubeadm's was seen")
 		return
@@ -50,7 +49,7 @@ func judgeHandMade(f *Facts, _ Limits, o *outcome) {
 		o.shows("if they come from kubeadm's patches, they stay as long as each upgrade gets --patches")
 		o.fix("copy what you need from the manifests to %s: "+advice.EditKubeadmConfig, strings.Join(places, ", "))
 	}
-	if compared > 0 {
+	if compared > 0 && f.HandMade.Known() {
 		o.ok("kubeadm-config has all flags and mounts of %s", etcd.Count(compared, "pod"))
 	}
 }
