@@ -77,7 +77,11 @@ func ReachClientPort(machine, address string) Action {
 // TestLargePackets tells a path that loses large packets from a peer that is slow.
 func TestLargePackets(address string) Action {
 	host, _, _ := net.SplitHostPort(address) // it was dialled
-	return say("check the MTU between the nodes, with a packet of 1500 bytes: %s", command.Join([]string{"ping", "-c", "3", "-M", "do", "-s", "1472", host}))
+	payload := "1472"
+	if ip := net.ParseIP(host); ip != nil && ip.To4() == nil { // its header has 20 bytes more
+		payload = "1452"
+	}
+	return say("check the MTU between the nodes, with a packet of 1500 bytes: %s", command.Join([]string{"ping", "-c", "3", "-M", "do", "-s", payload, host}))
 }
 
 // ResolvePeer is for a peer URL whose name can't be looked up.

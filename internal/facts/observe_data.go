@@ -66,7 +66,7 @@ func (o Observer) probeFromNode(ctx context.Context, f *cluster.Observation) {
 		prefix = keyPrefix(ctx, o.Cluster, client)
 	}
 	f.Probed, f.Empty = asked.Source, cluster.Read(startedAnew(ctx, client, prefix, f.Node.Founded, f.At))
-	if f.Empty.Value && prefix != "/registry" {
+	if f.Empty.Value && f.Kubeadm && prefix != "/registry" { // in a shared etcd, those would be another cluster's objects
 		anew, err := startedAnew(ctx, client, "/registry", f.Node.Founded, f.At)
 		f.UsualPrefix = err == nil && !anew
 	}

@@ -22,7 +22,7 @@ func Unchecked(o *cluster.Observation) (notes []string) {
 		note("the log of "+m.Name, o.Exits[m.Source].Reason)
 		note("how long "+m.Name+" has been a learner", o.Running[m.Source].Reason)
 		note("whether "+m.Name+" has the same data as the others", o.Hashes[m.Source].Reason)
-		if !m.Healthy {
+		if !m.Healthy || o.Node != nil && m.Source == o.Own {
 			note("the connections of "+m.Name+" to its peers", o.Links[m.Source].Reason)
 		}
 		if !o.System.Rancher() && !m.IsProxy() { // they never show a command line

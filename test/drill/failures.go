@@ -170,6 +170,7 @@ func settingFailures() (all []failure) {
 		{lab.APIServer, "etcd-servers", "wrong", "https://127.0.0.1:2389", 0, local},
 		{lab.APIServer, "etcd-servers", "dropped", "https://10.9.0.99:2379", 0, local},
 		{lab.APIServer, "etcd-cafile", "wrong", pki + "ca.crt", 0, local},
+		{lab.APIServer, "etcd-cafile", "gone", "/etc/kubernetes/pk/etcd/ca.crt", 0, local},
 		{lab.APIServer, "etcd-certfile", "gone", "/etc/ssl/client.crt", 0, local},
 		{lab.APIServer, "etcd-prefix", "wrong", "/kubernetes", 0, local},
 	} {

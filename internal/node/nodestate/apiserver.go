@@ -58,6 +58,9 @@ func (s *State) readAPIServer(root string) *APIServer {
 	for _, flag := range []string{"etcd-certfile", "etcd-keyfile"} {
 		s.noteUnmounted(pod, FileFlag{flag, flags[flag], name})
 	}
+	if ca := flags["etcd-cafile"]; !strings.HasPrefix(ca, "/etc/ssl/certs/") { // the image has the public CAs
+		s.noteUnmounted(pod, FileFlag{"etcd-cafile", ca, name})
+	}
 	return &APIServer{
 		Manifest: name, Servers: servers,
 		Prefix: strings.TrimSuffix(path.Join("/", cmp.Or(flags["etcd-prefix"], "registry")), "/"),

@@ -68,7 +68,8 @@ func readCertificates(root string, s *State) (all []Certificate) {
 		{Role: Server, File: file("cert-file"), KeyFile: file("key-file"), Hosts: hostsOf(own.ClientURLs)},
 		{Role: Peer, File: file("peer-cert-file"), KeyFile: file("peer-key-file"), Hosts: hostsOf(own.PeerURLs), Authority: peers},
 	}
-	wanted[1].Calls = own.Settings["peer-client-cert-file"].Value == "" && peers != nil
+	alone := s.Data.Database != nil && len(s.Data.Database.Members) == 1
+	wanted[1].Calls = !alone && own.Settings["peer-client-cert-file"].Value == "" && peers != nil
 	if a := s.APIServer; a != nil {
 		wanted[0].Authority = s.readTrust(FileFlag{"etcd-cafile", a.ca, a.Manifest}, Server)
 		wanted = append(wanted, Certificate{Role: APIClient, File: a.cert, KeyFile: a.key, Authority: clients})
