@@ -24,7 +24,8 @@ var (
 	secretName = regexp.MustCompile(`(?i)(passw(or)?d|pass(phrase)?|pwd|token|secret|credentials?|key|key.id|connection.string|^t)$`)
 	// openName matches the flags whose values are addresses, paths, or words that the checks read.
 	openName = regexp.MustCompile(`(file|dir|path|urls|address|config|servers|servers-overrides|prefix|mode|feature-gates|allowed-cn|allowed-hostname)$|` +
-		`^(name|node-name|node-ip|server|initial-cluster|initial-cluster-state|auth-token|metrics|logger|log-.*|.*cipher-suites|tls-m..-version)$`)
+		`^(name|node-name|node-ip|node-external-ip|external-hostname|tls-san|server|initial-cluster|initial-cluster-state|` +
+		`auth-token|metrics|logger|log-.*|.*cipher-suites|tls-m..-version)$`)
 	// openValue matches switches, numbers and durations.
 	openValue = regexp.MustCompile(`^(?i:true|false|t|f|not set|-?([\d.]{1,12}([nuµm]?s|m|h))*[\d.]{0,12})$`)
 
