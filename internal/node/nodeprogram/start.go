@@ -18,7 +18,7 @@ type StartError struct {
 
 func (e *StartError) Error() string {
 	if e.Mount != "" {
-		return fmt.Sprintf("no program can start from %s, because %s is mounted with noexec", Home, e.Mount)
+		return fmt.Sprintf("the copy of this program can't start, because %s is mounted with noexec", e.Mount)
 	}
 	return "the copy of this program doesn't start: " + e.said
 }

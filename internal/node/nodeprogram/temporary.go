@@ -24,12 +24,13 @@ type Temporary struct {
 
 // folderScript prints $dir, after making a new one if that is gone. It uses memory if $home is read-only or has less than
 // 512 MiB free, because the copy must not fill etcd's disk. It deletes what a killed command has left, and links to the
-// node's usual copy, which saves the transfer if that is the same build.
+// node's usual copy or its package, which saves the transfer if that is the same build.
 const folderScript = `umask 077; name=kubectl-etcd-look; ` +
 	`find "$home" /dev/shm/ -maxdepth 1 -type d -user root -name "$name.*" -mmin +1440 -exec rm -rf {} + 2>/dev/null; ` +
 	`if ! [ -O "$dir" ] || [ -L "$dir" ]; then ` +
 	`dir=$(exec 2>/dev/null; mkdir -p "$home" && set -- $(df -Pk "$home" | tail -n 1) && [ "$4" -ge 524288 ] && mktemp -d "$home/$name.XXXXXX") || ` +
-	`dir=$(mktemp -d "/dev/shm/$name.XXXXXX") || exit; ln -s "$home/` + node.Program + `" "$dir/"; fi; echo "$dir"`
+	`dir=$(mktemp -d "/dev/shm/$name.XXXXXX") || exit; ` +
+	`from=/usr/libexec/kubectl-etcd; [ ! -e "$home/` + node.Program + `" ] || from=$home; ln -s "$from/` + node.Program + `" "$dir/"; fi; echo "$dir"`
 
 // temporaryDir matches the only folders that Remove may delete.
 var temporaryDir = regexp.MustCompile(`^(` + Home + `|/dev/shm)/kubectl-etcd-look\.\w+$`)
