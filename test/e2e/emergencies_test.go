@@ -40,6 +40,7 @@ func TestEmergencies(t *testing.T) {
 	wantEveryRow(t, append([]emergency{
 		{problem: "certificate has expired"}, // the drills have this
 		{problem: "corrupt cluster"},         // and fix_test.go this
+		{problem: "unable to transform key"}, // its repair needs none of our commands
 	}, rows...))
 	if shared == nil {
 		useOwnCluster(t, sharedOptions())
