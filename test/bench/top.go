@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -165,9 +166,10 @@ func (b *topBench) snapshot(ctx context.Context, file string, rounds int) error 
 func (b *topBench) live(ctx context.Context, rounds int) error {
 	out, endpoints := filepath.Join(b.dir, "out"), "--endpoints="+strings.Join(b.endpoints, ",")
 	contestants := []contestant{
+		one("a pause", "sleep", "10"),
+		one("top, other disk", b.plugin, "top", "--scratch-dir", "/dev/shm", endpoints), // as on any machine but a member's
 		one("top", b.plugin, "top", "--scratch-dir", out, endpoints),
 		one("backup", b.plugin, "backup", "-f", filepath.Join(out, "snapshot.db"), endpoints),
-		one("a pause", "sleep", "10"),
 	}
 	if b.earlier != "" {
 		contestants = append(contestants, one("the earlier top", b.earlier, "top", "--scratch-dir", out, endpoints))
@@ -178,6 +180,8 @@ func (b *topBench) live(ctx context.Context, rounds int) error {
 			if err := empty(out); err != nil {
 				return err
 			}
+			syscall.Sync()
+			time.Sleep(5 * time.Second) // a disk discards the blocks of deleted files, and that delays every sync
 			stop := b.writeSteadily(ctx)
 			t, err := c.time(ctx, out)
 			time.Sleep(2 * time.Second) // the disk may still be busy with what it has left
