@@ -84,14 +84,9 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 		asked.Go(func() { f.Cache = o.cache(bounded, f.Working()) })
 		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
 			asked.Go(func() { f.Links = links(bounded, c, overview) })
-			asked.Go(func() { f.Ports = o.ports(ctx) })
+			asked.Go(func() { f.Ports = o.ports(ctx, overview) })
 		} else if o.onLiveNode() && len(f.Members) > 1 {
-			asked.Go(func() {
-				f.Links = links(bounded, c, overview)
-				if own := f.Links[f.Own]; own.Known() && len(own.Value) < len(f.Members)-1 { // etcd logs each knock as a warning
-					f.Ports = o.ports(ctx)
-				}
-			})
+			asked.Go(func() { f.Links = links(bounded, c, overview) })
 		}
 		if c.Kubernetes != nil && f.Kubeadm {
 			asked.Go(func() { f.Exits = exits(bounded, c, overview) })
@@ -111,6 +106,9 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 		f.Founding = cluster.Read(o.founding(ctx, working[0]))
 	}
 	asked.Wait()
+	if f.Ports == nil && lacksLink(f) { // not always, because etcd logs each knock as a warning
+		f.Ports = o.ports(ctx, overview)
+	}
 	return f
 }
 

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -36,8 +37,32 @@ func (o Observer) onLiveNode() bool {
 	return o.Cluster.Node != nil && filepath.Clean(o.NodeRoot) == "/"
 }
 
+// lacksLink reports whether this node's member is apart from a peer, by its metrics or by its log.
+func lacksLink(f *cluster.Observation) bool {
+	own, asked := f.Links[f.Own]
+	return asked && f.Node != nil && (own.Known() && len(own.Value) < len(f.Members)-1 ||
+		slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return f.Node.Run.ComplaintAbout(m.ID(), f.At) != "" }))
+}
+
+// listening returns the endpoints that take connections, although they gave no answer in time.
+func listening(ctx context.Context, overview etcd.Overview) map[string]cluster.Ports {
+	late := slices.DeleteFunc(slices.Clone(overview.Members), func(m etcd.MemberView) bool {
+		return m.Status != nil || !errors.Is(m.Err, context.DeadlineExceeded)
+	})
+	all := map[string]cluster.Ports{}
+	for _, port := range parallel.Map(late, func(m etcd.MemberView) cluster.Port { return knock(ctx, m.Source) }) {
+		if port.Reach == cluster.Open {
+			all[port.Address] = cluster.Ports{Client: port}
+		}
+	}
+	return all
+}
+
 // ports tries the ports of the other members. Only a member's machine has to reach them all.
-func (o Observer) ports(ctx context.Context) map[string]cluster.Ports {
+func (o Observer) ports(ctx context.Context, overview etcd.Overview) map[string]cluster.Ports {
+	if o.Cluster.Node == nil && o.Cluster.Transport == connect.Direct && overview.Verdict.State == etcd.Down {
+		return listening(ctx, overview)
+	}
 	if !o.onLiveNode() || o.Cluster.Node.Remote {
 		return nil
 	}

@@ -56,6 +56,8 @@ func suspects() []suspect {
 		{"client port", symptom, facts.stillLinked},
 		{"handshake", symptom, facts.refusedPeer},
 		{"packets", symptom, facts.lostPackets},
+		{"misnamed caller", symptom, facts.misnamedCaller},
+		{"warning", symptom, facts.otherComplaint},
 		{"hidden", symptom, facts.hidden},
 		{"stalled", symptom, facts.stalled},
 		{"unreachable", symptom, facts.unreachable},
@@ -97,7 +99,8 @@ func (f facts) explained() []Finding {
 	if len(causes) > 0 && causes[0].depth < symptom && len(those(f.Members, fails)) == 1 {
 		found.also = slices.DeleteFunc(slices.Clone(found.also), func(reason string) bool { return strings.Contains(reason, "may only be slow") })
 	}
-	if !slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() }) {
+	found.diagnosed = slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() })
+	if !found.diagnosed {
 		causes = append(causes, f.causes(states())...)
 	}
 	for _, c := range slices.Backward(causes) {

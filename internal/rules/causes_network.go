@@ -43,8 +43,13 @@ func (f facts) runs(m etcd.MemberView) bool {
 	return m.Status != nil || badCertificate(m) || ports.Client.Reach == cluster.Open || ports.Peer.Reach == cluster.Open
 }
 
-// linked reports whether from says that it is connected to a peer.
+// linked reports whether from says that it is connected to a peer. If a firewall drops the packets, it may say so for
+// minutes, so this node's member is not believed against a closed port and a second sign.
 func (f facts) linked(from, to etcd.MemberView) bool {
+	if f.Node != nil && from.Source == f.Own && f.Ports[to.Source].Peer.Closed() &&
+		(f.Node.Run.ComplaintAbout(to.ID(), f.At) != "" || from.Status != nil && from.Status.Leader == 0) {
+		return false
+	}
 	return slices.Contains(f.Links[from.Source].Value, to.ID())
 }
 
@@ -138,6 +143,9 @@ func (f facts) cutOff() (cause, bool) {
 
 // stalled fits a member that waits in fsync. It keeps its connections, and the leader that it last knew (etcd-io/etcd#15247).
 func (f facts) stalled() (cause, bool) {
+	if _, ok := f.lostPackets(); ok {
+		return cause{}, false
+	}
 	stuck := those(f.failing(), func(m etcd.MemberView) bool {
 		connected, apart, ok := f.peersOf(m)
 		return ok && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum

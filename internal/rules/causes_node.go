@@ -133,6 +133,8 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 	switch {
 	case f.awaitsOthers(own):
 		return "", f.regainQuorum()
+	case own.Status != nil && own.Status.Leader != 0 && f.visited(own): // the verdict may be from a node that takes it for stopped
+		return "etcd on this node runs and knows a leader, but serves no read in time", advice.ReadLog()
 	case own.Status != nil && own.Status.Leader != 0: // its read was only slow
 		return "", advice.Action{}
 	case own.Status != nil && f.reachesPeers():
@@ -141,6 +143,8 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "", advice.ConnectPeers().Or(last)
 	case pid != 0:
 		return "etcd's process on this node runs, but does not answer", advice.Revive(pid).Or(last)
+	case f.Node.Run.Again:
+		return "etcd on this node doesn't crash, but is told to stop after each start", advice.FindWhoStops()
 	}
 	return "etcd does not run on this node, and no log shows why", advice.StartHere().Or(last)
 }

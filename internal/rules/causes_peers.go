@@ -29,6 +29,8 @@ func (f facts) complaintAbout(m etcd.MemberView) (cause, bool) {
 	switch {
 	case strings.Contains(words, "lookup "):
 		return memberCause(text, advice.ResolvePeer(strings.Join(listed.PeerURLs, ","))), true
+	case peer.Reach == cluster.Open && words != "" && f.Node.Kernel.Proxied:
+		return memberCause(text+"; its environment makes it call its peers through a proxy", advice.BypassProxy()), true
 	case peer.Reach == cluster.Open && failedHandshake.MatchString(words):
 		return memberCause(text, advice.LookOn(there, "check the certificates and the flags for TLS").Or(advice.ReadLog())), true
 	}
@@ -59,9 +61,44 @@ func (f facts) refusedPeer() (cause, bool) {
 	return cause{}, false
 }
 
-// lostPackets fits if peers connect in both directions, and then nothing arrives. A handshake has the first large packets.
+// misnamedCaller fits if this node's etcd refuses a peer for its address. That peer sees only a closed connection.
+func (f facts) misnamedCaller() (cause, bool) {
+	if f.Node == nil || len(f.failing()) == 0 {
+		return cause{}, false
+	}
+	caller := f.Node.Run.MisnamedCaller(f.At)
+	return memberCause("etcd on this node refuses a peer that calls from "+caller+", because that address is not in its certificate",
+		advice.CallFromOwnAddress(caller)), caller != ""
+}
+
+// otherComplaint quotes what this node's etcd logs about a peer whose port is open, if no rule knows these words.
+func (f facts) otherComplaint() (cause, bool) {
+	own, down := f.ownDown()
+	_, refused := f.refusedPeer()
+	_, misnamed := f.misnamedCaller()
+	for _, m := range f.Members {
+		if f.Node == nil || refused || misnamed || f.Ports[m.Source].Peer.Reach != cluster.Open || !down && !fails(m) || f.linked(own, m) {
+			continue
+		}
+		if words := f.Node.Run.ComplaintAbout(f.entryOf(m).ID, f.At); words != "" {
+			return cause{text: fmt.Sprintf("the peer port of %s is open, but etcd on this node logs: %s", f.machineOf(m), words)}, true
+		}
+	}
+	return cause{}, false
+}
+
+// lostPackets fits if peers connect, and then large packets don't arrive. A handshake has the first of them.
 func (f facts) lostPackets() (cause, bool) {
 	own, down := f.ownDown()
+	for _, m := range f.Members {
+		peer := f.Ports[m.Source].Peer
+		host, _, _ := net.SplitHostPort(peer.Address) // it is empty if it was not tried
+		if f.Node != nil && peer.Reach == cluster.Open && (down || fails(m)) && slices.Contains(f.Node.Kernel.Unacknowledged, host) {
+			return memberCause("this node can connect to "+f.machineOf(m)+", but sends data there again and again: "+
+				"either large packets are lost (MTU), or it was away a moment ago",
+				advice.TestLargePackets(peer.Address).Or(advice.LookOn(f.machineOf(m), "see its state"))), true
+		}
+	}
 	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == cluster.Open && !f.linked(own, m) })
 	if !down || len(open) == 0 || !f.Node.Run.Stalls(f.At) {
 		return cause{}, false

@@ -140,6 +140,9 @@ func (f facts) regainQuorum() advice.Action {
 	if len(down) == 0 || !f.onNodes() {
 		return advice.Action{}
 	}
+	if f.Node == nil && len(those(f.Members, f.runs)) >= f.Verdict.Quorum { // their nodes show what keeps them apart
+		return f.startOrLook(down...)
+	}
 	survivor := "this node"
 	if f.Node == nil && at >= 0 {
 		survivor = f.machineOf(f.Members[at])
@@ -155,6 +158,9 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 		return advice.CheckCertificates(f.machineOf(down[at]))
 	}
 	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) })
+	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
+		return advice.ReadLog()
+	}
 	if len(stopped) == 0 {
 		return advice.LookOn(f.machinesOf(down), "see why etcd runs without answering").Or(advice.ReadLog())
 	}

@@ -18,13 +18,14 @@ type Finding struct {
 	// Alternatives are what to try if Fix is not possible, or doesn't help.
 	Alternatives []command.Text
 
-	action   advice.Action // what its rule advises; Evaluate words it
-	also     []string      // lesser problems that the same rule has found
-	explains []string      // the checks of health that see only its symptoms
-	blocks   Operation     // these must wait
-	warns    Operation     // these are risky, but may go on
-	waits    bool          // another finding has to be fixed first
-	rule     rule
+	action    advice.Action // what its rule advises; Evaluate words it
+	also      []string      // lesser problems that the same rule has found
+	explains  []string      // the checks of health that see only its symptoms
+	blocks    Operation     // these must wait
+	warns     Operation     // these are risky, but may go on
+	waits     bool          // another finding has to be fixed first
+	diagnosed bool          // its fix is for a cause, and not only for etcd's state
+	rule      rule
 }
 
 func newFinding(state etcd.State, level etcd.Level, text string, fix advice.Action) Finding {

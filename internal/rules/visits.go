@@ -32,8 +32,8 @@ func evaluateVisits(o *cluster.Observation, checks []rule) (all Findings) {
 		}
 	}
 	slices.SortStableFunc(views, func(a, b view) int {
-		return cmp.Or(order.FalseFirst(b.hasCause(), a.hasCause()), order.FalseFirst(b.isDown(), a.isDown()),
-			order.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
+		return cmp.Or(order.FalseFirst(b.hasCause(), a.hasCause()), order.FalseFirst(b.main.diagnosed, a.main.diagnosed),
+			order.FalseFirst(b.isDown(), a.isDown()), order.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
 	})
 	all = slices.Concat(Findings{etcdItself(views)}, distinct(views), all)
 	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
@@ -44,6 +44,7 @@ func evaluateVisits(o *cluster.Observation, checks []rule) (all Findings) {
 
 func viewFrom(visit cluster.Visit, widest *cluster.Observation) view {
 	v := view{facts: facts{new(*visit.Seen.Value)}, node: visit.Name()}
+	v.Visits = widest.Visits
 	v.learnQuorum(widest)
 	for _, found := range evaluate(v.facts, allRules()) {
 		found.offer(v.placed(found))
@@ -59,7 +60,10 @@ func viewFrom(visit cluster.Visit, widest *cluster.Observation) view {
 // learnQuorum gives a node that sees no quorum the verdict of one that sees more. By itself, a node that is cut off
 // would advise a recovery, which loses the writes of the others.
 func (v view) learnQuorum(widest *cluster.Observation) {
-	at := slices.IndexFunc(widest.Members, func(m etcd.MemberView) bool { return m.Name == v.Own })
+	at := slices.IndexFunc(widest.Members, func(m etcd.MemberView) bool {
+		unstarted := v.Node != nil && m.Member != nil && m.Member.Name == ""
+		return m.Name == v.Own || unstarted && slices.Equal(m.Member.PeerURLs, v.Node.Pods[0].PeerURLs)
+	})
 	if v.hasQuorum() || at < 0 && widest.Verdict.Voters < 2 { // a member that has started empty knows no others
 		return
 	}
@@ -77,6 +81,11 @@ func (v view) learnQuorum(widest *cluster.Observation) {
 	case v.Verdict.Level == etcd.LevelOK:
 		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, unusable
 	}
+}
+
+// visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
+func (f facts) visited(m etcd.MemberView) bool {
+	return slices.ContainsFunc(f.Visits, func(v cluster.Visit) bool { return v.Seen.Known() && v.Seen.Value.Own == m.Name })
 }
 
 func (v view) isDown() bool {

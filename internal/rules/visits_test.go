@@ -41,6 +41,10 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 			m.Status.MemberID += 10
 		}
 	}
+	lossy := func(o *cluster.Observation) {
+		o.Ports = map[string]cluster.Ports{"node2": {Peer: cluster.Port{Address: "10.0.0.3:2380", Reach: cluster.Open}}}
+		o.Node.Kernel.Unacknowledged = []string{"10.0.0.3"}
+	}
 	away := cluster.Visit{Login: "root@node2", Seen: cluster.Unknown[*cluster.Observation]("no route"), Hint: "ssh -t root@node2"}
 	for name, test := range map[string]struct {
 		visits      [3]cluster.Visit
@@ -56,6 +60,9 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		"no way from the API server": {
 			[...]cluster.Visit{visit(0), visit(1), with(visit(2, 0, 1, 2), func(o *cluster.Observation) { o.Node, o.Own = nil, "" })},
 			etcd.AtRisk, "can't be used from root@node2.*firewall", "recover|start etcd",
+		},
+		"only another node sees why": {
+			[...]cluster.Visit{with(visit(0, 2), lossy), visit(1, 2), visit(2, 0, 1)}, etcd.Degraded, "Fix: seen from node0: check the MTU", "start etcd",
 		},
 		"two clusters": {
 			[...]cluster.Visit{visit(0), visit(1), with(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",

@@ -66,6 +66,7 @@ func processFailures() []failure {
 		),
 		in(judge.Settings, onlyKubeadm, 0,
 			failure{name: "image:gone", do: rewrite(manifest, replace("/etcd:3.", "/etcd:33.")), named: `kubelet|image`, cure: `-u kubelet`},
+			failure{name: "environment:wrong", do: (*world).setProxy, needs: several, traits: local, named: `through a proxy`, cure: `NO_PROXY`},
 			failure{name: "manifest:wrong", do: rewrite(manifest, replace("\nspec:", "\n\tspec:")), named: `its manifest`, cure: `fix that manifest`},
 			failure{name: "manifest:duplicated", do: (*world).copyManifest, traits: local | single, named: `two manifests`, cure: `move .* out`},
 		),

@@ -110,6 +110,14 @@ func setFlag(pod, name, value string) strike {
 	}
 }
 
+// setProxy gives etcd a proxy that refuses every connection.
+func (*world) setProxy(_ context.Context, n *node) (damage, error) {
+	set := func(p *corev1.Pod) {
+		p.Spec.Containers[0].Env = append(p.Spec.Containers[0].Env, corev1.EnvVar{Name: "HTTPS_PROXY", Value: "http://127.0.0.1:3128"})
+	}
+	return n.changeFiles(func() error { return lab.Edit(n.manifest(), set) }, lab.Manifest(lab.Etcd))
+}
+
 // filter takes a rule of nftables for the packets that arrive, and one for those that leave.
 func filter(arriving, leaving string) strike {
 	return func(w *world, _ context.Context, n *node) (damage, error) {

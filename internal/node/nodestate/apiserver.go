@@ -30,6 +30,8 @@ type APIServer struct {
 	Refused error
 	Late    bool // none of them has answered in time
 	Process Process
+	// Undecryptable and Denied are when it last logged that it lacks a key, and that etcd's authentication refuses it.
+	Undecryptable, Denied time.Time
 
 	ca, cert, key string
 }
@@ -116,20 +118,15 @@ func (a *APIServer) Connect(ctx context.Context, timeout time.Duration) {
 	a.Late = errors.Is(ctx.Err(), context.DeadlineExceeded) && !slices.Contains(errs, nil)
 }
 
-// readAPIProcess adds whether the API server of a live node is missing or frozen.
+// readAPIProcess adds whether the API server of a live node is missing or frozen, and what it logs.
 func (s *State) readAPIProcess() {
 	running := process.List("/proc", "kube-apiserver")
 	if s.APIServer != nil && len(running) == 1 {
 		s.APIServer.Process = Process{running[0].PID, running[0].Stopped()}
 	}
+	if logs := newest("/var/log/pods/kube-system_kube-apiserver-*/*/*.log"); s.APIServer != nil && len(logs) > 0 {
+		s.APIServer.readLog(logs[0].tail())
+	}
 	s.NoAPIServer = s.Distro == "kubeadm" && s.Pods[0].Manifest == "etcd" && s.APIServerManifest == "" && s.APIServer == nil && len(running) == 0 &&
 		len(newest(filepath.Join(filepath.Dir(s.Manifest), "kube-scheduler.yaml"))) > 0
-}
-
-func (s *State) apiServerFaults() []Fault {
-	if s.APIServer == nil || !s.APIServer.Process.Stopped {
-		return nil
-	}
-	return []Fault{{Kind: APIServerDown, Level: etcd.LevelWarning, Cause: "the API server on this node is frozen",
-		Fix: say("let it continue, on this node: kill -CONT %d", s.APIServer.Process.PID)}}
 }

@@ -63,6 +63,13 @@ func TestEachCauseIsNamed(t *testing.T) {
 		return func(s *State) { s.Pods[0].Settings[flag] = discover.Setting{Value: value} }
 	}
 	logs := func(text string) func(*State) { return func(s *State) { s.Log = &Exit{kindOf(text), text} } }
+	apiLogs := func(text string) func(*State) {
+		return func(s *State) {
+			const over = "2020-01-01T00:00:00Z stderr F unable to transform key\n2020-01-01T00:00:00Z stderr F etcdserver: permission denied\n"
+			s.APIServer = &APIServer{}
+			s.APIServer.readLog([]byte(over + now.Format(time.RFC3339Nano) + " stderr F " + text))
+		}
+	}
 	usage := func(only x509.ExtKeyUsage) func(*State) {
 		return func(s *State) { s.Certificates[0].Chain[0].ExtKeyUsage = []x509.ExtKeyUsage{only} }
 	}
@@ -83,6 +90,10 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"write-ahead log is gone":                func(s *State) { s.Data.Written = time.Time{} },
 		"hangs or is slow":                       func(s *State) { s.WaitsForDisk = true },
 		"API server on this node is frozen":      func(s *State) { s.APIServer = &APIServer{Process: Process{7, true}} },
+		"kill 66":                                func(s *State) { s.Kernel.LockedBy = 66 },
+		"890 open files of 1024":                 func(s *State) { s.Kernel.OpenFiles, s.Kernel.MaxFiles = 890, 1024 },
+		"can't decrypt":                          apiLogs(`unable to transform key "/registry/secrets/a/b": invalid padding on input`),
+		"authentication refuses":                 apiLogs("compact failed: etcdserver: permission denied"),
 		"data is damaged":                        logs("proto: Record: illegal tag 0 (wire type 1)"),
 		"is older than":                          logs("tocommit(90) is out of range [lastIndex(40)]"),
 		"other data than its peers":              logs("checkInitialHashKV failed: 1 found data inconsistency with peers"),

@@ -38,8 +38,8 @@ func (k Kind) Depth() Depth {
 // Faults returns what is wrong, the most basic cause first.
 func (s *State) Faults(now time.Time) []Fault {
 	return ranked(slices.Concat(
-		s.addressFaults(), s.apiServerFaults(), s.certificateFaults(now), s.clonedFaults(), s.DataFaults(), s.diskFaults(), s.imageFaults(),
-		s.logFaults(), s.processFaults(), s.settingFaults(now), s.stoppedFaults(),
+		s.addressFaults(), s.apiServerFaults(now), s.certificateFaults(now), s.clonedFaults(), s.DataFaults(), s.diskFaults(), s.imageFaults(),
+		s.kernelFaults(), s.logFaults(), s.processFaults(), s.settingFaults(now), s.stoppedFaults(),
 	))
 }
 

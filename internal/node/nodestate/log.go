@@ -133,9 +133,11 @@ func lastLogs(root string, pod discover.Pod) []file {
 
 // readLogs leaves out what kept an earlier run from starting, if the latest one has got further.
 func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
-	for i, f := range lastLogs(root, pod) {
+	logs := lastLogs(root, pod)
+	for i, f := range logs {
 		text := f.tail()
 		run := readRun(text)
+		latest.Again = latest.Signalled && run.Signalled && filepath.Dir(f.path) == filepath.Dir(logs[0].path)
 		if i == 0 {
 			latest = run
 		} else if latest.Member == 0 { // it has only just started

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +22,9 @@ type Run struct {
 	Complaints []Complaint // the latest about each peer
 	Unwelcome  time.Time   // when it last refused a peer for the name in its certificate
 	Stalled    time.Time   // when a peer last connected, and its handshake did not arrive
+	Misnamed   Complaint   // the last peer that it refused for calling from an address which is not in its certificate; Text is that address
+	Signalled  bool        // it was told to stop
+	Again      bool        // and so was the run before it, of the same pod
 }
 
 // Complaint is why etcd can't connect to a peer. It logs that every 5 s (server/v3 rafthttp, monitorProbingStatus).
@@ -47,6 +52,17 @@ func (r Run) Stalls(now time.Time) bool {
 	return !r.Stalled.IsZero() && now.Sub(r.Stalled) < repeatsWithin
 }
 
+// MisnamedCaller returns the address of Misnamed if that is refused at present, or "".
+func (r Run) MisnamedCaller(now time.Time) string {
+	if now.Sub(r.Misnamed.At) >= repeatsWithin {
+		return ""
+	}
+	return r.Misnamed.Text
+}
+
+// misnamed matches the errors of a listener that compares a peer's address with its certificate (client/pkg transport, checkCertSAN).
+var misnamed = regexp.MustCompile(`does not match any of DNSNames|certificate is valid for .*, not `)
+
 func readRun(log []byte) (r Run) {
 	for line := range bytes.Lines(log) {
 		r.add(line[max(0, bytes.IndexByte(line, '{')):])
@@ -59,6 +75,7 @@ func (r *Run) add(line []byte) {
 		Log, TS, Msg, Error string
 		Member              string `json:"local-member-id"`
 		Peer                string `json:"remote-peer-id"`
+		Caller              string `json:"remote-addr"`
 	}
 	if json.Unmarshal(line, &entry) != nil {
 		return
@@ -81,6 +98,11 @@ func (r *Run) add(line []byte) {
 		r.Complaints = append(r.Complaints, Complaint{etcd.ID(peer), at, etcd.Shorten(errors.New(entry.Error))})
 	case entry.Error == "client certificate authentication failed" && ofPeer:
 		r.Unwelcome = at
+	case entry.Msg == "received signal; shutting down":
+		r.Signalled = true
+	case misnamed.MatchString(entry.Error) && ofPeer:
+		host, _, _ := net.SplitHostPort(entry.Caller) // without one, nobody is named
+		r.Misnamed = Complaint{At: at, Text: host}
 	case strings.HasSuffix(entry.Error, "i/o timeout") && ofPeer:
 		r.Stalled = at
 	}

@@ -35,6 +35,7 @@ type State struct {
 	Founded time.Time
 
 	Process      Process
+	Kernel       Kernel
 	WaitsForDisk bool
 	NoKubelet    bool
 	NoService    bool     // the service that starts etcd does not run; never so for kubeadm
@@ -81,6 +82,7 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 	}
 	s.Addresses, s.LostAddress = readAddresses(pod.Settings)
 	s.WaitsForDisk, s.Rival = waitsForDisk(s.Process.PID), readRival(s.Manifest)
+	s.Kernel = s.readKernel()
 	s.readAPIProcess()
 	if defragments(s.Process.PID) {
 		s.Data.Leftover, s.WaitsForDisk = 0, false

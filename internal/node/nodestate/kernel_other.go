@@ -1,0 +1,5 @@
+//go:build !linux
+
+package nodestate
+
+func (*State) readKernel() (k Kernel) { return k }
