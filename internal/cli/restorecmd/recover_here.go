@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -181,6 +182,11 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	var backup *recover.Review
 	var changes machines.Changes
 	left, _ := o.Node.Look(ctx, journal) // unreadable data has revision 0
+	if o.Survivor && left.Revision == 0 && left.Damage != "" {
+		return cli.WithHints(fmt.Errorf("%w: this node's data can't be used: %s", recover.ErrRefused, left.Damage),
+			command.Textf("run this on another control plane node: %s", cli.SameAgain),
+			command.Textf("if no node has its data, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")))
+	}
 	if o.Snapshot != "" {
 		if backup, err = o.Node.Review(ctx, o.Snapshot); err != nil {
 			return fmt.Errorf("%w: %w", recover.ErrRefused, err)
@@ -237,7 +243,9 @@ func (o *recoverOptions) explainMembers(err error) error {
 			o.leaveOut(unknown.Members))
 	}
 	if silent, ok := errors.AsType[*planning.SilentError](err); ok {
-		return cli.WithHints(err, command.Textf("switch it on, or open etcd's peer port there; then run this again: %s", cli.SameAgain), o.leaveOut(silent.Members),
+		return cli.WithHints(err,
+			command.Textf("switch it on, or open etcd's peer port on %s; then run this again here: %s", strings.Join(silent.Members, " and "), cli.SameAgain),
+			o.leaveOut(silent.Members),
 			command.Textf("to wait for it anyway: %s", rerun.Set("--overrule", rerun.List(rerun.Each(append(slices.Clone(o.overrule), string(recover.ClosedPeerPort)))...))))
 	}
 	return err
