@@ -43,7 +43,7 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 	}
 	if slowest != "" {
 		o.graded(worst.Seconds(), limits.at("linearizable-read"), never,
-			"a linearizable read takes %s at most, not counting the network from here (%s)", brief(worst.Seconds()), slowest)
+			"a linearizable read takes %s at most, not counting the way from here (%s)", brief(worst.Seconds()), slowest)
 	}
 }
 

@@ -196,10 +196,10 @@ func disown(path string) strike {
 	const user = 1500
 	return func(_ *world, ctx context.Context, n *node) (damage, error) {
 		asUser := func(p *corev1.Pod) { p.Spec.SecurityContext = &corev1.PodSecurityContext{RunAsUser: new(int64(user))} }
-		return damage{undo: func(context.Context) error { return os.Chown(n.Path(path), user, 0) }}, errors.Join(
-			exec.CommandContext(ctx, "chown", "-R", fmt.Sprint(user), n.lab.DataDir(), n.Path(etcdPKI)).Run(),
-			os.Chown(n.Path(path), 0, 0), lab.Edit(n.manifest(), asUser),
-		)
+		own := func(ctx context.Context) error { // also what another repair has made since
+			return exec.CommandContext(ctx, "chown", "-R", fmt.Sprint(user), n.lab.DataDir(), n.Path(etcdPKI)).Run()
+		}
+		return damage{undo: own}, errors.Join(own(ctx), os.Chown(n.Path(path), 0, 0), lab.Edit(n.manifest(), asUser))
 	}
 }
 

@@ -49,6 +49,12 @@ func (c Command) Verdict() string {
 	return ""
 }
 
+// summary returns the headline without its state.
+func (c Command) summary() string {
+	line, _, _ := strings.Cut(c.Verdict(), "\n")
+	return headline.ReplaceAllString(line, "")
+}
+
 func (c Command) fix() string { return strings.TrimPrefix(fixLine.FindString(c.Verdict()), "Fix: ") }
 
 // CheckBlame has one half of the rule [TrueCause]: a verdict blames only the areas that are broken. What follows
@@ -84,6 +90,7 @@ func CheckAgreement(status, health Command) error {
 	case health.Healthy(), status.Exit != 0 && health.Exit == 0:
 		return Broken(Agree, "health says %q with exit code %d, and misses what status has found", state, health.Exit)
 	case strings.Contains(status.fix(), "kubectl etcd health"): // status leaves the cause to it
+	case health.Exit > status.Exit && strings.Contains(health.Verdict(), "* "+status.summary()):
 	case status.fix() != health.fix() && (health.Exit == status.Exit || !strings.Contains(health.Output, status.fix())):
 		return Broken(Agree, "status and health have different fixes\n%s\n%s", status.fix(), health.fix())
 	}

@@ -320,7 +320,7 @@ func (o *Operator) watch(ctx context.Context, group []task, c judge.Command) (ju
 				args = append(slices.Clone(args), "-o", "wide")
 			}
 			output, exit := o.Site.Program(ctx, node, args, func(line string) {
-				if c.Changes() && together(group[0]) {
+				if c.Changes() && together(group[0]) && !strings.HasPrefix(line, "hint: ") { // after a hint, it no longer waits
 					start(o.companions(line, node))
 				}
 			})
