@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -123,6 +124,9 @@ func (s *State) readAPIProcess() {
 	running := process.List("/proc", "kube-apiserver")
 	if s.APIServer != nil && len(running) == 1 {
 		s.APIServer.Process = Process{running[0].PID, running[0].Stopped()}
+		s.Unmounted = slices.DeleteFunc(s.Unmounted, func(flag FileFlag) bool { // what it sees counts more than its manifest
+			return !flag.ofEtcd() && len(newest(filepath.Join("/proc", strconv.Itoa(running[0].PID), "root", flag.File))) > 0
+		})
 	}
 	if logs := newest("/var/log/pods/kube-system_kube-apiserver-*/*/*.log"); s.APIServer != nil && len(logs) > 0 {
 		s.APIServer.readLog(logs[0].tail())

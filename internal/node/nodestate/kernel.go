@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http/httpproxy"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -26,7 +27,7 @@ type Kernel struct {
 
 func (s *State) kernelFaults() (faults []Fault) {
 	k := s.Kernel
-	if k.LockedBy != 0 {
+	if k.LockedBy != 0 && !s.Run.Listens && s.system().ID != distro.K3s { // which may have two processes of one name
 		faults = append(faults, Fault{Kind: Locked, Stops: true, Fix: advice.EndLock(k.LockedBy),
 			Cause: fmt.Sprintf("another process has locked etcd's database in %s, so etcd waits", s.DataDir)})
 	}
