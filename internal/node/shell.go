@@ -39,9 +39,9 @@ func Local(ctx context.Context, script string, stdin io.Reader, stdout io.Writer
 func run(ctx context.Context, stdin io.Reader, stdout io.Writer, program string, args ...string) error {
 	c := exec.CommandContext(ctx, program, args...)
 	var stderr bounded
-	c.Stdin, c.Stdout, c.Stderr = stdin, stdout, &stderr
+	c.Stdout, c.Stderr = stdout, &stderr
 	c.WaitDelay = 5 * time.Second // ssh's ProxyCommand or a shared connection may keep the pipes open
-	err := c.Run()
+	err := runWithInput(c, stdin)
 	switch {
 	case c.ProcessState != nil && c.ProcessState.Success():
 		return nil
@@ -49,6 +49,32 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer, program string,
 		return context.Cause(ctx)
 	}
 	return &programError{cmp.Or(stderr.lastWords(), err.Error()), err}
+}
+
+// runWithInput is c.Run. With c.Stdin, that would wait for the next byte of a tunnel even after the program has ended.
+func runWithInput(c *exec.Cmd, stdin io.Reader) error {
+	if stdin == nil {
+		return c.Run()
+	}
+	in, err := c.StdinPipe()
+	if err != nil {
+		return err
+	}
+	if err := c.Start(); err != nil {
+		return err
+	}
+	copied := make(chan struct{})
+	go func() {
+		defer close(copied)
+		_, _ = io.Copy(in, stdin) // the program fails if it needs the rest
+		_ = in.Close()
+	}()
+	err = c.Wait()
+	select { // a reader that has data is left alone from here on
+	case <-copied:
+	case <-time.After(time.Second):
+	}
+	return err
 }
 
 // programError is what a program has said before it failed.

@@ -109,6 +109,8 @@ func canSpare(o etcd.Overview, force bool) error {
 		}
 	}
 	switch members := Count(o); {
+	case members == 0 && len(o.Members) > 0 && o.Members[0].Error != "":
+		return fmt.Errorf("%w: no member answers (%s: %s)", ErrUnhealthy, o.Members[0].Name, o.Members[0].Error)
 	case members == 0:
 		return fmt.Errorf("%w: no member answers", ErrUnhealthy)
 	case Full(o):
