@@ -3,6 +3,7 @@ package advice
 import (
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
@@ -62,6 +63,11 @@ func AllowReading() Action {
 // PointAPIServer gives the API server in a manifest the URL of its member.
 func PointAPIServer(manifest, url string) Action {
 	return say("set --etcd-servers=%s in %s, and check its other flags for etcd", url, manifest)
+}
+
+// ListMembers gives the API server in a manifest the URLs of today's members.
+func ListMembers(manifest string, urls []string) Action {
+	return say("change --etcd-servers to %s in %s, and in the tool that writes that file", strings.Join(urls, ","), manifest)
 }
 
 // ReturnToAddress is for a service that is listed at the address which this node had before.

@@ -3,6 +3,7 @@ package rules
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -59,6 +60,12 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		"open the client port of node1": func(f *facts) {
 			f.stop(1)
 			f.Verdict.Topic, f.Node, f.Ports, f.Members[1].Source = topic.Silent, nil, nil, "10.0.0.2:2379"
+		},
+		"given https://10.0.0.9:2379": func(f *facts) {
+			for i, m := range f.Members {
+				m.Member.ClientURLs = []string{fmt.Sprintf("https://10.0.0.%d:2379", i+1)}
+			}
+			f.Node.APIServer = &nodestate.APIServer{Servers: []string{"https://127.0.0.1:2379", "https://10.0.0.2:2379", "https://10.0.0.9:2379"}}
 		},
 		"change --etcd-prefix": func(f *facts) {
 			f.Empty.Value, f.UsualPrefix, f.Node.APIServer = true, true, &nodestate.APIServer{Prefix: "/x"}

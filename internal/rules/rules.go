@@ -64,6 +64,7 @@ func allRules() []rule {
 		{id: unsafeRestart, scope: ofSettings, blocks: Restart | Defragment, check: facts.unsafeRestarts},
 		{id: "placement", scope: ofSettings, after: []ID{unsafeRestart}, check: facts.placement},
 		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},
+		{id: "former-server", scope: ofKubernetes, check: facts.formerServers},
 		{id: "stale-cache", scope: ofKubernetes, check: facts.staleCache},
 	}
 }

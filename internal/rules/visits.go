@@ -107,9 +107,22 @@ func (v view) placed(found Finding) (ways []command.Text) {
 		place = "on"
 	}
 	for _, way := range found.ways() {
-		ways = append(ways, command.Textf("%s %s: %s", place, v.node, way))
+		if !usesSSH(way) {
+			way = command.Textf("%s %s: %s", place, v.node, way)
+		}
+		ways = append(ways, way)
 	}
 	return ways
+}
+
+// usesSSH reports whether a fix begins with a command for the user's own machine.
+func usesSSH(fix command.Text) bool {
+	for value := range fix.Commands() {
+		if c, ok := value.(command.Command); ok {
+			return slices.Contains(c.Args, "--ssh")
+		}
+	}
+	return false
 }
 
 // replacesData reports whether a fix is a last resort, which the repair of another node may make unnecessary.

@@ -64,6 +64,9 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		"only another node sees why": {
 			[...]cluster.Visit{with(visit(0, 2), lossy), visit(1, 2), visit(2, 0, 1)}, etcd.Degraded, "Fix: seen from node0: check the MTU", "start etcd",
 		},
+		"most are wiped": {
+			[...]cluster.Visit{visit(0, 1, 2), with(visit(1, 1, 2), wiped), with(visit(2, 1, 2), wiped)}, etcd.Down, "Fix: recover from.*--ssh", "replace",
+		},
 		"two clusters": {
 			[...]cluster.Visit{visit(0), visit(1), with(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",
 		},
