@@ -52,13 +52,14 @@ func isBound(claim *unstructured.Unstructured) bool {
 // same, or Kubernetes has made it. A Service's new address counts only if the user has named just that Service.
 func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	left := Left{Object: *o, Reason: existsAgain}
-	made := o.meta != nil && metav1.GetControllerOf(o.meta) != nil && !o.holdsData()
+	after, afterErr := registry.Decode(now.Value)
+	byHand := afterErr == nil && len(after.GetOwnerReferences()) == 0
+	made := o.meta != nil && metav1.GetControllerOf(o.meta) != nil && !o.holdsData() && !byHand
 	routes := o.Group == "" && (o.Resource == "endpoints" || o.Resource == "ipaddresses")
 	if made || routes || rank(o.Object) == rank(registry.Object{Resource: madeAtOnce}) {
 		return left
 	}
 	before, beforeErr := registry.Decode(o.stored.Value)
-	after, afterErr := registry.Decode(now.Value)
 	if beforeErr != nil || afterErr != nil {
 		left.loss = reason.ReplacedSealed
 		return left

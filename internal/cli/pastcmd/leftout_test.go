@@ -194,6 +194,19 @@ func TestReplacedByOtherContent(t *testing.T) {
 	}
 }
 
+// An object with a controller is lost too, if the one in its place is not from a controller.
+func TestReplacedByHand(t *testing.T) {
+	s := newStage(t)
+	const owner, role = "configmaps/default/owner", "roles/default/reader"
+	s.put(owner)
+	s.put(role, ownedBy(owner), `/"rules": [{"verbs": ["get"]}]`)
+	s.remove(role)
+	s.put(role, `"uid": "other"`, ownedBy(owner), `/"rules": [{"verbs": ["list"]}]`)
+	s.says(0, "undelete role/reader -n default"+atOnce, "there is nothing to bring back")
+	s.put(role, `"uid": "other"`, `/"rules": [{"verbs": ["list"]}]`)
+	s.says(1, "undelete role/reader -n default"+atOnce, "it exists again, with other content")
+}
+
 // Objects that are chosen together have no common revision: this one was changed after the other had gone.
 func TestReplacedAmongSelected(t *testing.T) {
 	s := newStage(t)
