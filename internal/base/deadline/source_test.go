@@ -24,6 +24,7 @@ var exceptions = map[string]string{
 	"internal/cli/backupcmd/metrics.go: WithTimeout(time.Second)":     "it closes our own server",
 	"internal/cli/maintaincmd/member.go: After(time.Second)":          "a poll interval",
 	"internal/node/job.go: PollUntilContextTimeout(time.Second / 20)": "a poll interval",
+	"internal/node/shell.go: After(time.Second)":                      "it waits for our own goroutine, after the program has ended",
 	"internal/tune/rollout/recovery.go: Take(time.Second)":            "a lock on this machine",
 	"internal/tune/rollout/serve.go: Take(time.Second)":               "a lock on this machine",
 	"pkg/capture/capture.go: Timeout = 5 * time.Second":               "the default of an option that the commands set",
