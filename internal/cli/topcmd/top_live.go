@@ -36,8 +36,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	if m == nil {
 		return result{}, cli.Unread(ctx, c, o.Timeout)
 	}
-	rows.Prefixes = facts.Prefixes(ctx, c, o.Timeout)
-	if prefix := facts.KeyPrefix(c); len(rows.Prefixes) == 0 && prefix != "" {
+	if prefix := facts.KeyPrefix(c); prefix != "" {
 		rows.Prefixes = registry.Prefixes{input.KeyPrefix(prefix)}
 	}
 	status, err := o.statusOf(ctx, m)
@@ -51,7 +50,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	}
 	quota := o.quotaOf(ctx, m, status)
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
-	report, err := o.read(ctx, m, top.Member{
+	report, err := o.read(ctx, c, m, top.Member{
 		Reader: reader, Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
@@ -69,9 +68,16 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 }
 
 // read reads a member in the fastest way that works.
-func (o *options) read(ctx context.Context, m *connect.Member, member top.Member, rows top.Options) (*top.Report, error) {
-	if m.Client == nil || !top.WorthSnapshot(member.Status) {
+func (o *options) read(ctx context.Context, c *connect.Cluster, m *connect.Member, member top.Member, rows top.Options) (*top.Report, error) {
+	// A snapshot shows the prefixes by itself. The search makes the member count keys, and meanwhile it applies no write.
+	byPages := func() (*top.Report, error) {
+		if found := facts.Prefixes(ctx, c, o.Timeout); len(found) > 0 {
+			rows.Prefixes = found
+		}
 		return top.Live(ctx, member, rows)
+	}
+	if m.Client == nil || !top.WorthSnapshot(member.Status) {
+		return byPages()
 	}
 	dir, err := source.ScratchDir(o.spec.Scratch)
 	if err == nil {
@@ -81,7 +87,7 @@ func (o *options) read(ctx context.Context, m *connect.Member, member top.Member
 		}
 	}
 	o.NoticeWrapped("note: the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err))
-	return top.Live(ctx, member, rows)
+	return byPages()
 }
 
 // raiseQuota returns the step that gives a member a larger quota.
