@@ -167,6 +167,7 @@ func (b *topBench) live(ctx context.Context, rounds int) error {
 	out, endpoints := filepath.Join(b.dir, "out"), "--endpoints="+strings.Join(b.endpoints, ",")
 	contestants := []contestant{
 		one("a pause", "sleep", "10"),
+		one("top, other disk", b.plugin, "top", "--scratch-dir", "/dev/shm", endpoints), // as on any machine but a member's
 		one("top", b.plugin, "top", "--scratch-dir", out, endpoints),
 		one("backup", b.plugin, "backup", "-f", filepath.Join(out, "snapshot.db"), endpoints),
 	}
