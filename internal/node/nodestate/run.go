@@ -101,7 +101,7 @@ func (r *Run) add(line []byte) {
 	case entry.Msg == "received signal; shutting down":
 		r.Signalled = true
 	case misnamed.MatchString(entry.Error) && ofPeer:
-		host, _, _ := net.SplitHostPort(entry.Caller) // without one, nobody is named
+		host, _, _ := net.SplitHostPort(entry.Caller) // an empty host causes no finding
 		r.Misnamed = Complaint{At: at, Text: host}
 	case strings.HasSuffix(entry.Error, "i/o timeout") && ofPeer:
 		r.Stalled = at
