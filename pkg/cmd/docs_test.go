@@ -103,6 +103,7 @@ func TestWrongCommandsAreFound(t *testing.T) {
 		"make cluster KNOTEN=3":                                 "no variable",
 		"make -s cluster NODES=3":                               "",
 		"go test ./pkg/no-such-package":                         "no such file",
+		"go test ./pkg/cmd -bench NoSuchOne":                    "no benchmark",
 		"go test ./pkg/cmd -run TestNoSuchTest":                 "no test",
 		"go test ./internal/cli/inspectcmd -run Views -update":  "",
 		"go test ./pkg/health -run TestDocument -upset":         "no flag",
@@ -194,7 +195,7 @@ func checkMake(args []string) error {
 
 // goFlags are the go command's own flags and that of clitest, both those that take a value and
 // those that don't.
-var goFlags = map[string]bool{"-tags": true, "-run": true, "-count": false, "-v": false, "-short": false, "-race": false, "-update": false}
+var goFlags = map[string]bool{"-tags": true, "-run": true, "-bench": true, "-count": false, "-v": false, "-short": false, "-race": false, "-update": false}
 
 // checkGo checks that the packages named by "go test" and "go run", the tests named by -run,
 // and the package's own flags exist.
@@ -215,6 +216,9 @@ func checkGo(args []string) error {
 			}
 			if name == "-run" && !regexp.MustCompile(`(?m)^func Test\w*`+strings.TrimPrefix(args[i], "Test")).MatchString(source) {
 				return fmt.Errorf("no test %s in %s", args[i], args[at])
+			}
+			if name == "-bench" && !strings.Contains(source, "func Benchmark"+args[i]) {
+				return fmt.Errorf("no benchmark %s in %s", args[i], args[at])
 			}
 			continue
 		}
