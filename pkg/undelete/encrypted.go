@@ -44,12 +44,39 @@ func (o *Object) isCustom() bool {
 func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 	w.belong()
 	for _, o := range w.lost {
-		if w.back[o.Object] == nil && o.stored.Now == nil && slices.ContainsFunc(OwnerNames(o.Namespace, o.owners()), func(name registry.Object) bool {
-			return w.back[name] != nil && w.back[name].meta == nil
-		}) {
+		if w.back[o.Object] == nil && (o.stored.Now == nil || w.isGoing(o)) && w.hasEncryptedOwner(o.Namespace, o.owners()) {
 			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.SealedOwner})
 		}
 	}
+}
+
+// hasEncryptedOwner reports whether one of the owners comes back with a UID that can't be read.
+func (w *world) hasEncryptedOwner(namespace string, owners []metav1.OwnerReference) bool {
+	return slices.ContainsFunc(OwnerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
+}
+
+// isGoing reports whether an object that readAgain has read is being deleted.
+func (w *world) isGoing(o *Object) bool {
+	now, exists := w.again[o.stored.Key]
+	return exists && o.is(now) && deletedAt(&now) != nil
+}
+
+// adoptMarked chooses the encrypted objects that are being deleted, and have an owner that comes back: see package marks.
+func (w *world) adoptMarked(ctx context.Context) error {
+	w.belong()
+	outside := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
+		return w.back[o.Object] != nil || o.meta != nil && !w.hasEncryptedOwner(o.Namespace, o.owners())
+	})
+	if err := w.readAgain(ctx, outside); err != nil {
+		return err
+	}
+	for _, o := range outside {
+		now, _ := registry.Metadata(w.again[o.stored.Key].Value)
+		if o.meta == nil && w.isGoing(o) && (slices.ContainsFunc(now.OwnerReferences, w.comesBack) || w.hasEncryptedOwner(o.Namespace, now.OwnerReferences)) {
+			w.guessed[o.stored.Key] = true
+		}
+	}
+	return nil
 }
 
 // OwnerNames returns the objects that the owner references of an object in a namespace may mean, as

@@ -1,6 +1,7 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/marks"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -29,6 +32,9 @@ func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, block
 	}
 	if len(lost) == 0 {
 		return "", nil
+	}
+	if marks.IsOutline(lost[0].now) {
+		return "risk " + lost[0].String() + ", which is encrypted; pass --encryption-config, or save a copy of it first" + w.howToEnd(lost), nil
 	}
 	return "lose " + lost[0].String() + ", which this command can't bring back; save a copy of it first" + w.howToEnd(lost), nil
 }
@@ -70,7 +76,7 @@ func (w *Waited) lost(preview Preview, blockers []Blocker) ([]Blocker, error) {
 			return true
 		}
 		object, err := registry.Metadata(b.now.Value)
-		return err == nil && w.safe[object.UID]
+		return err == nil && (w.safe[object.UID] || w.safe[lifeOf(b.now)])
 	}), nil
 }
 
@@ -79,11 +85,15 @@ func (w *Waited) safeToRemove(p *Plan) map[types.UID]bool {
 	hasAPIServer := w.volumes != nil
 	heldBefore := !w.target.several() // those were read after the deletion began, when every blocker's life looks over
 	safe := map[types.UID]bool{}
+	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == reason.SealedOwner })
 	for _, o := range p.Objects {
-		safe[o.UID] = true
+		safe[cmp.Or(o.UID, lifeOf(o.Stored()))] = o.meta != nil || !orphans
 	}
 	for _, left := range slices.Concat(p.Rebuilt, p.NewUID, p.Left) {
 		safe[left.UID] = left.rebuilt || left.newUID && hasAPIServer || left.over && heldBefore
 	}
 	return safe
 }
+
+// lifeOf stands for the UID of an encrypted object.
+func lifeOf(kv past.KeyValue) types.UID { return types.UID(fmt.Sprint(kv.Key, " ", kv.CreateRevision)) }

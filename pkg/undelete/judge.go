@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/marks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -162,7 +163,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
 		case exists && !o.is(kv):
 			return w.judgeReplaced(ctx, o, kv)
-		case now.ModRevision == now.CreateRevision: // an undelete was interrupted before it finished with this object
+		case now.ModRevision == now.CreateRevision && !marks.IsOutline(o.stored.KeyValue): // an undelete was interrupted before it finished with this object
 			return nil, nil
 		}
 		return &Left{}, nil // it is back
@@ -283,7 +284,7 @@ func nameOfKey(kv past.KeyValue) string { return registry.EncryptionKey(kv.Store
 
 // identityOfKey tells keys of one name apart, as far as that is possible: a key that we have is not one that we lack.
 func identityOfKey(kv past.KeyValue) string {
-	return fmt.Sprint(nameOfKey(kv), " ", kv.Encrypted != nil)
+	return fmt.Sprint(nameOfKey(kv), " ", kv.Encrypted != nil && !marks.IsOutline(kv))
 }
 
 // isAlone reports whether everything currently in a directory is encrypted with other keys, according to keyOf. An empty

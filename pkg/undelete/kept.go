@@ -234,7 +234,10 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	}
 	left := &Left{Reason: stillGoing}
 	holder, _, err := w.holder(ctx, o.Object, w.again[o.stored.Key])
-	if holder != "" {
+	switch {
+	case holder != "" && o.meta == nil:
+		left.loss = reason.SealedGoing
+	case holder != "":
 		left.loss = "it is still being deleted, and waits for " + holder + afterwards
 	}
 	return left, err

@@ -80,7 +80,7 @@ func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, 
 		switch kv, exists := exist[key]; {
 		case !exists && chosen.begun[key]:
 			left.Reason = reason.TooLate
-		case !exists:
+		case !exists, !chosen.begun[key] && deletedAt(&kv) != nil:
 			left.Reason = reason.SealedLabels
 		case deletedAt(&kv) != nil:
 			left.Reason = reason.Stuck

@@ -184,6 +184,9 @@ func (w *world) decide(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := w.adoptMarked(ctx); err != nil {
+		return err
+	}
 	w.leaveOwnedByEncrypted(p)
 	if err := w.sort(ctx, p); err != nil {
 		return err

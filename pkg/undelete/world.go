@@ -65,7 +65,7 @@ func (t Target) all() past.Span {
 // is reports whether a stored object is this one, and not another of the same name.
 func (o *Object) is(kv past.KeyValue) bool {
 	if o.meta == nil {
-		return bytes.Equal(kv.Value, o.stored.Value)
+		return bytes.Equal(kv.Stored().Value, o.stored.Value) || kv.CreateRevision == o.stored.CreateRevision && deletedAt(&kv) != nil
 	}
 	now, err := registry.Metadata(kv.Value)
 	return err == nil && now.UID == o.UID

@@ -204,8 +204,14 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 			return err
 		}
 	}
+	u.showMarks()
 	defer func() { err = errors.Join(err, u.close()) }()
 	defer u.nameChanges()
+	defer func() {
+		if errors.Is(err, past.ErrNotDeleted) {
+			u.nameUnknownMarks(ctx, 0)
+		}
+	}()
 	if o.several {
 		return u.runSeveral(ctx)
 	}
@@ -236,6 +242,7 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if err != nil {
 		return err
 	}
+	u.nameUnknownMarks(ctx, plan.RevisionOf(undelete.Object{}))
 	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
 	err = bringback.Admit(ctx, plan, u.mode, o.rehearse)

@@ -100,6 +100,10 @@ func (u *undeleter) nextSteps(plan *undelete.Plan, left []undelete.Left) (hints 
 				hints = append(hints, u.ownersHint())
 			}
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.again(u.alone(l.Object.Object)...)))
+		case reason.SealedGoing:
+			hints = append(hints, command.Textf("to end its deletion without loss, pass the keys that the API server had before it: %s",
+				u.same().Set("--encryption-config", rerun.File)))
+			blocked = true
 		case reason.Unreadable, reason.OtherKey:
 			hints = append(hints, u.unreadableHints(l)...)
 		case reason.NeedsUnreadable: // the hint for what it needs brings it back too

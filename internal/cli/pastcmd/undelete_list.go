@@ -39,6 +39,7 @@ func (u *undeleter) listing(found accident.Listing) deletionList {
 // list shows what was deleted. At a terminal, it returns the plan for the newest accident if the user wants it.
 func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 	list := u.listing(u.deletions.Accidents(u.filter))
+	u.nameUnknownMarks(ctx, list.From)
 	if err := u.Print(render.Object{Kind: "Deletions", Value: list}, func(s *render.Screen) { viewDeletions(s, list) }); err != nil || u.Format.Structured() {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/marks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -26,6 +27,7 @@ type undeleter struct {
 	*undeleteOptions
 	cluster   *connect.Cluster
 	client    member
+	marks     *marks.Source              // client reads through it
 	core      coreclient.CoreV1Interface // nil without an API server
 	target    undelete.Target
 	mode      bringback.Mode

@@ -35,7 +35,7 @@ func (u *undeleter) firstPlan(ctx context.Context) (*undelete.Plan, error) {
 	if u.core != nil {
 		question, wait.Volumes = "Protect its volumes, wait until it is gone, and then bring it back?", u.core.PersistentVolumes()
 	}
-	plan, err := planner.First(ctx, &bringback.Waiting{Wait: wait, DryRun: u.dryRun})
+	plan, err := planner.First(ctx, &bringback.Waiting{Wait: wait, DryRun: u.dryRun, Proven: u.onlyProven})
 	u.waited, u.going = planner.Waited, planner.Going
 	return plan, err
 }

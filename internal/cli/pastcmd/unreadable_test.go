@@ -78,6 +78,9 @@ func (s *stage) serveStored(fault func(*http.Request) int) {
 			}
 			return http.StatusForbidden, ""
 		}
+		if len(parts) == 2 && parts[0] == "secrets" && r.URL.Query().Has("limit") {
+			return s.listSecrets(r.Context(), keys, path)
+		}
 		name, lists := strings.CutPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=")
 		revision, _ := strconv.ParseInt(r.URL.Query().Get("resourceVersion"), 10, 64)
 		key := strings.TrimSuffix("/registry/"+path+"/"+name, "/")
@@ -97,7 +100,8 @@ func (s *stage) serveStored(fault func(*http.Request) int) {
 		}
 		switch {
 		case lists:
-			return http.StatusOK, fmt.Sprintf(`{"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "%d"}}`, stored.Header.Revision)
+			const list = `{"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "%d"}, "items": [%s]}`
+			return http.StatusOK, fmt.Sprintf(list, stored.Header.Revision, value)
 		case r.URL.Query().Has("limit"): // the check then looks into etcd
 			return http.StatusForbidden, ""
 		case value == nil:

@@ -277,6 +277,8 @@ func (l *Log) lookNow(ctx context.Context, now past.Source, backup bool) error {
 func (d *deletion) presenceOf(kv past.KeyValue) presence {
 	meta, err := registry.Metadata(kv.Value)
 	switch readable := err == nil && d.meta != nil; {
+	case err == nil && d.meta == nil && meta.DeletionTimestamp != nil && kv.CreateRevision == d.value.CreateRevision:
+		return going // see package marks
 	case readable && meta.UID != d.meta.UID, !readable && !bytes.Equal(kv.Value, d.value.Value):
 		return replaced
 	case readable && meta.DeletionTimestamp != nil:

@@ -32,6 +32,12 @@ func (f Filter) narrows(d *deletion) bool {
 	return in && (f.Labels == nil || d.meta != nil && f.Labels.Matches(labels.Set(d.meta.Labels)))
 }
 
+// hasRemovalOf reports whether the period has the removal of a decrypted object. A list that was made without the key shows
+// neither its mark nor its controller, and its period must still mean that object if the key is added.
+func (f Filter) hasRemovalOf(d *deletion) bool {
+	return d.value.Encrypted != nil && max(f.Since, 1) <= d.gone && d.gone <= f.Until
+}
+
 // selection is the result of a Filter.
 type selection struct {
 	members      []*deletion
@@ -54,8 +60,8 @@ func (l *Log) choose(f Filter) selection {
 		return slices.ContainsFunc(names[d.Name], d.has) || slices.ContainsFunc(names[""], d.has)
 	}
 	within := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool {
-		began := d.root().began
-		return began < f.Since || f.Until > 0 && began > f.Until
+		root := d.root()
+		return root.began < f.Since && !f.hasRemovalOf(root) || f.Until > 0 && root.began > f.Until
 	})
 	last := map[string]*deletion{}
 	for _, d := range within {
@@ -70,7 +76,8 @@ func (l *Log) choose(f Filter) selection {
 		if of, version := recordOf(d.Object); f.Names != nil {
 			return f.narrows(d) && (named(d) || version > 0 && releases[of] && !d.routine)
 		}
-		return f.narrows(d) && !d.owned && (d.parent == nil || !d.isRebuilt()) && (f.All || !d.root().routine)
+		listed := f.hasRemovalOf(d) && d.gone == f.Since && d.onlyControlled()
+		return f.narrows(d) && !d.owned && (d.parent == nil || !d.isRebuilt()) && (f.All || listed || !d.root().routine)
 	}
 	var member func(d *deletion) bool
 	member = func(d *deletion) bool {
@@ -82,7 +89,8 @@ func (l *Log) choose(f Filter) selection {
 		switch {
 		case member(d):
 			s.members, s.tops[d] = append(s.members, d), d.parent == nil || !member(d.parent)
-		case f.Labels != nil && d.meta == nil && d.now == missing && !d.root().routine && !transient(d.Object) && (Filter{Namespace: f.Namespace}).narrows(d) && (f.Names == nil || named(d)):
+		case f.Labels != nil && d.meta == nil && (d.now == missing || d.now == going) && !d.root().routine && !transient(d.Object) &&
+			(Filter{Namespace: f.Namespace}).narrows(d) && (f.Names == nil || named(d)):
 			s.sealed = append(s.sealed, d)
 		case !f.All && d.root().routine && f.narrows(d):
 			s.housekeeping++

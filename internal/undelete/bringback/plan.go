@@ -37,6 +37,8 @@ type Planner struct {
 type Waiting struct {
 	undelete.Wait
 	DryRun bool // it plans as if the deletion had ended
+	// Proven returns the part of a plan that is sure to come back. Only that may be removed to end a deletion. It may be nil.
+	Proven func(context.Context, *undelete.Plan) (*undelete.Plan, error)
 }
 
 // First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
@@ -118,7 +120,14 @@ func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*undelet
 // await keeps what a deletion removes as it was at a revision, waits for its end, and returns the plan of after.
 func (p *Planner) await(ctx context.Context, s past.Source, going undelete.Target, revision int64, waiting *Waiting, after undelete.Preview) (_ *undelete.Plan, err error) {
 	wait := waiting.Wait
-	wait.Preview, wait.Revision = after, revision
+	wait.Revision = revision
+	wait.Preview = func(w *undelete.Waited) (*undelete.Plan, error) {
+		plan, err := after(w)
+		if err != nil || waiting.Proven == nil {
+			return plan, err
+		}
+		return waiting.Proven(ctx, plan)
+	}
 	if waiting.DryRun {
 		p.Waited, err = undelete.Ahead(ctx, s, going, revision)
 	} else {

@@ -24,7 +24,7 @@ func Unmarked(ctx context.Context, api undelete.API, live past.Source, plan *und
 	var mu sync.Mutex
 	var earlier []past.KeyValue
 	readAll(ctx, api, objects, func(ctx context.Context, client dynamic.ResourceInterface, o undelete.Object, _ string) error {
-		if kv := lastIntact(ctx, client, live, o); kv != nil && !hasValueOf(*kv, o) {
+		if kv := lastIntact(ctx, client, live, o, o.Stored().ModRevision); kv != nil && !hasValueOf(*kv, o) {
 			mu.Lock()
 			defer mu.Unlock()
 			earlier = append(earlier, *kv)
@@ -37,9 +37,34 @@ func Unmarked(ctx context.Context, api undelete.API, live past.Source, plan *und
 	return plan.With(ctx, undelete.Kept{Values: earlier}, live)
 }
 
-// lastIntact returns an object's last value without a deletionTimestamp, or nil if that is not known.
-func lastIntact(ctx context.Context, client dynamic.ResourceInterface, live past.Source, o undelete.Object) *past.KeyValue {
-	for revision := o.Stored().ModRevision; ; {
+// OnlyProven returns a plan without the values that we can't decrypt, unless they are written as they are, and the API server
+// has read them and found them intact.
+func OnlyProven(ctx context.Context, api undelete.API, live past.Source, plan *undelete.Plan, mode Mode) *undelete.Plan {
+	proven := *plan
+	proven.Objects = nil
+	var sealed []undelete.Object
+	for _, o := range plan.Objects {
+		if !isEncrypted(o) || o.Stored().Encrypted != nil {
+			proven.Objects = append(proven.Objects, o)
+		} else if mode == Direct {
+			sealed = append(sealed, o)
+		}
+	}
+	var mu sync.Mutex
+	readAll(ctx, api, sealed, func(ctx context.Context, client dynamic.ResourceInterface, o undelete.Object, _ string) error {
+		if kv := lastIntact(ctx, client, live, o, plan.RevisionOf(o)); kv != nil && hasValueOf(*kv, o) {
+			mu.Lock()
+			defer mu.Unlock()
+			proven.Objects = append(proven.Objects, o)
+		}
+		return ctx.Err()
+	})
+	return &proven
+}
+
+// lastIntact returns an object's last value without a deletionTimestamp up to a revision, or nil if that is not known.
+func lastIntact(ctx context.Context, client dynamic.ResourceInterface, live past.Source, o undelete.Object, revision int64) *past.KeyValue {
+	for {
 		list, err := client.List(ctx, metav1.ListOptions{
 			FieldSelector:   fields.OneTermEqualSelector("metadata.name", o.Name).String(),
 			ResourceVersion: strconv.FormatInt(revision, 10), ResourceVersionMatch: metav1.ResourceVersionMatchExact,

@@ -17,6 +17,9 @@ const (
 	SealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
 )
 
+// SealedGoing means that an object's deletion has not ended, and that its earlier value could not be decrypted.
+const SealedGoing = "it is encrypted, and a finalizer holds up its deletion"
+
 // An object's stored value would keep the API server from listing its type.
 const (
 	Unreadable      = "the API server can't read its stored value"
