@@ -45,7 +45,8 @@ func TestCommandsKnowTheAgent(t *testing.T) {
 		{3 * time.Hour, "backup: late", "warning", "no recent backup is known: the agent's backup is late"},
 	} {
 		report.Store(&agent.Report{Pod: "agent-0", Node: "node0", Archive: "s3://bucket/etcd", Name: "prod/main", Writes: true, Ready: true, Stored: &agent.Stored{Revision: 1, Age: test.age}})
-		if _, out, errOut := upkeep(t.Context(), "status", reach); !strings.Contains(out, test.status) {
+		if _, out, errOut := upkeep(t.Context(), "status", reach); !strings.Contains(out, test.status) ||
+			strings.Contains(out, "Fix for the backup: ") != (test.health != "ok") {
 			t.Errorf("status, %s: %s%s", test.age, out, errOut)
 		}
 		if _, out, errOut := upkeep(t.Context(), "health --check H57 --sample 0 -o wide", reach); !strings.Contains(out, test.health+"  H57") {

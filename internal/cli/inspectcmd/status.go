@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -87,7 +88,8 @@ type clusterStatus struct {
 	// NewestSnapshot is one that k3s or RKE2 has taken by itself. It is only looked for if there is no agent.
 	NewestSnapshot *native.Snapshot `json:"newestSnapshot,omitempty"`
 
-	own native.Set
+	own       native.Set
+	backupFix command.Text // for the first backup that is in doubt
 }
 
 // NewStatusCommand builds "kubectl etcd status".
@@ -248,6 +250,9 @@ func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup) clust
 	overview.Verdict.Alternatives = advice.WithFlags(overview.Verdict.Alternatives, flags)
 	status := newClusterStatus(c, overview)
 	status.Notes, status.Backups = slices.Concat(c.Notes, rules.Unchecked(seen)), backups
+	if i := slices.IndexFunc(backups, isInDoubt); i >= 0 {
+		status.backupFix = views.BackupFix(backups[i]).With(flags)
+	}
 	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
 		status.own, status.NewestSnapshot = own, &own.Snapshots[0]
 	}

@@ -64,6 +64,9 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 		s.Item(reason, render.Plain)
 	}
 	views.Fix(s, c.Verdict.Fix, c.Verdict.Alternatives...)
+	if c.Verdict.Level == etcd.LevelOK && !c.backupFix.IsZero() { // etcd comes first, and may be why the backup fails
+		s.Text(0, "Fix for the backup: "+c.backupFix.Mark(render.Whole), render.Strong)
+	}
 }
 
 // viewVerdict shows the state in one line.
