@@ -20,6 +20,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -37,7 +38,7 @@ func (o Observer) apiServer() (coreclient.CoreV1Interface, error) {
 	if !o.onLiveNode() || c.Node.Kubeconfig == "" || c.Node.APIServer == nil && c.Node.Home == "" {
 		return nil, errNoAPIServer
 	}
-	file, err := clientcmd.LoadFromFile(c.Node.Kubeconfig)
+	file, err := safeyaml.KubeconfigFile(c.Node.Kubeconfig)
 	if err == nil {
 		err = clientcmd.ResolveLocalPaths(file)
 	}

@@ -14,8 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/client-go/tools/clientcmd"
-
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -182,7 +181,7 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 
 // clientExpiry returns when the client certificate in a kubeconfig expires, or zero if it has none.
 func clientExpiry(kubeconfig string) time.Time {
-	config, err := clientcmd.LoadFromFile(kubeconfig)
+	config, err := safeyaml.KubeconfigFile(kubeconfig)
 	if err != nil || config.Contexts[config.CurrentContext] == nil {
 		return time.Time{}
 	}

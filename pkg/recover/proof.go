@@ -16,8 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/validation"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
@@ -120,7 +120,7 @@ func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {
 
 // kubernetes returns a client of this node's own API server.
 func (n *Node) kubernetes() (coreclient.CoreV1Interface, error) {
-	config, err := clientcmd.BuildConfigFromFlags("https://"+n.APIServer, n.host().Keys().Admin)
+	config, err := safeyaml.RESTConfig("https://"+n.APIServer, n.host().Keys().Admin)
 	if err != nil {
 		return nil, fmt.Errorf("no pod was created to test Kubernetes: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -196,7 +197,7 @@ func parseKubeconfig(server string) func(path, _ string) error {
 		if !onNode(path) {
 			return nil
 		}
-		config, err := clientcmd.LoadFromFile(path)
+		config, err := safeyaml.KubeconfigFile(path)
 		if err != nil {
 			if errors.As(err, new(*fs.PathError)) {
 				return err

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -84,7 +85,7 @@ func newNode(name string, other corev1.Node, now time.Time) (n corev1.Node) {
 
 // NameIn returns the name of the Node for which a kubelet's kubeconfig has a certificate, or "" if it shows none.
 func NameIn(kubeconfig string) string {
-	file, err := clientcmd.LoadFromFile(kubeconfig)
+	file, err := safeyaml.KubeconfigFile(kubeconfig)
 	if err != nil || clientcmd.ResolveLocalPaths(file) != nil {
 		return ""
 	}

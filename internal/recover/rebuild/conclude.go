@@ -16,9 +16,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
@@ -134,7 +134,7 @@ func awaitAPIServer(ctx context.Context, n *recover.Node) error {
 }
 
 func (s site) client(apiServer string) (*coreclient.CoreV1Client, error) {
-	config, err := clientcmd.BuildConfigFromFlags("https://"+apiServer, s.at(AdminFile))
+	config, err := safeyaml.RESTConfig("https://"+apiServer, s.at(AdminFile))
 	if err != nil {
 		return nil, err
 	}

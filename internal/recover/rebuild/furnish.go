@@ -14,6 +14,7 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -123,7 +124,7 @@ func (s site) write(o order, kept []string) error {
 // point makes those of the kubeconfigs that exist lead to an address.
 func (s site) point(address string, files ...string) error {
 	for _, name := range files {
-		config, err := clientcmd.LoadFromFile(s.at(name))
+		config, err := safeyaml.KubeconfigFile(s.at(name))
 		if errors.Is(err, fs.ErrNotExist) { // super-admin.conf is new in 1.29
 			continue
 		}

@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
@@ -55,7 +54,7 @@ func (o *old) publishedEndpoint() string {
 	if safeyaml.Check([]byte(o.ClusterInfo)) != nil {
 		return ""
 	}
-	config, err := clientcmd.Load([]byte(o.ClusterInfo))
+	config, err := safeyaml.Kubeconfig([]byte(o.ClusterInfo))
 	serving, missing := cert.ParseCertsPEM(o.files[path.Join(o.CertificatesDir, "apiserver.crt")].Data)
 	if err != nil || missing != nil {
 		return ""

@@ -14,7 +14,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
 
@@ -118,7 +117,7 @@ func (r *Rollout) Remember(ctx context.Context, flags Flags, dryRun bool) (chang
 func rememberHere(ctx context.Context, n *recover.Node, flags Flags, dryRun bool) remembrance {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	config, err := clientcmd.BuildConfigFromFlags("https://"+n.APIServer, filepath.Join(n.Kubernetes, "admin.conf"))
+	config, err := safeyaml.RESTConfig("https://"+n.APIServer, filepath.Join(n.Kubernetes, "admin.conf"))
 	if err != nil {
 		return remembrance{Failure: err.Error()}
 	}
