@@ -47,7 +47,7 @@ func (f facts) runs(m etcd.MemberView) bool {
 // minutes, so this node's member is not believed against a closed port and a second sign.
 func (f facts) linked(from, to etcd.MemberView) bool {
 	if f.Node != nil && from.Source == f.Own && f.Ports[to.Source].Peer.Closed() &&
-		(f.Node.Run.ComplaintAbout(to.ID(), f.At) != "" || from.Status != nil && from.Status.Leader == 0) {
+		(f.Node.Run.ComplaintAbout(to.ID(), f.At) != "" || from.Status != nil && from.Status.Leader == 0 || to.Status != nil && fails(to)) {
 		return false
 	}
 	return slices.Contains(f.Links[from.Source].Value, to.ID())
@@ -148,7 +148,7 @@ func (f facts) stalled() (cause, bool) {
 	}
 	stuck := those(f.failing(), func(m etcd.MemberView) bool {
 		connected, apart, ok := f.peersOf(m)
-		return ok && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
+		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
 	})
 	where := f.machinesOf(stuck)
 	return memberCause("etcd on "+where+" has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded",

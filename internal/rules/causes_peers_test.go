@@ -95,3 +95,14 @@ func TestNoReplacementThatIsRefused(t *testing.T) {
 		t.Error(said)
 	}
 }
+
+// Just after a firewall begins to drop packets, etcd still counts its connections, and has logged nothing.
+func TestClosedPeerPortIsNoSlowDisk(t *testing.T) {
+	for reach, want := range map[cluster.Reach]string{cluster.Open: "a disk hangs", cluster.Dropped: "can't reach the peer port"} {
+		f := world{nodes: []node{{}, {hung: true}, {}}}.observe(t)
+		f.Ports["node1"] = cluster.Ports{Client: cluster.Port{Reach: cluster.Open}, Peer: cluster.Port{Address: "node1:2380", Reach: reach}}
+		if said := words(f.judge()); !strings.Contains(said, want) || reach != cluster.Open && strings.Contains(said, "disk") {
+			t.Errorf("want only %q in\n%s", want, said)
+		}
+	}
+}
