@@ -60,6 +60,7 @@ func backupSituations() []sweep.Situation {
 		}},
 		{Name: "old backups", Given: givens{sweep.OldBackups}, Scenarios: scenarios{
 			{Line: "prune --archive {store} --keep-last 1 --yes", Shows: "deleted 1 object"},
+			{Line: "backup {direct} --keep-last 1" + plainArchive, Shows: "deleted"},
 		}},
 		{Name: "damaged backups", Given: givens{sweep.OldBackups, sweep.Damaged}, Scenarios: scenarios{
 			{
@@ -74,8 +75,13 @@ func backupSituations() []sweep.Situation {
 			{Line: "verify --archive {store}", Code: 5, Shows: "damaged", Guard: true},
 			{Line: "export --archive {store} --latest -f {dir}/new.db", Code: 5, Shows: "damaged", Guard: true},
 		}},
+		{Name: "snapshot in a bucket", Given: givens{sweep.Snapshot, sweep.Uploaded}, Scenarios: scenarios{
+			{Line: "verify {snapshot}", Shows: "ok: "},
+			{Line: "restore {snapshot} --dry-run --out-dir {dir}/new", Shows: "revision"},
+		}},
 		{Name: "no backup", Scenarios: scenarios{
 			{Line: "backup -f {dir}/new.db {kube}", Shows: "ok: .*this backup has only etcd"},
+			{Line: "backup -f {dir}/new.db.age {direct} --recipient " + sweptKey, Shows: "encrypted"},
 			{Line: "health --archive {store} --sample 0 --fail-on warning -o wide {direct}", Code: 3, Shows: "contains nothing"},
 		}},
 		{Name: "backups of another cluster", Given: givens{sweep.Accident, sweep.Snapshot, sweep.FullBackup, sweep.Replaced}, Scenarios: scenarios{
@@ -102,6 +108,7 @@ func pastSituations() []sweep.Situation {
 			{Line: "undelete {direct}", Shows: "lost"},
 			{Line: "undelete --since 25m --dry-run {direct}", Shows: "lost"},
 			{Line: "undelete cm/lost -n default --yes {direct} {kube}", Shows: "ok: ", Writes: true},
+			{Line: "undelete cm/lost -n default --yes --through-api {kube}", Shows: "ok: ", Writes: true},
 			{Line: "revert cm/settings -n default --at 25m --yes {direct} {kube}", Shows: "is again as it was", Writes: true},
 			{Line: "history cm/settings -n default {direct}", Shows: "green → red"},
 			{Line: "diff cm/settings -n default --at 25m {direct} {kube}", Shows: "green"},

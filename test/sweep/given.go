@@ -60,6 +60,13 @@ func Compacted(w *World) {
 // Snapshot saves etcd as {dir}/old.db.
 func Snapshot(w *World) { w.Run(w.T.Context(), "backup {direct} -f {dir}/old.db") }
 
+// Uploaded copies the [Snapshot] into the bucket, where its address is {snapshot}.
+func Uploaded(w *World) {
+	content, err := os.ReadFile(filepath.Join(w.Dir, "old.db"))
+	must(w.T, err)
+	must(w.T, os.WriteFile(filepath.Join(w.Bucket, "old.db"), content, 0o600))
+}
+
 const backUp = "backup {direct} --archive {store} --archive-name prod --no-encryption"
 
 // FullBackup adds a full backup to the archive prod in {store}.

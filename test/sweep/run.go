@@ -93,6 +93,7 @@ func (w *World) serve(g *gate, dir, bucket string) (words *strings.Replacer, sto
 	kubernetes.Handle("/api/v1/namespaces/{namespace}/pods/{name}/exec", w.execHandler(g))
 	apiURL, _ := listen(kubernetes)
 	words = strings.NewReplacer("{etcd}", first, "{store}", store.URL("etcd"), "{dir}", dir, "{folder}", filepath.Join(bucket, "etcd"),
+		"{snapshot}", store.URL("old.db"),
 		"{kube}", "--server "+apiURL+" --cache-dir "+dir, "{direct}", "--endpoints "+first, "{node}", "--on-node --node-root "+dir+"/node")
 	return words, func() {
 		for _, s := range servers {
