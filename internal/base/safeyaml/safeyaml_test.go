@@ -42,7 +42,8 @@ func TestAliases(t *testing.T) {
 }
 
 func TestNothingElseParsesYAML(t *testing.T) {
-	parses := regexp.MustCompile(`\b(util)?yaml\.(Unmarshal|YAMLToJSON|ToJSON|NewYAML|NewDecoder)|clientcmd\.(Load|BuildConfig|RESTConfigFrom|NewClientConfigFromBytes)`)
+	parses := regexp.MustCompile(`\b(util)?yaml\.(Unmarshal|YAMLToJSON|ToJSON|NewYAML|NewDecoder)` +
+		`|clientcmd\.(Load|BuildConfig|RESTConfigFrom|NewClientConfigFromBytes)`)
 	for _, root := range []string{"../../../internal", "../../../pkg"} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			dir := filepath.Base(filepath.Dir(path))

@@ -106,7 +106,8 @@ func (s *Source) ask(ctx context.Context, place registry.Object) error {
 		at := version{place, object.ResourceVersion}
 		at.Name = object.Name
 		object.ManagedFields, object.Annotations = nil, nil // kubectl apply keeps a Secret's content in an annotation
-		if s.marked[at], err = json.Marshal(outline{true, object}); err != nil {
+		s.marked[at], err = json.Marshal(outline{true, object})
+		if err != nil {
 			return err
 		}
 	}
