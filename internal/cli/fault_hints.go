@@ -160,7 +160,7 @@ func noAPIServer(f Failure) []command.Text {
 var logInHint = command.Textf("log in to the cluster again; to check that it worked: kubectl auth whoami")
 
 // damagedHint is for an archive that can't be read beyond some point.
-var damagedHint = command.Textf("nothing was restored; restore an earlier time from this list: %s", SeeBackups)
+var damagedHint = command.Textf("nothing was restored; see what is intact: %s; restore an earlier time from this list: %s", SeeDamage, SeeBackups)
 
 // dataRules are for damaged data, a recovery that has failed, and refusals that wrap a plainer error.
 var dataRules = rules{

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
 )
 
 // undeclared are the commands that only show a help text, or that this program runs on a node without flags.
@@ -354,6 +355,11 @@ func TestDryRunChecksTheSame(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	site.backUp(t, nil, "--archive", "nas", "--archive-name", "a", "--no-encryption")
+	for _, archive := range []string{"sealed", "damaged"} {
+		site.backUp(t, nil, "--archive", archive, "--archive-name", "a", "--recipient", site.identity.Recipient().String())
+	}
+	sweep.Damaged(&sweep.World{T: t, Bucket: "damaged"})
+	_, otherKey := newAgeKey(t)
 	backup, restore := "backup "+strings.Join(site.reach, " ")+" --archive ", "restore --archive nas --latest "
 	for _, line := range []string{
 		backup + "new --archive-name a",
@@ -365,6 +371,9 @@ func TestDryRunChecksTheSame(t *testing.T) {
 		backup + "ftp://new --archive-name a --no-encryption",
 		restore + "--data-dir nas --member " + site.Members[0].Name,
 		restore + "--out-dir . --initial-cluster nas=https://127.0.0.1:2380",
+		"restore --latest --archive sealed",
+		"restore --latest --archive sealed --identity " + otherKey,
+		"restore --latest --archive damaged --identity " + site.keyFile,
 		restore + "--member b --initial-cluster a=https://127.0.0.1:2380",
 		"agent manifest --image i --archive /mnt --archive-name a " + kube,
 	} {

@@ -92,7 +92,7 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	return nil
 }
 
-// open builds the snapshot to restore, on the target's disk. With --dry-run, an archive is only planned.
+// open builds the snapshot to restore, on the target's disk. With --dry-run, an archive is only read.
 func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
 	dir := restore.WorkDir(o.outDir + o.dataDir) // one of them is empty
 	if o.dryRun {
@@ -159,7 +159,7 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
 		viewMoment(s, p, o.now())
 		if from.File == nil {
 			views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
-			views.Fact(s, "", "the restored size is known once the archive has been read")
+			views.Fact(s, "not checked", "the restored size, the members' names and their hash: only the real run builds the database")
 		}
 		o.viewUndone(s, p, from.Loss)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})

@@ -182,6 +182,30 @@ func (p *Plan) fetch(ctx context.Context, to *os.File) (*snapshot.File, *Made, e
 	return result.File, &Made{result.Moment, result.Proof, &origin}, nil
 }
 
+// readThrough decrypts and checks what fetch would read, and keeps none of it.
+func (p *Plan) readThrough(ctx context.Context) (err error) {
+	p.spec.notice("checking %s, %s", etcd.Count(1+len(p.Chain.Segments), "object"), etcd.Size(p.Bytes))
+	base, err := p.Archive.ReadBase(ctx, p.Timeline.ID, p.Chain.Base)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, base)
+	if err := errors.Join(err, base.Close()); err != nil {
+		return err
+	}
+	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
+	defer func() { err = errors.Join(err, reading.Close()) }()
+	for {
+		record, err := reading.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if change, ok := record.(segment.Change); err != nil || ok && change.Revision > p.Revision {
+			return err
+		}
+	}
+}
+
 // WithBase calls read, which uses the plan's base. If that base is damaged and another one leads to the same revision,
 // it changes the plan to that one and calls read again.
 func (p *Plan) WithBase(ctx context.Context, read func() error) error {

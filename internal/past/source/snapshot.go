@@ -37,10 +37,15 @@ func Snapshot(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, e
 	return build(func(r *Restorable) error { return s.backup().snapshot(ctx, m, dir, r) })
 }
 
-// Preview is [Snapshot] for a dry run. Of an archive, it only makes the plan.
+// Preview is [Snapshot] for a dry run. Of an archive, it makes the plan and reads its objects, but builds no file.
 func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
 	if a, ok := s.backup().(archive); ok {
-		return build(func(r *Restorable) error { return a.plan(ctx, m, r) })
+		return build(func(r *Restorable) error {
+			if err := a.plan(ctx, m, r); err != nil {
+				return err
+			}
+			return r.Plan.WithBase(ctx, func() error { return r.Plan.readThrough(ctx) })
+		})
 	}
 	if f, ok := s.backup().(file); ok {
 		return build(func(r *Restorable) error { return f.inPlace(ctx, m, dir, r) })
