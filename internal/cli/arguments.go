@@ -27,7 +27,8 @@ func IsLocation(arg string) bool { return source.IsAddress(arg) }
 
 // IsFile reports whether an argument is a file, and not an etcd's name: main, events, NAMESPACE/NAME.
 func IsFile(arg string) bool {
-	return arg == "-" || strings.HasPrefix(arg, "/") || strings.HasPrefix(arg, ".") || strings.HasPrefix(arg, "~") || filepath.Ext(arg) != ""
+	return arg == "-" || strings.HasPrefix(arg, "/") || strings.HasPrefix(arg, ".") || strings.HasPrefix(arg, "~") ||
+		strings.HasSuffix(arg, "/") || filepath.Ext(arg) != ""
 }
 
 // TakePlace moves the argument that is a file or an archive's URL into its option.

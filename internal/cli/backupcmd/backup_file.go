@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
@@ -23,6 +24,10 @@ func (o *Options) completeFile() (err error) {
 		return cli.WithHint(errors.New("-f writes a file on this machine, and can't write to an address"),
 			"upload the file afterwards, or back up into an archive in the bucket: %s", rerun.Set("--archive", rerun.Location).Without("--file"))
 	}
+	if info, err := os.Stat(o.file); err == nil && info.IsDir() || strings.HasSuffix(o.file, "/") {
+		return cli.WithHint(fmt.Errorf("%s is a folder; nothing was saved", o.file),
+			"name a file in it; or change to that folder, and let the command name the file: %s", rerun.Without("--file", o.file))
+	}
 	if o.Getenv(cli.SignKeyEnv) != "" {
 		o.Noticef("note: %s is only for archives, so this snapshot is not signed", cli.SignKeyEnv)
 	}
@@ -30,11 +35,25 @@ func (o *Options) completeFile() (err error) {
 		o.Writer.Recipients, err = o.WriterRecipients(o.ArchiveFlags)
 		return err
 	}
+	if why := o.looksEncrypted(); why != "" && !o.NoEncryption {
+		o.Noticef("warning: this snapshot is not encrypted, %s; to encrypt it: %s", why, rerun.Set("--recipient", rerun.Key).With(o.HintFlags))
+	}
 	if o.Getenv(cli.RecipientEnv) != "" && !o.NoEncryption {
 		o.Noticef("note: %s is only for archives, so this snapshot is not encrypted; to encrypt it: %s",
 			cli.RecipientEnv, rerun.Set("--recipient", rerun.Key).With(o.HintFlags))
 	}
 	return nil
+}
+
+// looksEncrypted says why the user may expect an encrypted file, or is empty.
+func (o *Options) looksEncrypted() string {
+	if info, err := os.Stat(o.file); err == nil && info.Mode().IsRegular() && o.overwrite && isEncrypted(o.file) {
+		return "unlike the one that it replaces"
+	}
+	if filepath.Ext(o.file) == ".age" {
+		return "despite its name"
+	}
+	return ""
 }
 
 // checkShare refuses to write the first file into the place of a share that is not mounted, as for an archive. If that folder

@@ -92,5 +92,13 @@ func (f *keepFlags) completeRunning(s *cli.Session) error {
 		s.Noticef("warning: %v. It is read as months (%s), which deletes less; write it in days or hours", unclear(f.Within), plain)
 		f.Within = plain
 	}
-	return f.complete()
+	if err := f.complete(); err != nil {
+		return err
+	}
+	for _, name := range KeepNames {
+		if s.Given(name[len("--"):]) && f.Rules.IsZero() && !f.All {
+			s.Noticef("warning: %s is no rule with this value, so nothing is deleted", name)
+		}
+	}
+	return nil
 }

@@ -287,7 +287,7 @@ func viewVerification(s *render.Screen, v *source.Verification) {
 	for _, span := range v.Spans {
 		views.Fact(s, "restores", "%d to %d", span.First, span.Last)
 	}
-	if len(v.Spans) == 0 {
+	if len(v.Spans) == 0 && !lacksKey(v) {
 		views.Fact(s, "restores", "nothing: there is no complete full backup")
 	}
 	if v.Deep {
@@ -295,7 +295,7 @@ func viewVerification(s *render.Screen, v *source.Verification) {
 			views.Proof(s, &p, p.Revision)
 		}
 		if len(v.Proofs) == 0 {
-			views.Fact(s, "hashes", "none to compare with: the writer has not stored any yet")
+			views.Fact(s, "hashes", "none to compare with: the writer has not stored any before the last change")
 		}
 	}
 }

@@ -350,7 +350,8 @@ func (u *undeleter) explainPlan(err error, target undelete.Target) error {
 	case errors.Is(err, past.ErrNotDeleted) && o.spec.Archive.Found(): // without a time, tail would follow the running etcd
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes", "--since", "2d"))
 	case errors.Is(err, past.ErrNotDeleted) && o.file != "":
-		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "see what the snapshot has and the cluster lacks: %s", u.again())
+		return cli.WithHints(fmt.Errorf("%s: %w", what, err), command.Textf("see what the snapshot has and the cluster lacks: %s", u.again()),
+			command.Textf("if it is newer than the snapshot, etcd may still remember it: %s", rerun.Without("--from-file")))
 	case errors.Is(err, past.ErrNotDeleted) && (o.spec.NamesBackup() || o.at != ""):
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes"))
 	case errors.Is(err, past.ErrNotDeleted):

@@ -76,6 +76,12 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 			if o.file == "" {
 				return cli.RunThis(cli.Usagef("-f FILE is missing"), rerun.Set("--file", rerun.File))
 			}
+			if o.file == "-" {
+				return cli.RunThis(cli.Usagef("export can't write to standard output: name a file"), rerun.Set("--file", rerun.File))
+			}
+			if filepath.Ext(o.file) == ".age" {
+				o.NoticeWrapped("warning: %s will not be encrypted, despite its name; export writes only plain snapshots", o.file)
+			}
 			moment, err := o.parseMoment(o.Session, o.now())
 			if err != nil {
 				return err

@@ -159,7 +159,7 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
 		viewMoment(s, p, o.now())
 		if from.File == nil {
 			views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
-			views.Fact(s, "not checked", "the restored size, the members' names and their hash: only the real run builds the database")
+			views.Fact(s, "unchecked", "the restored size, the members' names and their hash: only the real run builds the database")
 		}
 		o.viewUndone(s, p, from.Loss)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
