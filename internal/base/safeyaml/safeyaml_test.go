@@ -15,7 +15,7 @@ func TestAliases(t *testing.T) {
 	long := strings.Repeat("x", 100_000)
 	for _, anchor := range []string{long, "[" + long + "]", "{" + long[:1000] + ": " + long + "}", "!!binary " + long} {
 		for _, use := range []string{"*a", "[*a]", "{b: *a}"} {
-			for count, want := range map[int]error{1: nil, 30: nil, 50: ErrAliases, 40_000: ErrAliases} {
+			for count, want := range map[int]error{1: nil, 50: ErrAliases, 4000: ErrAliases} {
 				text := []byte("a: &a " + anchor + "\nb: [" + strings.Repeat(use+", ", count) + "]")
 				_, toJSON := ToJSON(text)
 				for _, err := range []error{toJSON, Unmarshal(text, new(any)), UnmarshalStrict(text, new(any))} {
@@ -25,6 +25,9 @@ func TestAliases(t *testing.T) {
 				}
 			}
 		}
+	}
+	if err := Check([]byte("a: &a " + long + "\nb: [" + strings.Repeat("*a, ", 40) + "]")); err != nil {
+		t.Errorf("just below the limit: %v", err)
 	}
 	nested := "a0: &a0 x\n"
 	for i := range 100 {
