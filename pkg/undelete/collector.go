@@ -47,6 +47,10 @@ func (w *world) checked(ctx context.Context, objects []*Object) (count int, err 
 			if owner == nil {
 				continue
 			}
+			if owner.meta == nil { // its version is not known
+				count++
+				break
+			}
 			watched, err := w.watchedVersion(ctx, owner)
 			if err != nil {
 				return 0, err

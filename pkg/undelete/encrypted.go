@@ -55,6 +55,19 @@ func (w *world) hasEncryptedOwner(namespace string, owners []metav1.OwnerReferen
 	return slices.ContainsFunc(OwnerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
 }
 
+// identify gives an encrypted object the UID by which its dependents know it, if it had its name when they were written.
+func (w *world) identify(objects []*Object) {
+	for _, o := range objects {
+		for _, reference := range o.owners() {
+			for _, name := range OwnerNames(o.Namespace, []metav1.OwnerReference{reference}) {
+				if owner := w.back[name]; owner != nil && owner.opaque() && owner.UID == "" && owner.stored.CreateRevision < o.stored.ModRevision {
+					owner.UID, w.uids[reference.UID] = reference.UID, true
+				}
+			}
+		}
+	}
+}
+
 // isGoing reports whether an object that readAgain has read is being deleted.
 func (w *world) isGoing(o *Object) bool {
 	now, exists := w.again[o.stored.Key]

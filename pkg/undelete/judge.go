@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ import (
 // which they are written.
 func (w *world) sort(ctx context.Context, plan *Plan) error {
 	objects := w.belong()
+	w.identify(objects)
 	slices.SortFunc(objects, inOrder)
 	if err := w.readAgain(ctx, objects); err != nil {
 		return err
@@ -39,6 +41,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
+	returned := map[types.UID]bool{} // the encrypted objects among those that are back
 	leave := func(o *Object, left *Left) bool {
 		if left == nil {
 			return false
@@ -47,6 +50,9 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		left.Object = *o
 		switch {
 		case left.Reason == "": // it is back
+			if o.meta == nil {
+				returned[o.UID] = true
+			}
 		case left.rebuilt:
 			w.rebuilt[o.UID] = true
 			plan.Rebuilt = append(plan.Rebuilt, *left)
@@ -72,6 +78,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
+	maps.Copy(alive, returned)
 	for before := -1; before != len(objects); { // leaving out an object also leaves out its dependents
 		before = len(objects)
 		objects = slices.DeleteFunc(objects, func(o *Object) bool { return leave(o, w.judgeOwners(o, alive)) })

@@ -11,15 +11,17 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/metadata"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Add adds the objects of a later plan, so that [Plan.Missing] checks them too, and those that it finds still being deleted.
+// Add adds the objects of a later plan, so that [Plan.Missing] checks them too, and those that it finds still being deleted
+// or lost with an encrypted owner.
 func (p *Plan) Add(other *Plan) {
 	for _, left := range other.Left {
 		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
-		if left.Reason == stillGoing && !slices.ContainsFunc(p.Left, isKnown) {
+		if (left.Reason == stillGoing || left.Reason == reason.SealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
 			p.Left = append(p.Left, left)
 		}
 	}

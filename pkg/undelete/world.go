@@ -118,6 +118,9 @@ func (w *world) measure(objects []*Object) {
 	byUID := map[types.UID]*Object{}
 	for _, o := range objects {
 		byUID[o.UID] = o
+		if o.opaque() { // any of the others may own it
+			o.depth = maxDepth + 1
+		}
 	}
 	for range maxDepth {
 		for _, o := range objects {
@@ -128,17 +131,14 @@ func (w *world) measure(objects []*Object) {
 			}
 			for _, reference := range o.owners() {
 				if owner := byUID[reference.UID]; owner != nil {
-					o.depth = min(max(o.depth, owner.depth+1), maxDepth)
+					o.depth = min(max(o.depth, owner.depth+1), 2*maxDepth)
 				}
 			}
 		}
 	}
 	for _, o := range objects {
-		if o.opaque() {
-			o.depth = maxDepth + 1
-		}
 		if o.guards() {
-			o.depth = maxDepth + 2
+			o.depth = 2*maxDepth + 1
 		}
 	}
 }

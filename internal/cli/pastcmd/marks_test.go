@@ -138,3 +138,31 @@ func TestListedPeriodMeansTheSameWithTheKey(t *testing.T) {
 	s.says(0, line+atOnce+" --encryption-config "+s.file("keys.yaml", newConfig))
 	s.want(true, sealedSecret, dependent)
 }
+
+func TestDependentOfAnEncryptedObjectKeepsItsUID(t *testing.T) {
+	s := newStage(t)
+	const owner, owned = "secrets/shop/owner", "configmaps/shop/owned"
+	s.put("namespaces/shop")
+	s.putValue(owner, "k8s:enc:aescbc:v1:key1:owner")
+	s.put(owned, strings.Replace(ownedBy(owner), `"Owner"`, `"Secret"`, 1))
+	s.remove("namespaces/shop", owner, owned)
+	for range 2 { // the second time, the owner is back already
+		s.says(0, "undelete namespace/shop"+atOnce)
+		s.want(true, owner, owned)
+		now, err := s.live.Newest(t.Context(), []string{"/registry/" + owner, "/registry/" + owned})
+		if err != nil || now["/registry/"+owner].CreateRevision > now["/registry/"+owned].CreateRevision {
+			t.Errorf("the owner was not written first: %v, %v", now, err)
+		}
+		s.remove(owned)
+	}
+}
+
+func TestPeriodWithOnlyADependentNamesItsOwner(t *testing.T) {
+	s := sealedStage(t)
+	s.remove(sealedOwner)
+	keys := " --encryption-config " + s.file("keys.yaml", newConfig)
+	const hinted = "undelete configmaps/owner -n default"
+	s.says(1, fmt.Sprintf("undelete --since %d --until %[1]d", s.remove(sealedSecret))+keys+atOnce, hinted)
+	s.says(0, hinted+keys+atOnce)
+	s.want(true, sealedOwner, sealedSecret)
+}

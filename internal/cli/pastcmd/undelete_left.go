@@ -133,7 +133,7 @@ func (u *undeleter) ownersHint() command.Text {
 // explainSealedOwners adds a hint to the error for objects that were deleted again, if an owner that is gone may be the cause.
 func (u *undeleter) explainSealedOwners(err error, deleted []undelete.Object) error {
 	hinted, ok := errors.AsType[*cli.HintedError](err)
-	if ok && u.config == "" && slices.ContainsFunc(deleted, func(o undelete.Object) bool { return o.UID == "" }) {
+	if ok && u.config == "" && slices.ContainsFunc(deleted, func(o undelete.Object) bool { return o.Kind == "" }) {
 		hinted.Hints = append([]command.Text{u.ownersHint()}, hinted.Hints...)
 	}
 	return err

@@ -199,6 +199,11 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 				"leave it out, or pass the API server's keys: %s", rerun.Set("--encryption-config", rerun.File))
 		}
 		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions.Nearest(name.Name)))
+	case u.deletions != nil:
+		if cause, ok := u.deletions.Cause(u.filter); ok {
+			return cli.WithHint(fmt.Errorf("%w, except as part of the deletion of %s", err, cause),
+				"bring that back, with all that belonged to it: %s", u.again(u.alone(cause)...))
+		}
 	}
 	return cli.WithHints(err, append(u.meantHint(), command.Textf("see what was deleted: %s", u.again()), older)...)
 }

@@ -67,3 +67,15 @@ func (d *deletion) misnames(owner *metav1.PartialObjectMetadata, created int64) 
 	kind := metav1.TypeMeta{APIVersion: reference.APIVersion, Kind: reference.Kind}
 	return owner.UID != reference.UID && created < d.began && owner.GroupVersionKind().GroupKind() == kind.GroupVersionKind().GroupKind()
 }
+
+// Cause returns a missing object that a period doesn't choose, although it or one of its dependents was removed in that period.
+func (l *Log) Cause(f Filter) (registry.Object, bool) {
+	for _, d := range l.deletions {
+		root := d.root()
+		within := d.gone >= max(f.Since, 1) && (f.Until == 0 || d.gone <= f.Until) && f.narrows(d)
+		if within && d.now == missing && !d.isRebuilt() && root.now == missing && (!root.routine && !root.beganEarlier() || root.onlyControlled()) {
+			return root.Object, true
+		}
+	}
+	return registry.Object{}, false
+}
