@@ -5,6 +5,7 @@
 package accident
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,6 +24,7 @@ type object struct {
 	content     string
 	owners      []types.UID
 	terminating bool
+	claim       map[string]string // a volume's reference to it
 }
 
 // add adds an object without what the API server and the controllers keep up to date.
@@ -32,6 +34,9 @@ func (s state) add(u *unstructured.Unstructured) {
 		o.owners = append(o.owners, owner.UID)
 	}
 	kept := u.DeepCopy()
+	o.claim, _, _ = unstructured.NestedStringMap(u.Object, "spec", "claimRef")
+	unstructured.RemoveNestedField(kept.Object, "spec", "claimRef", "uid")
+	unstructured.RemoveNestedField(kept.Object, "spec", "claimRef", "resourceVersion")
 	delete(kept.Object, "status")
 	delete(kept.Object, "metadata")
 	kept.SetLabels(u.GetLabels())
@@ -73,6 +78,8 @@ func (j judge) faults(now state) (faults []string) {
 			fault = "is being deleted"
 		case is.content != was.content:
 			fault = fmt.Sprintf("is %s, and was %s", is.content, was.content)
+		case types.UID(is.claim["uid"]) != cmp.Or(now[is.claim["name"]].uid, types.UID(was.claim["uid"])):
+			fault = "is not bound to its claim"
 		case name == j.replaced, j.isCopy(name):
 		case is.uid != was.uid:
 			fault = "has another UID"

@@ -54,3 +54,15 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeFollowsTheCopyOfItsClaim(t *testing.T) {
+	volume := func(uid string) object {
+		return object{uid: "v", claim: map[string]string{"name": "claim", "uid": uid}}
+	}
+	j := judge{before: state{"claim": {uid: "old"}, "volume": volume("old")}, copies: []string{"claim"}}
+	for uid, want := range map[string]int{"new": 0, "old": 1, "": 1} {
+		if faults := j.faults(state{"claim": {uid: "new"}, "volume": volume(uid)}); len(faults) != want {
+			t.Errorf("bound to %q: %q", uid, faults)
+		}
+	}
+}
