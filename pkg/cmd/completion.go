@@ -39,8 +39,9 @@ func flagWords() map[string]completer {
 	}
 }
 
-// addCompletions adds the completers to c and all commands below it. Other flags complete file names.
-func addCompletions(s *cli.Session, c *cobra.Command) {
+// addFlagCompletions adds the flags' completers to c and all commands below it. Other flags complete file names. cobra keeps
+// them, and with them all commands, until the process ends.
+func addFlagCompletions(s *cli.Session, c *cobra.Command) {
 	words := flagWords()
 	visit := func(f *pflag.Flag) {
 		var err error
@@ -58,6 +59,13 @@ func addCompletions(s *cli.Session, c *cobra.Command) {
 	if !c.HasParent() {
 		c.PersistentFlags().VisitAll(visit)
 	}
+	for _, child := range c.Commands() {
+		addFlagCompletions(s, child)
+	}
+}
+
+// addCompletions adds the arguments' completers to c and all commands below it.
+func addCompletions(s *cli.Session, c *cobra.Command) {
 	switch {
 	case strings.Contains(c.Use, " [CLUSTER]"):
 		c.ValidArgsFunction = completing(s, etcdWords)

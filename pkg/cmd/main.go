@@ -5,7 +5,9 @@ package cmd
 import (
 	"context"
 	"os"
+	"slices"
 
+	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -15,5 +17,9 @@ import (
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
 	s := cli.NewSession(streams, os.Getenv)
 	s.Bridge = cli.BridgeLogs
-	return s.Execute(ctx, newRootCommand(s), args)
+	root := newRootCommand(s)
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		addFlagCompletions(s, root)
+	}
+	return s.Execute(ctx, root, args)
 }
