@@ -251,6 +251,10 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	if c, _, err := root.Find(args); err == nil && c.Flags().Lookup("yes") != nil && !c.Flags().Lookup("yes").Hidden && c.Flags().Lookup("dry-run") != nil && c.Name() != "backup" && (c.Name() != "tune" || slices.Contains(args, "--apply")) {
 		args = append(args, "--dry-run")
 	}
+	withRoot := args
+	if c, _, _ := root.Find(args); slices.Contains(args, "--on-node") && c.Flags().Lookup("node-root") != nil { // or it finds this machine's etcds
+		withRoot = append(slices.Clone(args), "--node-root", t.TempDir())
+	}
 	if c, _, _ := root.Find(args); c.Hidden {
 		t.Errorf("%s\nis an internal command", line)
 	}
@@ -258,7 +262,7 @@ func runPrinted(t *testing.T, printed command.Command, flags command.Flags) {
 	defer cancel()
 	// restore also exits with this code after listing a folder's snapshots, but prints no
 	// error.
-	if code := s.Execute(ctx, root, args); code == cli.ExitUsage && strings.Contains(errOut.String(), "error: ") {
+	if code := s.Execute(ctx, root, withRoot); code == cli.ExitUsage && strings.Contains(errOut.String(), "error: ") {
 		t.Errorf("%s\n%s", line, errOut)
 	}
 	checkUsesAllFlags(t, args)
