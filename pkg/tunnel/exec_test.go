@@ -228,7 +228,7 @@ func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 6*1e9)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // each address gets only a part
 	defer cancel()
 	err = d.Exec(ctx, testPod, "etcd", []string{"true"}, io.Discard)
 	if !errors.Is(err, ErrDropped) || runs != 1 {
