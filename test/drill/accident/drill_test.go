@@ -94,7 +94,12 @@ func (c *cluster) drill(t *testing.T, s story) {
 		if ok {
 			break
 		}
-		if args = advice(out); args == nil || commands == mostCommands {
+		if hinted := advice(out); hinted == nil && strings.Contains(out, asksForKeys) {
+			args = append(args, "--encryption-config", "FILE")
+		} else {
+			args = hinted
+		}
+		if args == nil || commands == mostCommands {
 			t.Fatalf("rule 2: the advice has ended after %d commands, and %d things are wrong: %s", commands, len(faults), strings.Join(faults, "; "))
 		}
 	}
@@ -219,7 +224,10 @@ func (c *cluster) run(t *testing.T, args ...string) (out string, ok bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	began := time.Now()
-	printed, err := c.Command(ctx, *program, args...).CombinedOutput()
+	screen := &screen{cmd: c.Command(ctx, *program, args...)}
+	screen.cmd.Stdout, screen.cmd.Stderr = screen, screen
+	err := screen.cmd.Run()
+	printed := screen.text
 	t.Logf("$ kubectl etcd %s\n%s(%v, %s)", strings.Join(args, " "), printed, err, time.Since(began).Round(time.Second))
 	if ctx.Err() != nil {
 		t.Fatal("rule 2: the command doesn't end")
@@ -228,6 +236,25 @@ func (c *cluster) run(t *testing.T, args ...string) (out string, ok bool) {
 		must(t, err)
 	}
 	return string(printed), err == nil
+}
+
+// asksForKeys is the advice of a command that goes on waiting.
+const asksForKeys = "pass --encryption-config, or save a copy"
+
+// screen has a command's output. The operator interrupts one that still waits after it has asked for the keys.
+type screen struct {
+	cmd         *exec.Cmd
+	text        []byte
+	interrupted bool
+}
+
+func (s *screen) Write(p []byte) (int, error) {
+	s.text = append(s.text, p...)
+	if _, since, _ := strings.Cut(string(s.text), asksForKeys); strings.Count(since, "still waiting") > 1 && !s.interrupted {
+		s.interrupted = true
+		_ = s.cmd.Process.Signal(os.Interrupt) // it may have ended
+	}
+	return len(p), nil
 }
 
 var hint = regexp.MustCompile(`(?m)^hint: .*kubectl etcd ((?:undelete|revert) .*)$`)

@@ -41,6 +41,10 @@ func (s state) add(u *unstructured.Unstructured) {
 	delete(kept.Object, "metadata")
 	kept.SetLabels(u.GetLabels())
 	kept.SetAnnotations(u.GetAnnotations())
+	unstructured.RemoveNestedField(kept.Object, "metadata", "annotations", "pv.kubernetes.io/bind-completed")
+	if len(kept.GetAnnotations()) == 0 {
+		kept.SetAnnotations(nil)
+	}
 	kept.SetFinalizers(u.GetFinalizers())
 	content, err := json.Marshal(kept.Object)
 	if err != nil {
@@ -78,6 +82,7 @@ func (j judge) faults(now state) (faults []string) {
 			fault = "is being deleted"
 		case is.content != was.content:
 			fault = fmt.Sprintf("is %s, and was %s", is.content, was.content)
+		case is.claim["uid"] == "" && j.isCopy(is.claim["name"]): // it is reserved, and Kubernetes binds it soon
 		case types.UID(is.claim["uid"]) != cmp.Or(now[is.claim["name"]].uid, types.UID(was.claim["uid"])):
 			fault = "is not bound to its claim"
 		case name == j.replaced, j.isCopy(name):

@@ -60,7 +60,7 @@ func TestVolumeFollowsTheCopyOfItsClaim(t *testing.T) {
 		return object{uid: "v", claim: map[string]string{"name": "claim", "uid": uid}}
 	}
 	j := judge{before: state{"claim": {uid: "old"}, "volume": volume("old")}, copies: []string{"claim"}}
-	for uid, want := range map[string]int{"new": 0, "old": 1, "": 1} {
+	for uid, want := range map[string]int{"new": 0, "old": 1, "": 0} {
 		if faults := j.faults(state{"claim": {uid: "new"}, "volume": volume(uid)}); len(faults) != want {
 			t.Errorf("bound to %q: %q", uid, faults)
 		}

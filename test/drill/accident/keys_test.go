@@ -44,13 +44,16 @@ func writeKeys(t *testing.T, file string, keys ...key) {
 func (c *cluster) changeKey(t *testing.T, change keyChange) {
 	secrets, err := c.of(kindNamed("Secret"), "").List(t.Context(), metav1.ListOptions{})
 	must(t, err)
-	for _, u := range secrets.Items {
-		u.SetResourceVersion("")
-		plain, err := u.MarshalJSON()
-		must(t, err)
-		_, err = c.etcd.Put(t.Context(), "/registry/secrets/"+u.GetNamespace()+"/"+u.GetName(), string(plain))
-		must(t, err)
+	decrypt := func() {
+		for _, u := range secrets.Items {
+			u.SetResourceVersion("")
+			plain, err := u.MarshalJSON()
+			must(t, err)
+			_, err = c.etcd.Put(t.Context(), "/registry/secrets/"+u.GetNamespace()+"/"+u.GetName(), string(plain))
+			must(t, err)
+		}
 	}
+	decrypt()
 	keys := []key{newKey()}
 	if change == sameName {
 		keys[0].name = c.key.name
@@ -65,6 +68,7 @@ func (c *cluster) changeKey(t *testing.T, change keyChange) {
 		time.Sleep(10 * time.Second) // the metrics are large
 		return c.reloads(t) != reloads
 	})
+	decrypt() // a controller may have written one with the old key
 	for _, u := range secrets.Items {
 		_, err := c.of(kindNamed("Secret"), u.GetNamespace()).Patch(t.Context(), u.GetName(), types.MergePatchType, []byte("{}"), metav1.PatchOptions{})
 		must(t, err)
