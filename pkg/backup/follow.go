@@ -66,7 +66,7 @@ func Follow(ctx context.Context, options ArchiveOptions) error {
 		if !s.canRestart(err) {
 			return err
 		}
-		s.reason = err
+		s.reason, s.restarts = err, s.restarts+1
 		s.options.OnNotice(Notice{Time: s.options.Now(), Warning: err.Error()})
 	}
 }
@@ -104,6 +104,9 @@ type session struct {
 	reason   error       // why the last capture could not continue
 	disagree atomic.Bool // members hold different data, so no more bases are taken
 
+	started  time.Time
+	restarts int // of the capture
+
 	tip      *tip
 	point    capture.Point // where the changes continue
 	timeline store.TimelineID
@@ -118,7 +121,7 @@ func newSession(options ArchiveOptions) *session {
 	options = options.withDefaults()
 	tmpfile.Sweep(options.ScratchDir, options.Now())
 	options.OnNotice = oneAtATime(options.OnNotice)
-	return &session{options: options, writer: segment.WriterID(options.Random())}
+	return &session{options: options, writer: segment.WriterID(options.Random()), started: options.Now().Truncate(time.Millisecond)}
 }
 
 // oneAtATime returns a function that several goroutines may call.
@@ -343,7 +346,8 @@ func (s *session) holdOff() time.Duration {
 	}
 	recent := 0
 	for _, m := range s.tip.contents.UncommittedMarks {
-		if age := s.options.Now().Sub(m.Time); 0 <= age && age < time.Hour {
+		cancelled := s.restarts == 1 && !m.Time.Before(s.started) // after an outage, the first watch finds etcd compacted
+		if age := s.options.Now().Sub(m.Time); 0 <= age && age < time.Hour && !cancelled {
 			recent++
 		}
 	}
