@@ -104,6 +104,7 @@ func (s *site) play(e event, at time.Time) {
 			s.t.Fatalf("rule 1: a job has the exit code %d in a round that is %s", code, e)
 		}
 	}
+	s.await("the bucket has the last uploads of killed jobs", func() bool { return s.connections.Load() == 0 })
 	s.backdate(offset)
 	s.checkStore(at, e != killed && e != away)
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -39,6 +40,7 @@ type site struct {
 	location           string // of the archive
 	login              []string
 	away               atomic.Bool
+	connections        atomic.Int32 // to the bucket
 	key                *age.X25519Identity
 	keyFile            string
 
@@ -64,13 +66,17 @@ func newSite(t *testing.T, seed uint64) *site {
 
 func (s *site) startBucket() {
 	server := s3.StartFake(s.t)
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.away.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
 		server.Handler().ServeHTTP(w, r)
 	}))
+	front.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		s.connections.Add(map[http.ConnState]int32{http.StateNew: 1, http.StateClosed: -1}[state])
+	}
+	front.Start()
 	s.t.Cleanup(front.Close)
 	server.Endpoint = front.URL
 	s.share, s.location = server.Dir, server.URL("etcd")
