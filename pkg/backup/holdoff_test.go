@@ -23,7 +23,7 @@ func TestFirstRestartIsNoCrash(t *testing.T) {
 		restarts  int
 		age, want time.Duration
 	}{{1, 0, 0}, {1, time.Minute, time.Minute}, {2, 0, time.Minute}} {
-		s := newSession(ArchiveOptions{Every: time.Hour, ScratchDir: t.TempDir()})
+		s := newSession(ArchiveOptions{Every: time.Hour, ScratchDir: t.TempDir(), Random: func() uint32 { return 1 }})
 		s.restarts, s.tip = test.restarts, &tip{contents: &store.Contents{UncommittedMarks: []store.Mark{{Time: time.Now().Add(-test.age)}}}}
 		if got := s.holdOff(); got != test.want {
 			t.Errorf("%+v: it waits %s", test, got)
