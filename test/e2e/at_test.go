@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
 // tabled are the types whose tables have the API server's own columns.
@@ -33,7 +35,12 @@ func TestAtShowsWhatTheServerShows(t *testing.T) {
 			name == "leases.coordination.k8s.io" || // renewed all the time
 			name == "clustertrustbundles.certificates.k8s.io" // stored in a different version than the server prefers
 	})
-	script := fmt.Sprintf("kubectl get -A %s -o yaml; kubectl get -A %s -o wide", strings.Join(types, ","), strings.Join(tabled, ","))
+	tables := tabled
+	if os.Getenv(binaries.ReleaseEnv) != "" { // at has the fields and the columns of the newest Kubernetes
+		types = slices.DeleteFunc(types, func(name string) bool { return name == "csinodes.storage.k8s.io" })
+		tables = strings.Fields("pods deployments.apps services configmaps secrets")
+	}
+	script := fmt.Sprintf("kubectl get -A %s -o yaml; kubectl get -A %s -o wide", strings.Join(types, ","), strings.Join(tables, ","))
 	ages, spaces := regexp.MustCompile(`\b(\d+[ydhms])+\b`), regexp.MustCompile(` +`)
 	lines := func(r result) []string {
 		r.wantExit(t, 0)
