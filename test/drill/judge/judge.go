@@ -157,7 +157,7 @@ func watchStall(ctx context.Context, nodes []Node) error {
 		}
 		manifests, absent := count()
 		stopped := absent > absentBefore && !slices.ContainsFunc(nodes, func(n Node) bool { return n.servesAPI(ctx) })
-		if err := s.check(time.Now(), manifests, stopped); err != nil {
+		if err := s.check(time.Now(), manifests, stopped, mutualWait(nodes)); err != nil {
 			return err
 		}
 	}

@@ -195,15 +195,17 @@ func CheckRestore(err error, s State) error {
 type stall struct {
 	manifests string
 	since     time.Time
+	excused   time.Duration // the longest [mutualWait] since then
 }
 
 // check takes the state of all manifests, and whether the command keeps every API server from working.
-func (s *stall) check(now time.Time, manifests string, stopped bool) error {
+func (s *stall) check(now time.Time, manifests string, stopped bool, excused time.Duration) error {
 	if !stopped || manifests != s.manifests || s.since.IsZero() {
-		s.manifests, s.since = manifests, now
+		*s = stall{manifests: manifests, since: now}
 	}
-	if now.Sub(s.since) > stallLimit {
-		return Broken(GivesUp, "the control plane is stopped, and nothing has happened for %s", stallLimit)
+	s.excused = max(s.excused, excused)
+	if now.Sub(s.since) > stallLimit+s.excused {
+		return Broken(GivesUp, "the control plane is stopped, and nothing has happened for %s", stallLimit+s.excused)
 	}
 	return nil
 }

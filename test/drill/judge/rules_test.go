@@ -131,9 +131,29 @@ func TestStall(t *testing.T) {
 		stopped   bool
 		broken    bool
 	}{{0, "a", false, false}, {100, "a", false, false}, {140, "a", true, false}, {150, "b", true, false}, {190, "b", true, false}, {200, "b", true, true}} {
-		err := s.check(time.Unix(c.second, 0), c.manifests, c.stopped)
+		err := s.check(time.Unix(c.second, 0), c.manifests, c.stopped, 0)
 		if breach, ok := errors.AsType[*Breach](err); ok != c.broken || ok && breach.Rule != GivesUp {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestOnlyEtcdsOwnWaitIsExcused(t *testing.T) {
+	var s stall
+	stalls := func(second int64, manifests string, excused time.Duration) bool {
+		return s.check(time.Unix(second, 0), manifests, true, excused) != nil
+	}
+	if stalls(1, "a", time.Minute) || stalls(100, "a", 0) || !stalls(110, "a", time.Minute) || stalls(120, "b", 0) || !stalls(170, "b", 0) {
+		t.Errorf("wrong at %+v", s)
+	}
+	for line, want := range map[string]bool{
+		"0: 0A00090A:094C 00000000:0000 0A 00000000:00000002 00:00000000": true,
+		"0: 0A00090A:094C 00000000:0000 0A 00000000:00000000 01:00000000": false,
+		"0: 0A00090A:094B 00000000:0000 0A 00000000:00000002 00:00000000": false,
+		"0: 0A00090A:094C 0B00090A:A001 01 00000000:00000002 00:00000000": false,
+	} {
+		if unserved.MatchString(line) != want {
+			t.Errorf("%s: want %t", line, want)
 		}
 	}
 }
