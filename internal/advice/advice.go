@@ -44,6 +44,7 @@ type Condition struct{ words string }
 var (
 	OutOfDate      = Condition{"if that data is out of date"}
 	OthersDontWork = Condition{"if they don't"}
+	NoOtherQuorum  = Condition{"if no other node has a quorum"}
 	MachinesGone   = Condition{"if those machines are gone"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 )

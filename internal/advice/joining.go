@@ -11,7 +11,9 @@ import (
 var (
 	StillExists    = Condition{"if it still exists"}
 	WrongAddress   = Condition{"if that address is wrong"}
-	AddressesMeant = Condition{"if the old addresses can't be used"}
+	AddressesMeant = Condition{"if the old addresses can't be used, and no other node has a quorum"}
+	NothingThere   = Condition{"if that shows no cause"}
+	AboutSetting   = Condition{"if that error is about a setting"}
 )
 
 // RemoveMember takes a member out of the list.
@@ -39,4 +41,9 @@ func UseListedAddresses() Action {
 // (etcd-io/etcd#19557).
 func UndoUpgrade(manifest string, minor int) Action {
 	return say("set the image in %s back to etcd 3.%d; before the next try, run the newest 3.%d on every member", manifest, minor, minor)
+}
+
+// CheckJoiner is for a new member that gets no answer from members which work.
+func CheckJoiner() Action {
+	return say("compare this node's initial-cluster and peer certificate with those of a member that works")
 }

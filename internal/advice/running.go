@@ -26,7 +26,8 @@ func BypassProxy() Action {
 // CallFromOwnAddress is for a peer whose connections come from an address that its certificate lacks.
 func CallFromOwnAddress(address string) Action {
 	return say("correct the route or the NAT rule between the nodes, so that each calls from its own address").
-		Or(say("add %s to the peer certificate of the machine that calls from it", address))
+		Unless(Condition{"if that machine is no member"}, say("stop its etcd")).
+		Or(say("add %s to the peer certificate of the member that calls from it", address))
 }
 
 // FindWhoStops is for an etcd that the kubelet stops again and again.

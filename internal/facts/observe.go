@@ -324,13 +324,19 @@ func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation,
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var nodes []corev1.Node
-	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, func(kv etcd.KeyValue) bool {
+	keep := func(kv etcd.KeyValue) bool {
 		var node corev1.Node
-		if role.Mentioned(kv.Value) && decode(kv.Value, &node) {
+		if role.Mentioned(kv.Value) && decode(kv.Value, &node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name == node.Name }) {
 			nodes = append(nodes, node)
 		}
 		return true
-	})
+	}
+	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, keep)
+	for _, m := range f.Members { // one past that limit must not look deleted
+		if err == nil && !m.Healthy {
+			err = own.Client.Scan(ctx, api.Prefix+"/minions/"+m.Name, 1, 1, keep)
+		}
+	}
 	f.ControlPlane = cluster.Read(controlNodes(nodes), err)
 	outsiders := f.Outsiders()
 	f.ControlPlane.Value = parallel.Map(f.ControlPlane.Value, func(n cluster.ControlNode) cluster.ControlNode {

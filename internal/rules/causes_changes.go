@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -18,7 +19,13 @@ func unstarted(m etcd.MemberView) bool { return m.Member != nil && m.Member.Name
 // deletedNode fits a silent member without a Node, if all that work have one. With kubeadm, deleting a Node removes no member.
 func (f facts) deletedNode() (cause, bool) {
 	lacksNode := func(m etcd.MemberView) bool {
-		return !slices.ContainsFunc(f.ControlPlane.Value, func(n cluster.ControlNode) bool { return n.Name == m.Name || n.Name == m.Node })
+		var at netip.Addr
+		if m.Member != nil {
+			at, _ = addressOf(cmp.Or(m.Member.PeerURLs...))
+		}
+		return !slices.ContainsFunc(f.ControlPlane.Value, func(n cluster.ControlNode) bool {
+			return n.Name == m.Name || n.Name == m.Node || n.Address == at.String()
+		})
 	}
 	left := those(f.failing(), func(m etcd.MemberView) bool {
 		return m.Member != nil && !m.Member.Learner && !unstarted(m) && lacksNode(m) && !f.runs(m) && !f.notStored(m) && !f.takesPart(m)
@@ -34,7 +41,7 @@ func (f facts) deletedNode() (cause, bool) {
 
 // noAddress reports whether one of Go's errors means that no machine has answered.
 func noAddress(words string) bool {
-	return strings.Contains(words, "dial tcp") && !strings.Contains(words, "connection refused")
+	return strings.Contains(words, "dial tcp") && !strings.Contains(words, "connection refused") && !strings.Contains(words, "lookup ")
 }
 
 // unreachableJoiner fits a new member at whose address no machine answers, if nothing else can be what is wrong.
@@ -62,7 +69,7 @@ func (f facts) unreachableJoiner() (cause, bool) {
 // asksInVain reports whether this node's member has no data, and has ended because no member has answered it.
 func (f facts) asksInVain() bool {
 	_, down := f.ownDown()
-	return down && f.Node.Data.Blank() && f.Node.Log != nil && strings.Contains(f.Node.Log.Text, "cannot fetch cluster info")
+	return down && f.Node.Data.Blank() && f.Node.Log.Unanswered()
 }
 
 // loopbackSponsor fits a new member that looks for the cluster on its own machine. kubeadm copies the addresses from the member list.
@@ -73,8 +80,12 @@ func (f facts) loopbackSponsor() (cause, bool) {
 	own, _ := addressOf(cmp.Or(f.Node.Pods[0].PeerURLs...))
 	for _, peer := range f.Node.Peers {
 		if at, _ := addressOf(cmp.Or(peer.URLs...)); at.IsLoopback() && own.IsGlobalUnicast() && peer.Name != f.Node.MemberName {
+			fix := advice.LookOn(peer.Name, "see how to correct the member list")
+			if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Member != nil && m.Name == peer.Name && !listedAtLoopback(m) }) {
+				fix = advice.CorrectFlag("initial-cluster", "this node")
+			}
 			return memberCause(fmt.Sprintf("this node can't join: its initial-cluster has %s at %s, which leads to no other machine", peer.Name, peer.URLs[0]),
-				advice.LookOn(peer.Name, "see how to correct the member list")), true
+				fix), true
 		}
 	}
 	return cause{}, false
@@ -121,9 +132,11 @@ func (f facts) neverStarted() (cause, bool) {
 	switch {
 	case f.asksInVain() && f.Node.Kernel.Proxied:
 		text, fix = text+"; its environment makes it call its peers through a proxy", advice.BypassProxy()
+	case f.asksInVain() && slices.ContainsFunc(answering, f.visited):
+		fix = advice.CheckJoiner()
 	case f.asksInVain() && len(answering) > 0:
-		fix = advice.LookOn(f.machineOf(answering[0]), "see why it gets no answer")
-	case !strings.Contains(text, "validating peerURLs"):
+		fix = advice.LookOn(f.machineOf(answering[0]), "see why it gets no answer").Unless(advice.NothingThere, advice.CheckJoiner())
+	case !f.Node.Log.OtherMembers():
 		fix = advice.Correct("this node")
 	}
 	return memberCause(text, fix.Or(advice.Worded(f.Verdict.Fix))), true

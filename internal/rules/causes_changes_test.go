@@ -30,6 +30,17 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		{"Fix: start etcd on node2", "no control plane Node", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = nil }},
 		{"if that address is wrong, remove its member", "NAT", []node{{}, {}, off}, added},
 		{"if that address is wrong, recover", "member remove", []node{{}, off}, added},
+		{"Fix: start etcd on node2", "no control plane Node", []node{{}, {}, off}, func(f *facts) {
+			f.ControlPlane.Value[2] = cluster.ControlNode{Name: "renamed", Address: "10.0.0.3"}
+		}},
+		{"no such host", "switch its machine on", []node{{}, {}, off}, func(f *facts) {
+			added(f)
+			f.Node.Run.Complaints[0].Text = "dial tcp: lookup node2: no such host"
+		}},
+		{"if that shows no cause, compare", "is gone", []node{blank, {}, {}}, func(f *facts) { ended(f); f.Members[0].Member.Name = "" }},
+		{"Fix: correct initial-cluster", "correct the member list", []node{blank, {}, {}}, func(f *facts) {
+			f.Node.Peers = []discover.Peer{{Name: "node1", URLs: []string{"http://localhost:2380"}}}
+		}},
 		{"disk hangs", "address is wrong", []node{{}, {hung: true}, off}, added},
 		{"Fix: start etcd on node1 and node2", "is gone", []node{blank, off, off}, ended},
 		{"if those machines are gone, recover", "member replace", []node{{}, off, off}, func(*facts) {}},

@@ -24,7 +24,21 @@ func (f facts) orReplace(own etcd.MemberView) advice.Action {
 	if f.hasQuorum() {
 		return f.replaceIfPossible(own)
 	}
-	return advice.Recover("this node")
+	return f.guarded(advice.Recover("this node"))
+}
+
+// mayHideQuorum reports whether enough members for a quorum run without answering, or could be behind a firewall.
+func (f facts) mayHideQuorum() bool {
+	hidden := those(f.silentOthers(), func(m etcd.MemberView) bool { return f.runs(m) || f.givesNoSign(m) })
+	return !f.hasQuorum() && len(hidden) >= max(f.Verdict.Quorum, 1)
+}
+
+// guarded adds a condition to a recovery that might undo the writes of such a quorum.
+func (f facts) guarded(recovery advice.Action) advice.Action {
+	if f.mayHideQuorum() {
+		return recovery.If(advice.NoOtherQuorum)
+	}
+	return recovery
 }
 
 // failingBesides returns the other voters that don't work.
@@ -60,10 +74,14 @@ func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
 
 // fixForLostData returns how this node's member gets new data: from the others, from a survivor, or from a backup.
 func (f facts) fixForLostData(own etcd.MemberView) advice.Action {
-	if !f.mayHaveQuorum() {
+	if !f.mayHideQuorum() {
 		return f.fixFromKnownData(own)
 	}
-	look := advice.LookOn(f.machineOf(those(f.silentOthers(), f.runs)[0]), "see whether the other members work")
+	running := those(f.silentOthers(), f.runs)
+	if len(running) == 0 {
+		return f.startOrLook(those(f.silentOthers(), f.givesNoSign)...).Unless(advice.MachinesGone, f.fixFromKnownData(own))
+	}
+	look := advice.LookOn(f.machineOf(running[0]), "see whether the other members work")
 	return look.Unless(advice.OthersDontWork, f.fixFromKnownData(own))
 }
 
@@ -149,9 +167,9 @@ func (f facts) regainQuorum() advice.Action {
 	} else if f.Node == nil {
 		survivor = "a machine that still has its data"
 	}
-	last := advice.Recover(survivor)
+	last := f.guarded(advice.Recover(survivor))
 	if len(those(down, f.givesNoSign)) == len(down) { // behind a firewall, they may have the quorum
-		last = last.If(advice.MachinesGone)
+		last = advice.Recover(survivor).If(advice.MachinesGone)
 	}
 	return f.startOrLook(down...).Or(last)
 }

@@ -316,3 +316,25 @@ func TestAnAPIServerAheadOfEtcd(t *testing.T) {
 		}
 	}
 }
+
+// Whatever hides the other members, and whatever is wrong here, they may work. A recovery would undo their writes.
+func TestNoRecoveryIsAdvisedBlindly(t *testing.T) {
+	hidden := []node{{off: true}, {clientPort: cluster.Dropped}, {clientPort: cluster.Dropped, peerPort: cluster.Dropped}}
+	offered := 0
+	for _, own := range []node{{}, {wiped: true}, {stopped: true}, {hung: true}, {peerPort: cluster.Dropped}} {
+		for n := range 2 * len(hidden) * len(hidden) {
+			w := world{nodes: []node{own, hidden[n/2%len(hidden)], hidden[n/2/len(hidden)]}, restarted: n%2 == 1}
+			for _, way := range Evaluate(w.observe(t).Observation)[0].ways() {
+				if before, _, found := strings.Cut(way.String(), "kubectl etcd recover"); found {
+					offered++
+					if !strings.Contains(before, "if ") {
+						t.Errorf("%+v: %s", w, way)
+					}
+				}
+			}
+		}
+	}
+	if offered == 0 {
+		t.Error("no recovery was offered")
+	}
+}

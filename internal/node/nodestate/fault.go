@@ -215,8 +215,8 @@ func (s *State) logFaults() []Fault {
 	}
 	if db := s.Data.Database; db != nil && f.Kind == Other && !s.system().Known() {
 		if image, data := minorOf(s.Pods[0].Image), minorOf(db.Version); data > 0 && image > data {
-			f.Cause = fmt.Sprintf("etcd 3.%d doesn't start on this node's data of version 3.%d; %s", image, data, f.Cause)
-			f.Fix = advice.UndoUpgrade(s.Manifest, data)
+			f.Cause = fmt.Sprintf("etcd 3.%d doesn't start, and this node's data is still of version 3.%d; %s", image, data, f.Cause)
+			f.Fix = advice.UndoUpgrade(s.Manifest, data).Unless(advice.AboutSetting, advice.Correct("this node"))
 		}
 	}
 	if over {

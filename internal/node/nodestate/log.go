@@ -25,6 +25,16 @@ type Exit struct {
 	Text string // etcd's words, in one short line
 }
 
+// Unanswered reports whether a new member has ended because no member has sent it the member list.
+func (e *Exit) Unanswered() bool {
+	return e != nil && strings.Contains(e.Text, "cannot fetch cluster info")
+}
+
+// OtherMembers reports whether a new member has ended because its initial-cluster is not the member list.
+func (e *Exit) OtherMembers() bool {
+	return e != nil && strings.Contains(e.Text, "validating peerURLs")
+}
+
 // LogBytes is how much of a log is read.
 const LogBytes = 512 << 10
 
