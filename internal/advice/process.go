@@ -24,10 +24,7 @@ func StartMember(machines string, mayRun bool) Action {
 		if !s.hasShell() {
 			return say("see why etcd is down on %s: %s", machines, s.System.Log())
 		}
-		start := "start etcd on " + machines
-		if launch := s.System.Launch(); launch != "" {
-			start += ": " + launch
-		}
+		start := s.startOn(machines)
 		if mayRun {
 			start += "; if it runs, open its client and peer ports between the nodes"
 		}
@@ -36,6 +33,24 @@ func StartMember(machines string, mayRun bool) Action {
 		}
 		return say("%s", start).Or(LookOn(machines, "see why it is down"))
 	})
+}
+
+func (s Site) startOn(machines string) string {
+	if launch := s.System.Launch(); launch != "" {
+		return "start etcd on " + machines + ": " + launch
+	}
+	return "start etcd on " + machines
+}
+
+// LookAtSilent is for machines that are on. stopped names those where etcd doesn't listen. The first step is the same
+// for both kinds, because an etcd that crashes after each start is of each in turn.
+func LookAtSilent(machines, stopped string) Action {
+	return LookOn(machines, "see why etcd doesn't answer").Or(bySite(func(s Site) Action {
+		if stopped == "" || !s.hasShell() {
+			return ReadLog()
+		}
+		return say("%s", s.startOn(stopped))
+	}))
 }
 
 // StartHere starts the etcd of this node, for which no log shows why it has ended.

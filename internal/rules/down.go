@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -183,8 +184,8 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
 		return advice.ReadLog()
 	}
-	if len(stopped) == 0 {
-		return advice.LookOn(f.machinesOf(down), "see why etcd runs without answering").Or(advice.ReadLog())
+	if !slices.ContainsFunc(stopped, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach != cluster.Refused || f.visited(m) }) {
+		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
 	}
 	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
 }

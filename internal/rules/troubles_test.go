@@ -151,9 +151,9 @@ func troubles() []trouble {
 	all := []trouble{
 		{node{off: true}, "machine is off", ""},
 		{node{stopped: true}, "start etcd on|does not run", ""},
-		{node{wiped: true}, "is gone|see why it is down", "data in .* is gone"},
+		{node{wiped: true}, "is gone|see why etcd doesn't answer", "data in .* is gone"},
 		{node{hung: true}, "disk hangs", "disk hangs"},
-		{node{otherCA: true}, "another CA|certificates|runs without answering", "another CA"},
+		{node{otherCA: true}, "another CA|certificates|see why etcd doesn't answer", "another CA"},
 	}
 	for _, reach := range []cluster.Reach{cluster.Refused, cluster.NoRoute, cluster.Dropped} {
 		all = append(all, trouble{node{peerPort: reach}, "can't reach the peer port", "can't reach the peer port"},
@@ -336,5 +336,16 @@ func TestNoRecoveryIsAdvisedBlindly(t *testing.T) {
 	}
 	if offered == 0 {
 		t.Error("no recovery was offered")
+	}
+}
+
+func TestACrashLoopHasOneFix(t *testing.T) {
+	for _, nodes := range [][]node{{{}, {}, {stopped: true}}, {{}, {stopped: true}, {stopped: true}}} {
+		f := world{nodes: nodes}.observe(t)
+		between := f.judge().Fix.String()
+		f.Ports["node2"] = cluster.Ports{Client: cluster.Port{Reach: cluster.Open}, Peer: cluster.Port{Reach: cluster.Open}}
+		if starting := f.judge().Fix.String(); starting != between || !strings.Contains(between, "status --on-node") {
+			t.Errorf("while it starts: %s\nbetween two starts: %s", starting, between)
+		}
 	}
 }
