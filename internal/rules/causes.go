@@ -104,6 +104,10 @@ func (f facts) explained() []Finding {
 	if refused := those(f.failing(), badCertificate); v.Topic == topic.Silent && len(refused) > 0 && len(refused) == len(f.failing()) {
 		found.Text = "etcd on " + f.machinesOf(refused) + " can't be asked, because the TLS handshake fails"
 	}
+	if f.quorumIsShaky() {
+		found.Level = etcd.LevelCritical
+		found.also = append(slices.Clone(found.also), "most members don't answer, so the quorum may come and go")
+	}
 	causes := f.causes(suspects())
 	if len(causes) > 0 && causes[0].depth < symptom && len(those(f.Members, fails)) == 1 {
 		found.also = slices.DeleteFunc(slices.Clone(found.also), func(reason string) bool { return strings.Contains(reason, "may only be slow") })

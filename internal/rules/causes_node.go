@@ -55,6 +55,14 @@ func (f facts) explains(fault nodestate.Fault, own etcd.MemberView) bool {
 	return own.Status.Leader == 0 && (fault.Kind == nodestate.OtherCluster || blank)
 }
 
+// quorumIsShaky reports whether the quorum may rest on members that are as broken as this node's. An etcd that crashes
+// after each start votes in between.
+func (f facts) quorumIsShaky() bool {
+	_, broken := f.ownFault()
+	lost := those(f.Voters(), func(m etcd.MemberView) bool { return fails(m) && (!f.takesPart(m) || !f.Ports[m.Source].Client.Unanswered()) })
+	return broken && f.hasQuorum() && f.Verdict.Voters-len(lost) < f.Verdict.Quorum
+}
+
 func (f facts) unlisted() (cause, bool) {
 	if own, down := f.ownDown(); !down || !f.hasQuorum() || own.Member != nil || own.Status != nil {
 		return cause{}, false

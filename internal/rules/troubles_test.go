@@ -349,3 +349,11 @@ func TestACrashLoopHasOneFix(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuorumOfCrashingMembersIsCritical(t *testing.T) {
+	for port, want := range map[cluster.Reach]etcd.Level{"": etcd.LevelWarning, cluster.Dropped: etcd.LevelWarning, cluster.Refused: etcd.LevelCritical} {
+		if v := (world{nodes: []node{{wiped: true}, {clientPort: port}, {}}}).observe(t).judge(); v.Level != want {
+			t.Errorf("client port %q: want %s for\n%s", port, want, words(v))
+		}
+	}
+}
