@@ -98,7 +98,13 @@ func (w *world) running() (nodes []judge.Node) {
 	return nodes
 }
 
-func (n *node) judged() judge.Node { return judge.Node{Name: n.name, PID: n.PID(), Layout: n.layout} }
+func (n *node) judged() judge.Node {
+	judged := judge.Node{Name: n.name, PID: n.PID(), Layout: n.layout}
+	if n.lab != nil {
+		judged.Log = n.lab.Log
+	}
+	return judged
+}
 
 func (n *node) manifest() string { return n.Path(lab.Manifest(lab.Etcd)) }
 

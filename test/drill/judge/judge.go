@@ -30,6 +30,7 @@ type Node struct {
 	Name   string
 	PID    int // of any process that has its files and its network
 	Layout Layout
+	Log    func() string // the end of etcd's log; it may be nil
 }
 
 // write is the last confirmed write of a key.

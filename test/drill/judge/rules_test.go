@@ -146,14 +146,11 @@ func TestOnlyEtcdsOwnWaitIsExcused(t *testing.T) {
 	if stalls(1, "a", time.Minute) || stalls(100, "a", 0) || !stalls(110, "a", time.Minute) || stalls(120, "b", 0) || !stalls(170, "b", 0) {
 		t.Errorf("wrong at %+v", s)
 	}
-	for line, want := range map[string]bool{
-		"0: 0A00090A:094C 00000000:0000 0A 00000000:00000002 00:00000000": true,
-		"0: 0A00090A:094C 00000000:0000 0A 00000000:00000000 01:00000000": false,
-		"0: 0A00090A:094B 00000000:0000 0A 00000000:00000002 00:00000000": false,
-		"0: 0A00090A:094C 0B00090A:A001 01 00000000:00000002 00:00000000": false,
-	} {
-		if unserved.MatchString(line) != want {
-			t.Errorf("%s: want %t", line, want)
+	const began, passed = "starting initial corruption check\n", "initial corruption checking passed; no corruption\n"
+	for log, want := range map[string]time.Duration{"": 0, began: hashWait, began + passed: 0, began + passed + began: hashWait} {
+		n := Node{Log: func() string { return log }}
+		if got := mutualWait([]Node{n, n, {}}); got != want {
+			t.Errorf("%q: got %s", log, got)
 		}
 	}
 }
