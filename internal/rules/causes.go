@@ -125,7 +125,7 @@ func (f facts) explained() []Finding {
 		}
 		found.Text = cmp.Or(c.headline, found.Text)
 	}
-	if slices.ContainsFunc(f.failing(), func(m etcd.MemberView) bool { return unstarted(m) || m.Member != nil && m.Member.Learner }) {
+	if slices.ContainsFunc(those(f.Members, fails), func(m etcd.MemberView) bool { return unstarted(m) || m.Member != nil && m.Member.Learner }) {
 		found.explains = slices.Concat(found.explains, joinChecks)
 	}
 	return []Finding{found}

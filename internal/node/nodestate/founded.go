@@ -53,7 +53,7 @@ func readFounded(root string, s *State) time.Time {
 // stageTime covers that an object's time has only seconds, and a small step of the clock.
 const stageTime = 2 * time.Second
 
-// K3sFounded is [State.Founded] for a server of k3s whose data is younger than its cluster. For any other, it returns zero.
+// K3sFounded is [State.Founded] for a server of k3s whose data is gone, or younger than its cluster. For any other, it returns zero.
 //
 // k3s adds its own manifests to their folder only once an API server is ready (pkg/server/server.go, stageFiles). Later starts
 // write them in place, so the folder keeps its time. The CAs show nothing: they are there before a first start has worked.
@@ -65,11 +65,11 @@ func K3sFounded(system distro.System) time.Time {
 		}
 		return info.ModTime()
 	}
-	staged := changed(system.Manifests())
+	staged, data := changed(system.Manifests()), changed(filepath.Join(system.Data(), "member"))
 	switch {
 	case changed(filepath.Join(system.Manifests(), "rolebindings.yaml")).IsZero(), // the folder is only the user's
 		staged.Before(changed(filepath.Join(system.Home(), "server/tls/etcd/server-ca.crt"))), // it is from an earlier cluster
-		!changed(filepath.Join(system.Data(), "member")).After(staged):                        // both are by this node's clock
+		!data.IsZero() && !data.After(staged):                                                 // both are by this node's clock
 		return time.Time{}
 	}
 	return staged.Add(stageTime)

@@ -188,10 +188,12 @@ func TestFoundedOnK3s(t *testing.T) {
 	began := time.Unix(1e9, 0)
 	for _, test := range []struct {
 		name, manifest   string
-		ca, staged, data time.Duration // since it began
+		ca, staged, data time.Duration // since it began; a data of 0 is none
 		shows            bool
 	}{
 		{"the data was deleted", "rolebindings.yaml", 0, time.Minute, time.Hour, true},
+		{"it waits to join, without data", "rolebindings.yaml", 0, time.Minute, 0, true},
+		{"it has never started", "own.yaml", 0, time.Minute, 0, false},
 		{"a fresh install", "rolebindings.yaml", 0, time.Minute, time.Second, false},
 		{"CAs that were made beforehand", "rolebindings.yaml", -time.Hour, time.Minute, time.Second, false},
 		{"manifests that were put there beforehand", "own.yaml", 0, time.Minute, time.Hour, false},
@@ -207,6 +209,11 @@ func TestFoundedOnK3s(t *testing.T) {
 		}
 		for name, since := range map[string]time.Duration{"manifests": test.staged, "tls/etcd/server-ca.crt": test.ca, "db/etcd/member": test.data} {
 			if err := os.Chtimes(filepath.Join(server, name), began, began.Add(since)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if test.data == 0 {
+			if err := os.RemoveAll(filepath.Join(server, "db")); err != nil {
 				t.Fatal(err)
 			}
 		}
