@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -13,6 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
+
+const checkTLS = "check the certificates and the flags for TLS"
 
 // failedHandshake matches Go's errors of TLS, as etcd logs them.
 var failedHandshake = regexp.MustCompile(`\b(tls|x509): |HTTP response to HTTPS client`)
@@ -32,7 +35,7 @@ func (f facts) complaintAbout(m etcd.MemberView) (cause, bool) {
 	case peer.Reach == cluster.Open && words != "" && f.Node.Kernel.Proxied:
 		return memberCause(text+"; its environment makes it call its peers through a proxy", advice.BypassProxy()), true
 	case peer.Reach == cluster.Open && failedHandshake.MatchString(words):
-		return memberCause(text, advice.LookOn(there, "check the certificates and the flags for TLS").Or(advice.ReadLog())), true
+		return memberCause(text, advice.LookOn(there, checkTLS).Or(advice.ReadLog())), true
 	}
 	return cause{}, false
 }
@@ -71,8 +74,13 @@ func (f facts) misnamedCaller() (cause, bool) {
 
 func (f facts) refusedCaller() (cause, bool) {
 	caller := f.Node.Run.MisnamedCaller(f.At)
-	return memberCause("etcd on this node refuses a peer that calls from "+caller+", because that address is not in its certificate",
-		advice.CallFromOwnAddress(caller)), caller != ""
+	fix := advice.CallFromOwnAddress(caller)
+	for _, m := range those(f.Members, func(m etcd.MemberView) bool { return m.Source != f.Own && !f.visited(m) }) {
+		if at, _ := addressOf(cmp.Or(f.entryOf(m).PeerURLs...)); at.String() == caller { // that member calls from its own address
+			fix = advice.LookOn(f.machineOf(m), checkTLS).Or(advice.CallFromOwnAddress(caller))
+		}
+	}
+	return memberCause("etcd on this node refuses a peer that calls from "+caller+", because that address is not in its certificate", fix), caller != ""
 }
 
 // otherComplaint quotes what this node's etcd logs about a peer whose port is open, if no rule knows these words.

@@ -37,6 +37,7 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		"NO_PROXY":                     func(f *facts) { complain(f, "Forbidden"); f.Node.Kernel.Proxied = true },
 		"logs: never seen":             func(f *facts) { complain(f, "never seen"); f.stop(1) },
 		"calls from 10.1.1.1":          func(f *facts) { f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"}; f.stop(0, 1, 2) },
+		"for TLS, as root on node1":    func(f *facts) { f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.0.0.2"} },
 		"its certificate, so the loss": func(f *facts) { f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"} },
 		"which a reboot may empty":     func(f *facts) { f.Pods["node1"].DataDir = "/tmp/etcd" },
 		"Fix: check the MTU":           func(f *facts) { f.Node.Kernel.Unacknowledged = []string{"node1"}; f.stop(1) },

@@ -63,6 +63,9 @@ func (r Run) MisnamedCaller(now time.Time) string {
 // misnamed matches the errors of a listener that compares a peer's address with its certificate (client/pkg transport, checkCertSAN).
 var misnamed = regexp.MustCompile(`does not match any of DNSNames|certificate is valid for .*, not `)
 
+// nameRefused is the error for a certificate without one of the allowed names.
+const nameRefused = "client certificate authentication failed"
+
 func readRun(log []byte) (r Run) {
 	for line := range bytes.Lines(log) {
 		r.add(line[max(0, bytes.IndexByte(line, '{')):])
@@ -96,7 +99,10 @@ func (r *Run) add(line []byte) {
 	case entry.Msg == "prober detected unhealthy status" && entry.Error != "":
 		r.Complaints = slices.DeleteFunc(r.Complaints, func(c Complaint) bool { return c.Peer == etcd.ID(peer) })
 		r.Complaints = append(r.Complaints, Complaint{etcd.ID(peer), at, etcd.Shorten(errors.New(entry.Error))})
-	case entry.Error == "client certificate authentication failed" && ofPeer:
+		if entry.Error == nameRefused { // etcd 3.5 also checks the peers that it calls
+			r.Unwelcome = at
+		}
+	case entry.Error == nameRefused && ofPeer:
 		r.Unwelcome = at
 	case entry.Msg == "received signal; shutting down":
 		r.Signalled = true
