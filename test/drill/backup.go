@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/operator"
 )
 
 const (
@@ -190,7 +191,12 @@ func (w *world) rehearse(ctx context.Context) error {
 // restoreAndStart lets the program make data directories, and starts the nodes with them.
 func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 	const out = lab.Shared + "/rehearsal"
-	if err := w.operator.Run(ctx, "", slices.Concat([]string{"restore"}, source, []string{"--out-dir", out})...); err != nil {
+	args := slices.Concat([]string{"restore"}, source, []string{"--out-dir", out})
+	plan := w.call(ctx, operator.Call{Args: append(slices.Clone(args), "--dry-run")})
+	if strings.Contains(plan.Output, "name all members with --initial-cluster") {
+		args = append(args, "--initial-cluster", w.memberAddresses())
+	}
+	if err := w.operator.Run(ctx, "", args...); err != nil {
 		return err
 	}
 	var members []*node
@@ -208,7 +214,8 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 			}
 		}
 		data := filepath.Join(n.lab.DataDir(), "member")
-		return errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(filepath.Join(out, n.lab.MemberName(), "member"))))
+		return errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(filepath.Join(out, n.lab.MemberName(), "member"))),
+			exec.CommandContext(ctx, "chown", "-R", "--reference", n.lab.DataDir(), data).Run()) // as the printed steps do
 	}); err != nil {
 		return err
 	}

@@ -47,6 +47,7 @@ func (j *Judge) Look(ctx context.Context) State {
 	}
 	each(func(i int, v *view) {
 		*v = nodes[i].files()
+		v.marks["frozen processes"] = fmt.Sprint(nodes[i].frozen())
 		v.foreign = differing(j.keys, nodes[i].keys())
 		if clients[i], _ = nodes[i].Client(ctx); clients[i] != nil { // otherwise it doesn't answer
 			nodes[i].ask(ctx, clients[i], v, probe(v.node))
@@ -66,6 +67,17 @@ func (j *Judge) Look(ctx context.Context) State {
 		j.last.Unwell = append(j.last.Unwell, j.Damage()...)
 	}
 	return j.last
+}
+
+// frozen counts the node's processes that a signal has stopped. Without a quorum, one that continues still doesn't answer.
+func (n Node) frozen() (count int) {
+	files, _ := filepath.Glob(n.path("/proc/[0-9]*/stat")) // the pattern is valid
+	for _, file := range files {
+		if stat, err := os.ReadFile(file); err == nil && bytes.Contains(stat, []byte(") T ")) {
+			count++
+		}
+	}
+	return count
 }
 
 // ask adds to a view what its etcd says, and writes the node's probe.
