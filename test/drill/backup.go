@@ -219,7 +219,8 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 	}); err != nil {
 		return err
 	}
-	w.judge.Await(ctx, 2*settleLimit+w.election(), func(s judge.State) bool { return len(s.Down)+len(s.Unwell) == 0 })
+	limit := 2*settleLimit + w.election() + time.Duration(len(members)-1)*judge.HashWait
+	w.judge.Await(ctx, limit, func(s judge.State) bool { return len(s.Down)+len(s.Unwell) == 0 })
 	w.judge.Excuse() // the user has asked for this state
 	return nil
 }

@@ -147,7 +147,7 @@ func TestOnlyEtcdsOwnWaitIsExcused(t *testing.T) {
 		t.Errorf("wrong at %+v", s)
 	}
 	const began, passed = "starting initial corruption check\n", "initial corruption checking passed; no corruption\n"
-	for log, want := range map[string]time.Duration{"": 0, began: hashWait, began + passed: 0, began + passed + began: hashWait} {
+	for log, want := range map[string]time.Duration{"": 0, began: HashWait, began + passed: 0, began + passed + began: HashWait} {
 		n := Node{Log: func() string { return log }}
 		if got := mutualWait([]Node{n, n, {}}); got != want {
 			t.Errorf("%q: got %s", log, got)

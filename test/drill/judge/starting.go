@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// hashWait is the longest that a starting etcd waits for one peer's hash: 5 s and two election timeouts of k3s or kubespray.
+// HashWait is the longest that a starting etcd waits for one peer's hash: 5 s and two election timeouts of k3s or kubespray.
 // It opens its peer port before that, and serves it afterwards (server/v3 embed, StartEtcd).
-const hashWait = 15 * time.Second
+const HashWait = 15 * time.Second
 
 // asksForHashes reports whether a log ends within etcd's initial corruption check.
 func asksForHashes(log string) bool {
@@ -25,5 +25,5 @@ func mutualWait(nodes []Node) time.Duration {
 			starting++
 		}
 	}
-	return time.Duration(max(starting-1, 0)) * hashWait
+	return time.Duration(max(starting-1, 0)) * HashWait
 }
