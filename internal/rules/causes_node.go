@@ -59,7 +59,9 @@ func (f facts) explains(fault nodestate.Fault, own etcd.MemberView) bool {
 // after each start votes in between.
 func (f facts) quorumIsShaky() bool {
 	_, broken := f.ownFault()
-	lost := those(f.Voters(), func(m etcd.MemberView) bool { return fails(m) && (!f.takesPart(m) || !f.Ports[m.Source].Client.Unanswered()) })
+	lost := those(f.Voters(), func(m etcd.MemberView) bool {
+		return fails(m) && (!f.takesPart(m) || !f.Ports[m.Source].Client.Unanswered())
+	})
 	return broken && f.hasQuorum() && f.Verdict.Voters-len(lost) < f.Verdict.Quorum
 }
 
