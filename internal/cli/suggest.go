@@ -56,6 +56,9 @@ func flagError(c *cobra.Command, err error) error {
 			near, best = ShownName(f), distance
 		}
 	})
+	if owners := commandsWith(c.Root(), name); len(owners) == 1 && !strings.HasPrefix(near, name) {
+		near, err = "", fmt.Errorf("%w; it belongs to %s", err, owners[0])
+	}
 	if ours := etcdctlFlags[name]; c.Flags().Lookup(ours) != nil {
 		near = ours
 	}
@@ -68,4 +71,15 @@ func flagError(c *cobra.Command, err error) error {
 		err = fmt.Errorf("%w; did you mean --%s?", err, near)
 	}
 	return Usage(err).seeHelp(c)
+}
+
+// commandsWith returns the commands below parent whose help shows a flag.
+func commandsWith(parent *cobra.Command, flag string) (names []string) {
+	for _, c := range parent.Commands() {
+		if f := c.Flags().Lookup(flag); f != nil && !f.Hidden && !c.Hidden {
+			names = append(names, c.CommandPath())
+		}
+		names = append(names, commandsWith(c, flag)...)
+	}
+	return names
 }

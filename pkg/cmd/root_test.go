@@ -49,6 +49,7 @@ func TestUsageHints(t *testing.T) {
 		{[]string{"status", "--endpoint", "x"}, "error: unknown flag: --endpoint; did you mean --endpoints?\n"},
 		{[]string{"status", "--by", "x"}, "error: unknown flag: --by\n"}, // not --as
 		{[]string{"status", "--tiemout", "3s"}, "error: unknown flag: --tiemout; did you mean --timeout?\n"},
+		{[]string{"status", "--replay", "f"}, "error: unknown flag: --replay; it belongs to kubectl etcd health\n"}, // not --relay
 		{[]string{"status", "--nope"}, "error: unknown flag: --nope\n"},
 		{[]string{"status", "-x"}, "error: unknown shorthand flag: 'x' in -x\n"},
 	} {
