@@ -136,10 +136,7 @@ func sameCluster(candidates []candidate) error {
 			}
 		}
 		if first := candidates[0]; c.status.ClusterID != first.status.ClusterID {
-			return errors.Join(
-				fmt.Errorf("the members belong to different clusters: %s to %s, %s to %s",
-					first.Name, first.status.ClusterID, c.Name, c.status.ClusterID),
-				errors.New("name the one to take"))
+			return fmt.Errorf("%w: %s to %s, %s to %s", split.ErrApart, first.Name, first.status.ClusterID, c.Name, c.status.ClusterID)
 		}
 	}
 	return nil

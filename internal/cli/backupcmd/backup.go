@@ -216,7 +216,10 @@ func (o *Options) run(ctx context.Context) (err error) {
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
 // still reported as the cause, even if an earlier request was refused.
 func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
-	if _, twins := errors.AsType[*split.TwinsError](err); twins {
+	if errors.Is(err, split.ErrApart) && c.Node != nil && !c.Node.Remote {
+		return cli.WithHint(err, "back up only the data of this node: %s", rerun.Set("--from", rerun.From(&c.Members[0].Name)))
+	}
+	if errors.Is(err, split.ErrApart) {
 		return cli.WithHint(err, "name the one to take: %s", cli.FromMember)
 	}
 	if !errors.Is(err, backup.ErrNoMember) {

@@ -12,8 +12,10 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -103,6 +105,17 @@ func TestBackupHintsAtTheMember(t *testing.T) {
 		f := (&cli.Session{}).Explain(explainBackup(t.Context(), &connect.Cluster{}, err), "kubectl etcd backup")
 		if hints := strings.Join(f.Hints, "\n"); f.Code != code || !strings.Contains(hints, "--from") || strings.Contains(hints, "restore") {
 			t.Errorf("%v: code %d, hints %q", reason, f.Code, hints)
+		}
+	}
+}
+
+func TestSeparateClustersLeadToOneMember(t *testing.T) {
+	onNode := &connect.Cluster{Node: &discover.LocalCluster{}, Members: []*connect.Member{{Source: etcd.Source{Name: "own"}}}}
+	for _, err := range []error{&split.TwinsError{}, fmt.Errorf("%w: a to 1, b to 2", split.ErrApart)} {
+		for want, c := range map[string]*connect.Cluster{"--from own": onNode, "--from MEMBER": {}} {
+			if f := (&cli.Session{}).Explain(explainBackup(t.Context(), c, err), "kubectl etcd backup"); !strings.Contains(strings.Join(f.Hints, "\n"), want) {
+				t.Errorf("%v: hints %q, want %q", err, f.Hints, want)
+			}
 		}
 	}
 }
