@@ -126,6 +126,10 @@ func TestProofOfOneCluster(t *testing.T) {
 			t.Errorf("%v, want %q", err, says)
 		}
 	}
+	joined := &Journal{Node: Node{kind: node.K3s}, State: State{Plan: &Plan{Members: both[:1]}}}
+	if err := joined.oneCluster(t.Context(), sources); err != nil {
+		t.Errorf("a server of k3s has joined by itself: %v", err)
+	}
 	listed, err := old.Open(0).Members(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -115,7 +115,7 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 }
 
 // oneCluster returns an error unless exactly the planned members form one cluster, and each of them serves the restored
-// data and takes a write.
+// data and takes a write. On k3s, a server that has no data joins by itself, so there may be more voters.
 func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
@@ -137,6 +137,9 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 		if cluster = cmp.Or(cluster, status.ClusterID); status.ClusterID != cluster {
 			return fmt.Errorf("%s is in another cluster than %s", name, planned[0])
 		}
+		listed = slices.DeleteFunc(listed, func(m etcd.Member) bool {
+			return j.Node.kind == node.K3s && m.Name != "" && !m.Learner && !slices.Contains(planned, m.Name)
+		})
 		if has := members.Labels(members.Etcd, []members.List{members.Of(members.Etcd, true, listed)}); !slices.Equal(has, planned) {
 			return fmt.Errorf("%s has the members %s, not %s", name, strings.Join(has, ", "), strings.Join(planned, ", "))
 		}
