@@ -169,9 +169,9 @@ func agreements() []agreement {
 		{"peer-client-cert-auth", Warning, always("false"), as},
 		{"auth-token", Warning, always("simple"), as},
 		{"max-learners", Warning, always("1"), as},
-		{"corrupt-check-time", Warning, always("0s"), duration},
-		{"compact-hash-check-time", Warning, always("1m0s"), duration},
-		{"watch-progress-notify-interval", Warning, always("10m0s"), duration},
+		{"corrupt-check-time", Warning, always("0s"), period},
+		{"compact-hash-check-time", Warning, always("1m0s"), period},
+		{"watch-progress-notify-interval", Warning, always("10m0s"), period},
 	}
 }
 
@@ -189,6 +189,14 @@ func duration(value string) string {
 		return d.String()
 	}
 	return value
+}
+
+// period is duration for a setting that etcd's config file has in nanoseconds, as k3s and RKE2 write it.
+func period(value string) string {
+	if nanoseconds, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return time.Duration(nanoseconds).String()
+	}
+	return duration(value)
 }
 
 // quotaBytes replaces 0 by etcd's default (server/v3 storage, DefaultQuotaBytes).

@@ -176,6 +176,8 @@ func driftCases() []checkCase {
 		{id: "H44", name: "quota", change: with(1, "quota-backend-bytes=8589934592"), level: Warning, says: `"8589934592" of etcd-node1`},
 		{id: "H44", name: "gates", change: with(1, "feature-gates=InitialCorruptCheck=false"), level: Warning, says: "--feature-gates differs"},
 		{id: "H44", name: "gates in another order", level: OK, change: both(allWith("feature-gates=A=true,B=true"), with(1, "feature-gates=B=true,A=true"))},
+		{id: "H44", name: "nanoseconds of a config file", level: OK,
+			change: both(allWith("watch-progress-notify-interval=5s"), with(1, "watch-progress-notify-interval=5000000000"))},
 		{id: "H44", name: "a default of its version", level: OK, change: with(1, "snapshot-count=")},
 		{id: "H44", name: "of an older one", level: Warning, says: `"100000" of etcd-node1`, change: both(with(1, "snapshot-count="), run("3.5.26", "3.5.26", "3.5.26"))},
 		{id: "H44", name: "kubeadm's upgrade from 3.5", level: OK, says: "3 members run", change: both(run("3.5.26", "3.6.16", "3.6.16"), with(0, "feature-gates=",
