@@ -47,6 +47,7 @@ var (
 	NoOtherQuorum  = Condition{"if no other node has a quorum"}
 	MachinesGone   = Condition{"if those machines are gone"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
+	ThatWorks      = Condition{"if that works"}
 )
 
 // If returns a, for the case that c holds.

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -31,15 +32,43 @@ func replaceMember(m etcd.MemberView) Action {
 // AddMember adds a member. It has placeholders if the name or the peer URLs are not known.
 func AddMember(name string, peers []string) Action {
 	if name == "" || strings.HasPrefix(name, "-") || len(peers) == 0 {
-		name, peers = "NAME", []string{"https://ADDRESS:2380"}
+		name, peers = "NAME", nil
 	}
-	return say("add it to the cluster: %s", command.New(command.Cluster, "member", "add", name, "--peer-urls", strings.Join(peers, ",")))
+	return bySite(func(s Site) Action {
+		if s.Learner == nil || slices.Equal(s.Learner.Member.PeerURLs, peers) {
+			return say("add it to the cluster: %s", s.add(name, peers))
+		}
+		return makeRoom(*s.Learner).Then(say("add %s to the cluster: %s", name, s.add(name, peers)))
+	})
+}
+
+// add returns the command that adds a member. Without peers, it has a placeholder.
+func (s Site) add(name string, peers []string) command.Command {
+	return command.New(command.Cluster, "member", "add", name, "--peer-urls", cmp.Or(strings.Join(peers, ","), "https://ADDRESS:"+s.peerPort()))
+}
+
+// makeRoom ends a join that is under way, because etcd takes only one learner at a time.
+func makeRoom(learner etcd.MemberView) Action {
+	if learner.Healthy {
+		return say("promote %s first, because etcd takes one learner at a time: %s",
+			learner.Name, command.New(command.Cluster, "member", "promote", learner.Argument()))
+	}
+	return say("remove the learner %s first, which doesn't work, because etcd takes one at a time: %s",
+		learner.Name, command.New(command.Cluster, "member", "remove", learner.Argument()))
 }
 
 // AddVoter is for a cluster that has too few members.
 func AddVoter() Action {
-	return say("add one more member, with the name and IP address of a new machine: %s",
-		command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380"))
+	return bySite(func(s Site) Action {
+		add := say("add one more member, with the name and IP address of a new machine: %s", s.add("NAME", nil))
+		switch {
+		case s.Learner == nil:
+			return add
+		case s.Learner.Healthy: // it is the missing voter
+			return say("promote the learner %s: %s", s.Learner.Name, command.New(command.Cluster, "member", "promote", s.Learner.Argument()))
+		}
+		return makeRoom(*s.Learner).Then(add)
+	})
 }
 
 // AddNode is for a control plane Node without a member. Only the user knows whether it still has a machine.

@@ -22,9 +22,23 @@ func OpenPeerPort(machine, address string, refused bool) Action {
 func ConnectPeers() Action {
 	return bySite(func(s Site) Action {
 		if s.Access == OnNode {
-			return say("open port 2380 between this node and the others")
+			return say("open port %s between this node and the others", s.peerPort())
 		}
-		return say("open port 2380 between the nodes").Or(LookOn("each control plane node", "see what keeps them apart"))
+		return say("open port %s between the nodes", s.peerPort()).Or(LookOn("each control plane node", "see what keeps them apart"))
+	})
+}
+
+// StartOrConnect is for members without a leader, if nothing shows whether the others run.
+func StartOrConnect() Action {
+	return bySite(func(s Site) Action {
+		return say("start the members that are down; if all run, open port %s between their nodes", s.peerPort())
+	})
+}
+
+// TestPeerPort tests the connections between members. words says which, and where.
+func TestPeerPort(words string) Action {
+	return bySite(func(s Site) Action {
+		return say("%s: %s", words, command.Join([]string{"nc", "-zv", "ADDRESS", s.peerPort()}))
 	})
 }
 

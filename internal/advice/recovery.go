@@ -71,6 +71,13 @@ func RecoverFromAny() Action {
 // RestoreBackup starts again from a backup.
 func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
 
+// RecoverDatabase is for the only member, if its log is unusable. etcd commits its database ten times a second, so that is
+// newer than a backup.
+func RecoverDatabase(file string, revision int64) Action {
+	return ifRecovers(say("recover from its database, which has all writes up to revision %d, on this node: %s",
+		revision, command.New(command.Nothing, "recover", file, "--on-node", "--overrule", "no-checksum")).Or(RestoreBackup()))
+}
+
 // ReplaceOrRestore is for a member without data, if it is not known whether there are others.
 func ReplaceOrRestore(member string) Action {
 	name := cmp.Or(member, "NAME")

@@ -26,7 +26,12 @@ type Site struct {
 	Managed  bool   // another tool owns their settings
 	Hosts    string // the value of --ssh for their machines; empty if it is not known
 	Manifest string // the static pod of this node's member, with OnNode
+	PeerPort string // of all members; empty if it is not known, or if they differ
+
+	Learner *etcd.MemberView // the member that is joining, or nil
 }
+
+func (s Site) peerPort() string { return cmp.Or(s.PeerPort, "2380") }
 
 // Recovers reports whether recover has a way for this cluster, or names the owner's.
 func (s Site) Recovers() bool { return s.Main || s.System.Known() }

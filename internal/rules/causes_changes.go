@@ -103,7 +103,7 @@ func (f facts) hiddenFromJoiner() (cause, bool) {
 
 // cutOffJoiner fits if a member without data reaches no other machine. Those may have a quorum, which a recovery would replace.
 func (f facts) cutOffJoiner() (cause, bool) {
-	if c, lost := f.lostPackets(); lost && f.Node.Data.Blank() && f.mayHaveQuorum() {
+	if c, lost := f.lostPackets(); lost && f.Node.Data.Blank() && f.mayHideQuorum() {
 		return c, true
 	}
 	away := those(f.silentOthers(), f.givesNoSign)

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -151,6 +152,23 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "etcd on this node doesn't crash, but is told to stop after each start", advice.FindWhoStops()
 	}
 	return "etcd does not run on this node, and no log shows why", advice.StartHere().Or(last)
+}
+
+// slowDisk finds a member that works in spite of its disk. Asking for the alarms is a write, so a disk that is still slow
+// has been logged since the member's first answer.
+func (f facts) slowDisk() []Finding {
+	own, _ := f.own()
+	if !own.Healthy {
+		return nil
+	}
+	took := f.Node.Run.SlowSince(own.Status.At)
+	if took == 0 {
+		return nil
+	}
+	found := newFinding(etcd.AtRisk, etcd.LevelWarning,
+		fmt.Sprintf("the disk of %s is slow: etcd waits up to %.1fs for a write to it", f.Node.DataDir, took.Seconds()), advice.CheckDisk("this node"))
+	found.explains = []string{"H11", "H13", "H15", "H16", "H30", "H31", "H32", "H33", "H36"}
+	return []Finding{found}
 }
 
 // clonedData is a finding of its own, because such a member may work, and makes the one that it was copied from look ill.

@@ -96,6 +96,8 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 		return f.replace(own)
 	case at >= 0:
 		return advice.Recover(f.machineOf(f.Members[at]))
+	case f.Node.OnlyLogIsLost() && len(f.Node.Data.Database.Members) == 1:
+		return advice.RecoverDatabase(f.Node.Data.Database.Database, f.Node.Data.Database.Revision)
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
 		return advice.ReplaceOrRestore(f.Node.MemberName)
 	case len(f.silentOthers()) == 0:
@@ -104,9 +106,8 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	return advice.RecoverFromAny()
 }
 
-// sshHosts returns the value of --ssh for all members' nodes, or "" if their peer URLs don't look like kubeadm's.
-func (f facts) sshHosts() string {
-	var peers, hosts []string
+// peerURLs returns a peer URL of each member, from its settings or from a list. One that is not known may be "".
+func (f facts) peerURLs() (peers []string) {
 	for _, m := range f.Members {
 		if pod := f.Pods[m.Source]; pod != nil && len(pod.PeerURLs) > 0 {
 			peers = append(peers, pod.PeerURLs[0])
@@ -118,7 +119,13 @@ func (f facts) sshHosts() string {
 			peers = append(peers, f.storedPeer(m.Name))
 		}
 	}
-	for _, text := range peers {
+	return peers
+}
+
+// sshHosts returns the value of --ssh for all members' nodes, or "" if their peer URLs don't look like kubeadm's.
+func (f facts) sshHosts() string {
+	var hosts []string
+	for _, text := range f.peerURLs() {
 		peer, err := netip.ParseAddrPort(strings.TrimPrefix(text, "https://"))
 		if err != nil || peer.Port() != 2380 || peer.Addr().IsLoopback() || peer.Addr().Zone() != "" {
 			return ""
@@ -188,11 +195,6 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
 	}
 	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
-}
-
-// mayHaveQuorum reports whether enough other members run for a quorum, although we can't ask them. A recovery would undo their writes.
-func (f facts) mayHaveQuorum() bool {
-	return f.Verdict.HasQuorum == nil && len(those(f.silentOthers(), f.runs)) >= f.Verdict.Quorum
 }
 
 // badCertificate reports whether a member runs, but its certificate or ours is refused.

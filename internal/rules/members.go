@@ -243,7 +243,7 @@ func (f facts) outsiders() (all []Finding) {
 		return nil
 	}
 	for _, n := range f.Outsiders() {
-		peers := []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), "2380")}
+		peers := []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), cmp.Or(f.peerPort(), "2380"))}
 		if n.RunsEtcd {
 			fix := advice.Rejoin(n.Name, "this node", advice.AddMember(n.Name, peers))
 			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself

@@ -61,6 +61,7 @@ func allRules() []rule {
 		{id: "address", scope: ofSettings, check: facts.borrowedAddresses},
 		{id: "learner", scope: ofSettings, check: facts.learners},
 		{id: "node", scope: ofNode, check: facts.nodeFindings},
+		{id: "slow-disk", scope: ofNode, check: facts.slowDisk},
 		{id: unsafeRestart, scope: ofSettings, blocks: Restart | Defragment, check: facts.unsafeRestarts},
 		{id: "placement", scope: ofSettings, after: []ID{unsafeRestart}, check: facts.placement},
 		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},

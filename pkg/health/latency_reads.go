@@ -117,7 +117,7 @@ func judgeReadIndex(f *Facts, limits Limits, o *outcome) {
 			case !ok:
 				o.unknown(m.Name(), noMetric(metrics[i]))
 			case by >= limits.at("read-indexes"):
-				o.warn("%s: %.0f %s read indexes in the last %s", m.Name(), by, what, f.Sample)
+				o.warn("%s: %s in the last %s", m.Name(), etcd.Count(int64(by), what+" read index request"), f.Sample)
 				if leader := f.leader(); leader != nil && !m.View.Leads() {
 					o.fixSummary("test the connection to the leader, %s", testConnection(m.Member, *leader))
 				}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -25,7 +26,7 @@ func raftChecks() []Check {
 			ID: "H10", Title: "leader", Category: Raft, judge: judgeLeader,
 			Measures: "the leader that each member reported last, and etcd_server_has_leader of members that don't answer",
 			Source:   etcdMixin + "etcdNoLeader",
-			Remedy:   command.Textf("start the members that are down; if all run, open port 2380 between their nodes"),
+			action:   advice.StartOrConnect(),
 		},
 		{
 			ID: "H11", Title: "leader changes", Category: Raft, judge: judgeLeaderChanges,
@@ -38,7 +39,7 @@ func raftChecks() []Check {
 			ID: "H12", Title: "raft term", Category: Raft, judge: judgeTerm,
 			Measures: "the raft term of each member's newest answer",
 			Source:   "etcd-diagnosis, endpoint status",
-			Remedy:   command.Textf("test the connection between the members, on each of their nodes: nc -zv ADDRESS 2380"),
+			action:   advice.TestPeerPort("test the connection between the members, on each of their nodes"),
 		},
 		{
 			ID: "H13", Title: "commit and apply", Category: Raft, judge: judgeApply,
@@ -51,7 +52,8 @@ func raftChecks() []Check {
 			ID: "H14", Title: "followers keep up", Category: Raft, judge: judgeFollowers, Limits: []string{"follower-lag"},
 			Measures: "match index and state of each follower, as the leader has them in /debug/vars",
 			Source:   "raft/v3 tracker; " + etcdServer + "DefaultSnapshotCatchUpEntries (5000)",
-			Remedy:   command.Textf("wait a minute and check again; if it stays behind, test the connection between the leader and this member, on their nodes: nc -zv ADDRESS 2380"),
+			action: advice.TestPeerPort(
+				"wait a minute and check again; if it stays behind, test the connection between the leader and this member, on their nodes"),
 		},
 		{
 			ID: "H15", Title: "proposals", Category: Raft, judge: judgeProposals,
@@ -70,7 +72,8 @@ func raftChecks() []Check {
 			ID: "H17", Title: "peer connections", Category: Raft, judge: judgePeers, Limits: []string{"peer-failures", "peer-failures-window"},
 			Measures: "etcd_network_active_peers, and failures to send and to receive, of members that are in the list",
 			Source:   etcdMixin + "etcdMembersDown",
-			Remedy:   command.Textf("test the connection between these members, on their nodes: nc -zv ADDRESS 2380; if that works, check the certificates: %s", checks("H45")),
+			action: advice.TestPeerPort("test the connection between these members, on their nodes").
+				Unless(advice.ThatWorks, advice.Worded(command.Textf("check the certificates: %s", checks("H45")))),
 		},
 		{
 			ID: "H18", Title: "raft snapshots", Category: Raft, judge: judgeSnapshots, Limits: []string{"snapshot-failures"},

@@ -146,7 +146,12 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 		o.unknown("", "no linearizable read came back, nor failed for good")
 		return
 	}
-	o.shows("%d of %d voters healthy, quorum is %d", v.Healthy, v.Voters, v.Quorum)
+	if *v.HasQuorum {
+		o.shows("%d of %d voters healthy, quorum is %d", v.Healthy, v.Voters, v.Quorum)
+	} else { // none can be healthy
+		answering := slices.DeleteFunc(f.voters(), func(m Member) bool { return m.silent() != "" })
+		o.shows("%d of %d voters left, quorum is %d", len(answering), v.Voters, v.Quorum)
+	}
 	notAsked := 0
 	for _, m := range f.voters() {
 		if m.View.NotAsked && *v.HasQuorum {

@@ -105,6 +105,7 @@ func storageFailures() []failure {
 		in(judge.Disk, 0, 0,
 			failure{name: "disk:hung", do: delaySync("900s"), needs: notK3s, traits: ofProcess | single, named: `disk`, cure: `disk`},
 			failure{name: "disk:slow", do: delaySync("8s"), needs: notK3s, traits: ofProcess, named: `disk`, cure: `disk`},
+			failure{name: "disk:late", do: delaySync("1500ms"), needs: onlyKubeadm, traits: ofProcess | local | single, named: `disk`, cure: `disk`},
 			failure{name: "disk:refused", do: (*world).mountReadOnly, needs: notK3s, traits: whileOff | single | ofMember, named: `read-only`, cure: `for writing`},
 		),
 		in(judge.Settings, onlyKubeadm, whileOff|ofMember,

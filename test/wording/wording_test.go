@@ -12,7 +12,7 @@ import (
 
 var (
 	// counted matches a number before a word that ends in s, and the word before the number.
-	counted = regexp.MustCompile(`(\w* ?|3\.)(?:%d|%\.0f|(?:Itoa|Sprint)\([^"]*\) ?\+ ?") ((?:more |other |deleted |raft )?[A-Za-z]+[^\Wsuia]s)\b`)
+	counted = regexp.MustCompile(`(\w* ?|3\.)(?:%d|%\.0f|(?:Itoa|Sprint)\([^"]*\) ?\+ ?") ((?:more |other |deleted |raft |%s (?:read )?)?[A-Za-z]+[^\Wsuia]s)\b`)
 	// noCounts precede a number that is a name, a limit, or the whole of a fraction.
 	noCounts = []string{"revision", "page", "element", "port", "3.", "than", "over", "of"}
 	rounded  = regexp.MustCompile(`\.Round\([^)]*time\.`)
@@ -63,6 +63,7 @@ func TestFault(t *testing.T) {
 	for line, bad := range map[string]bool{
 		`"revision %d, %d keys"`:                         true,
 		`"and %d more objects"`:                          true,
+		`"%.0f %s read indexes"`:                         true,
 		`strconv.Itoa(n) + " members"`:                   true,
 		`"took %s", elapsed.Round(time.Second)`:          true,
 		`"%d removed, %d changed back, %d brought back"`: true,

@@ -28,6 +28,20 @@ func (d Data) Blank() bool {
 	return d.Dir != "" && (d.Written.IsZero() || d.Database != nil && d.Database.Revision <= 1)
 }
 
+// ofLog matches the errors about a write-ahead log or its snapshots, and not about the database.
+var ofLog = regexp.MustCompile(`(?i)\b(wal|walpb|snap): |proto: Record|(open|read|repair) WAL`)
+
+// OnlyLogIsLost reports whether the write-ahead log is gone or damaged, and nothing speaks against the database.
+func (s *State) OnlyLogIsLost() bool {
+	if db := s.Data.Database; db == nil || db.Revision <= 1 || s.Data.Damaged {
+		return false
+	}
+	if s.Log != nil && s.Log.Kind == Damaged {
+		return ofLog.MatchString(s.Log.Text)
+	}
+	return s.Data.Written.IsZero()
+}
+
 // Disk is the file system of the data directory.
 type Disk struct {
 	Free, Size int64 // bytes; Free is 0 if no inode is left

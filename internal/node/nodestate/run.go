@@ -25,6 +25,27 @@ type Run struct {
 	Misnamed   Complaint   // the last peer that it refused for calling from an address which is not in its certificate; Text is that address
 	Signalled  bool        // it was told to stop
 	Again      bool        // and so was the run before it, of the same pod
+	SlowSyncs  []SlowSync  // the last few, the latest last
+}
+
+// SlowSync is a write to the log that took more than a second (server/v3 storage/wal, warnSyncDuration).
+type SlowSync struct {
+	Ended time.Time
+	Took  time.Duration
+}
+
+// slowSyncs is how many of them within a minute show a slow disk. A single one is a hiccup.
+const slowSyncs = 3
+
+// SlowSince returns the longest of the recent syncs, if the disk was still slow after a time. Otherwise it returns 0.
+func (r Run) SlowSince(since time.Time) (longest time.Duration) {
+	if len(r.SlowSyncs) < slowSyncs || !r.SlowSyncs[slowSyncs-1].Ended.After(since) || since.Sub(r.SlowSyncs[0].Ended) > time.Minute {
+		return 0
+	}
+	for _, sync := range r.SlowSyncs {
+		longest = max(longest, sync.Took)
+	}
+	return longest
 }
 
 // Complaint is why etcd can't connect to a peer. It logs that every 5 s (server/v3 rafthttp, monitorProbingStatus).
@@ -79,6 +100,7 @@ func (r *Run) add(line []byte) {
 		Member              string `json:"local-member-id"`
 		Peer                string `json:"remote-peer-id"`
 		Caller              string `json:"remote-addr"`
+		Took                string
 	}
 	if json.Unmarshal(line, &entry) != nil {
 		return
@@ -104,6 +126,9 @@ func (r *Run) add(line []byte) {
 		}
 	case entry.Error == nameRefused && ofPeer:
 		r.Unwelcome = at
+	case entry.Msg == "slow fdatasync":
+		took, _ := time.ParseDuration(entry.Took) // 0 causes no finding
+		r.SlowSyncs = append(r.SlowSyncs[max(0, len(r.SlowSyncs)-slowSyncs+1):], SlowSync{at, took})
 	case entry.Msg == "received signal; shutting down":
 		r.Signalled = true
 	case entry.Msg == "established TCP streaming connection with remote peer": // one that is still refused calls again at once

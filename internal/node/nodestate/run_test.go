@@ -1,0 +1,20 @@
+package nodestate
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestOnlyTheLastSlowSyncsCount(t *testing.T) {
+	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	var log []byte
+	for i, want := range []time.Duration{0, 0, 9 * time.Second, 8 * time.Second, 7 * time.Second} {
+		ended := began.Add(time.Duration(i) * 10 * time.Second)
+		log = fmt.Appendf(log, `x stderr F {"level":"warn","ts":%q,"msg":"slow fdatasync","took":"%ds"}`+"\n", ended.Format(time.RFC3339), 9-i)
+		run := readRun(log)
+		if got := run.SlowSince(ended.Add(-time.Second)); got != want || run.SlowSince(ended) != 0 {
+			t.Errorf("after %d: got %s, want %s, and nothing after the last", i+1, got, want)
+		}
+	}
+}
