@@ -47,6 +47,7 @@ var (
 	NoOtherQuorum  = Condition{"if no other node has a quorum"}
 	MachinesGone   = Condition{"if those machines are gone"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
+	NothingNewer   = Condition{"if no node and no backup has newer data"}
 	ThatWorks      = Condition{"if that works"}
 )
 

@@ -71,11 +71,10 @@ func RecoverFromAny() Action {
 // RestoreBackup starts again from a backup.
 func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
 
-// RecoverDatabase is for the only member, if its log is unusable. etcd commits its database ten times a second, so that is
-// newer than a backup.
+// RecoverDatabase is for a member whose log is unusable. etcd commits its database ten times a second.
 func RecoverDatabase(file string, revision int64) Action {
 	return ifRecovers(say("recover from its database, which has all writes up to revision %d, on this node: %s",
-		revision, command.New(command.Nothing, "recover", file, "--on-node", "--overrule", "no-checksum")).Or(RestoreBackup()))
+		revision, command.New(command.Nothing, "recover", file, "--on-node", "--overrule", "no-checksum")))
 }
 
 // ReplaceOrRestore is for a member without data, if it is not known whether there are others.

@@ -91,17 +91,20 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
 		return m.Source != f.Own && m.Status != nil && !m.Status.Learner && m.Status.Revision > 1
 	})
+	db := f.Node.Data.Database
 	switch {
 	case f.hasQuorum():
 		return f.replace(own)
 	case at >= 0:
 		return advice.Recover(f.machineOf(f.Members[at]))
-	case f.Node.OnlyLogIsLost() && len(f.Node.Data.Database.Members) == 1:
-		return advice.RecoverDatabase(f.Node.Data.Database.Database, f.Node.Data.Database.Revision)
-	case len(f.Members) == 1 && (f.Node.Data.Blank() || f.Node.Data.Database == nil): // the manifest of kubeadm's first member names no others
+	case f.Node.OnlyLogIsLost() && len(db.Members) == 1: // no backup is newer
+		return advice.RecoverDatabase(db.Database, db.Revision).Or(advice.RestoreBackup())
+	case len(f.Members) == 1 && (f.Node.Data.Blank() || db == nil): // the manifest of kubeadm's first member names no others
 		return advice.ReplaceOrRestore(f.Node.MemberName)
 	case len(f.silentOthers()) == 0:
 		return advice.RestoreBackup()
+	case f.Node.OnlyLogIsLost():
+		return advice.RecoverFromAny().Or(advice.RecoverDatabase(db.Database, db.Revision).If(advice.NothingNewer))
 	}
 	return advice.RecoverFromAny()
 }

@@ -75,6 +75,14 @@ func TestTheOnlyMemberKeepsItsDatabase(t *testing.T) {
 	}
 }
 
+func TestTheDatabaseOfOneOfSeveralIsTheLastResort(t *testing.T) {
+	f := world{nodes: []node{{wiped: true}, {stopped: true}, {stopped: true}}}.observe(t)
+	ways := Evaluate(f.Observation)[0].ways()
+	if last := ways[len(ways)-1].String(); !strings.HasPrefix(last, "if no node and no backup has newer data, recover from its database") {
+		t.Error(ways)
+	}
+}
+
 // Syncs end so many seconds after the member has first answered.
 func TestADiskThatIsStillSlow(t *testing.T) {
 	for ends, want := range map[[3]int]etcd.Level{{-6, -3, 1}: etcd.LevelWarning, {-7, -4, -1}: etcd.LevelOK, {-90, -3, 1}: etcd.LevelOK} {

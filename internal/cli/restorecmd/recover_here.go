@@ -182,7 +182,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	var backup *recover.Review
 	var changes machines.Changes
 	left, _ := o.Node.Look(ctx, journal) // unreadable data has revision 0
-	if o.Survivor && left.Revision == 0 && left.Damage != "" {
+	if o.Survivor && left.Damage != "" {
 		return cli.WithHints(fmt.Errorf("%w: this node's data can't be used: %s", recover.ErrRefused, left.Damage),
 			command.Textf("run this on another control plane node: %s", cli.SameAgain),
 			command.Textf("if no node has its data, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")))
