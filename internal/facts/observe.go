@@ -120,10 +120,16 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 	case needs&cluster.Causes == 0:
 	case !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy }):
 		f.Node.ReadJournal(ctx, o.NodeRoot, o.Timeout)
+		if api := f.Node.APIServer; api != nil && f.Node.Live && len(f.Working()) > 0 && !slices.Contains(api.Servers, f.Node.URL) {
+			api.Connect(ctx, o.Timeout)
+		}
 	case f.Probed == f.Own && f.Node.APIServer != nil:
 		readStored(ctx, o.Cluster, f, o.Timeout)
 	case f.Node.APIServer != nil && f.Node.Live: // a learner serves no objects
 		f.Node.APIServer.Connect(ctx, o.Timeout)
+	}
+	if needs&cluster.Causes != 0 && f.System.Rancher() && len(f.Working()) == len(f.Members) {
+		readOtherServers(ctx, o.Cluster, f, o.Timeout)
 	}
 }
 
@@ -314,13 +320,25 @@ const mostNodes = 500
 
 // readStored adds whether this node's API server can connect, and the control plane's Nodes as its member has them.
 func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation, timeout time.Duration) {
-	own, api := c.Members[0], f.Node.APIServer
 	if f.Node.Live {
-		api.Connect(ctx, timeout)
+		f.Node.APIServer.Connect(ctx, timeout)
 	}
-	if !f.Kubeadm { // its members follow no nodes
-		return
+	if f.Kubeadm { // the members of others follow no nodes
+		readStoredNodes(ctx, c, f, timeout)
 	}
+}
+
+// readOtherServers adds the servers of k3s or RKE2 that run an etcd outside the member list, as all others do after a
+// --cluster-reset of this one. A server without an etcd may have been set up so.
+func readOtherServers(ctx context.Context, c *connect.Cluster, f *cluster.Observation, timeout time.Duration) {
+	readStoredNodes(ctx, c, f, timeout)
+	outsiders := f.Outsiders()
+	f.ControlPlane.Value = slices.DeleteFunc(f.ControlPlane.Value, func(n cluster.ControlNode) bool { return !n.RunsEtcd && slices.Contains(outsiders, n) })
+}
+
+// readStoredNodes adds the control plane's Nodes as this node's member has them, and whether those without a member run an etcd.
+func readStoredNodes(ctx context.Context, c *connect.Cluster, f *cluster.Observation, timeout time.Duration) {
+	own, prefix := c.Members[0], cmp.Or(f.Node.Prefix(), "/registry")
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var nodes []corev1.Node
@@ -331,10 +349,10 @@ func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation,
 		}
 		return true
 	}
-	err := own.Client.Scan(ctx, api.Prefix+"/minions/", 50, mostNodes, keep)
+	err := own.Client.Scan(ctx, prefix+"/minions/", 50, mostNodes, keep)
 	for _, m := range f.Members { // one past that limit must not look deleted
 		if err == nil && !m.Healthy {
-			err = own.Client.Scan(ctx, api.Prefix+"/minions/"+m.Name, 1, 1, keep)
+			err = own.Client.Scan(ctx, prefix+"/minions/"+m.Name, 1, 1, keep)
 		}
 	}
 	f.ControlPlane = cluster.Read(controlNodes(nodes), err)
@@ -344,7 +362,7 @@ func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation,
 			return n
 		}
 		var pod corev1.Pod
-		stored, _, err := own.Client.ValueAt(ctx, api.Prefix+"/pods/kube-system/kube-apiserver-"+n.Name, 0)
+		stored, _, err := own.Client.ValueAt(ctx, prefix+"/pods/kube-system/kube-apiserver-"+n.Name, 0)
 		n.Client = err == nil && stored != nil && decode(stored, &pod) && usesOthers(pod, n)
 		if n.Client || n.Address == "" || !f.Node.Live {
 			return n

@@ -33,11 +33,17 @@ func (f facts) nodeFindings() (all []Finding) {
 		explained = explained || fault.Kind == nodestate.Certificates
 		all = append(all, newFinding(etcd.AtRisk, fault.Level, fault.Cause, fault.Fix))
 	}
-	if api := f.Node.APIServer; api != nil && api.Refused != nil && own.Healthy && !explained {
+	api := f.Node.APIServer
+	if api == nil {
+		return all
+	}
+	// An API server that is given other addresses doesn't fail because this node's member does.
+	elsewhere := differ(api.Servers, append([]string{f.Node.URL}, f.Node.Pods[0].ClientURLs...))
+	if api.Refused != nil && (own.Healthy && !explained || !own.Healthy && elsewhere) {
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical,
 			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
 			advice.PointAPIServer(api.Manifest, f.Node.URL)))
-	} else if api != nil && api.Late && own.Healthy && differ(api.Servers, append([]string{f.Node.URL}, f.Node.Pods[0].ClientURLs...)) {
+	} else if api.Late && elsewhere {
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on this node uses "+api.Servers[0]+", where no etcd answers in time",
 			advice.PointAPIServer(api.Manifest, f.Node.URL)))
 	}

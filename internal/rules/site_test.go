@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -80,6 +81,16 @@ func TestTheDatabaseOfOneOfSeveralIsTheLastResort(t *testing.T) {
 	ways := Evaluate(f.Observation)[0].ways()
 	if last := ways[len(ways)-1].String(); !strings.HasPrefix(last, "if no node and no backup has newer data, recover from its database") {
 		t.Error(ways)
+	}
+}
+
+func TestAMemberThatIsDownHidesNoWrongAddress(t *testing.T) {
+	for server, want := range map[string]etcd.Level{"https://127.0.0.1:2379": etcd.LevelWarning, "https://10.0.0.99:2379": etcd.LevelCritical} {
+		f := world{nodes: []node{{stopped: true}, {}, {}}}.observe(t)
+		f.Node.URL, f.Node.APIServer = "https://127.0.0.1:2379", &nodestate.APIServer{Servers: []string{server}, Refused: errors.New("refused")}
+		if v := f.judge(); v.Level != want {
+			t.Errorf("%s: want %s for\n%s", server, want, words(v))
+		}
 	}
 }
 

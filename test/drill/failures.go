@@ -141,7 +141,8 @@ func certificateFailures() (all []failure) {
 			failure{name: part + "gone", do: rewrite(path+".crt", nothing), named: c.file + `.crt.*(no such file|missing)`},
 			failure{name: part + "wrong", do: reissue(path, lab.Foreign), named: c.file + `.crt is not signed`},
 			failure{name: part + "stale", do: reissue(path, lab.Expired), named: `expired`},
-			failure{name: part + "refused", do: reissue(path, lab.OtherUsage), named: c.file + `.crt.*usage`},
+			// A member that its peers can't call still works, through the connections that it opens itself.
+			failure{name: part + "refused", do: reissue(path, lab.OtherUsage), traits: map[string]trait{"peer": local}[c.part], named: c.file + `.crt.*usage`},
 			failure{name: c.part + "-key:wrong", do: copyFile(pki+"apiserver.key", path+".key"), named: `key does not match`},
 		)...)
 	}
