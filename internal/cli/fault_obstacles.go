@@ -32,9 +32,12 @@ func obstacleHints(f Failure) (hints []command.Text) {
 			kinds = append(kinds, string(o.Kind))
 		}
 	}
-	if slices.Contains(kinds, checks.VersionKind) && !f.given("--ssh") && !f.given("--on-node") {
+	switch {
+	case f.given("--on-node"): // a fix may be for another node
+		hints = append(hints, command.Textf("then run this again here: %s", SameAgain))
+	case slices.Contains(kinds, checks.VersionKind) && !f.given("--ssh"):
 		hints = append(hints, command.Textf("Kubernetes may be down after that, so go on by SSH: %s", rerun.Set("--ssh", rerun.Login)))
-	} else {
+	default:
 		hints = append(hints, command.Textf("then run this again: %s", SameAgain))
 	}
 	if slices.Contains(kinds, checks.CAKind) && !f.given("--rebuild") {

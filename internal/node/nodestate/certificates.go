@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/keyusage"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -169,18 +170,23 @@ func (c Certificate) flaw(now time.Time) flaw {
 		return flaw{text: "expired at " + leaf.NotAfter.UTC().Format(time.RFC3339), renewable: true}
 	case now.Before(leaf.NotBefore):
 		return flaw{text: "is not valid before " + leaf.NotBefore.UTC().Format(time.RFC3339), renewable: true, early: true}
-	case (c.Role == Server || c.Role == Peer) && !allows(leaf, x509.ExtKeyUsageServerAuth):
-		return flaw{text: "is not for servers: it lacks that key usage"}
-	case (c.Role == APIClient || c.Role == OwnClient || c.Calls) && !allows(leaf, x509.ExtKeyUsageClientAuth):
-		return flaw{text: "is not for clients: it lacks that key usage"}
+	case keyusage.Flaw(leaf, c.sides()) != "":
+		return flaw{text: keyusage.Flaw(leaf, c.sides())}
 	case len(c.Hosts) > 0 && !slices.ContainsFunc(c.Hosts, func(host string) bool { return leaf.VerifyHostname(host) == nil }):
 		return flaw{text: "is not for this node's address " + c.Hosts[0], misnamed: true}
 	}
 	return flaw{}
 }
 
-func allows(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
-	return len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, usage) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
+// sides returns the ends of a connection at which the certificate is shown.
+func (c Certificate) sides() (sides keyusage.Side) {
+	if c.Role == Server || c.Role == Peer {
+		sides = keyusage.Server
+	}
+	if c.Role == APIClient || c.Role == OwnClient || c.Calls {
+		sides |= keyusage.Client
+	}
+	return sides
 }
 
 // certificateFault returns one fault for all certificates, because they are usually copied, and expire, together.

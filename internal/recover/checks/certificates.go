@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/keyusage"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -30,6 +31,7 @@ type use struct {
 	name                   string // in kubeadm init phase certs
 	certificate, key, from file
 	hosts                  []string // one that fits is enough
+	sides                  keyusage.Side
 }
 
 // Certificates finds those that the API server and etcd on this node would not accept from each other. It leaves missing
@@ -44,16 +46,27 @@ func Certificates(host node.Host) []Finding {
 		advertised = []string{address}
 	}
 	return check(host,
-		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{node.APIServer, "etcd-cafile"}, local},
-		use{"apiserver-etcd-client", file{node.APIServer, "etcd-certfile"}, file{node.APIServer, "etcd-keyfile"}, file{node.Etcd, "trusted-ca-file"}, nil},
-		use{"apiserver", file{node.APIServer, "tls-cert-file"}, file{node.APIServer, "tls-private-key-file"}, file{}, advertised})
+		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{node.APIServer, "etcd-cafile"}, local, keyusage.Server},
+		use{
+			"apiserver-etcd-client", file{node.APIServer, "etcd-certfile"}, file{node.APIServer, "etcd-keyfile"}, file{node.Etcd, "trusted-ca-file"},
+			nil, keyusage.Client,
+		},
+		use{"apiserver", file{node.APIServer, "tls-cert-file"}, file{node.APIServer, "tls-private-key-file"}, file{}, advertised, keyusage.Server})
 }
 
 // PeerCertificates is [Certificates] for connections from other nodes. A cluster of one has none.
 func PeerCertificates(host node.Host) []Finding {
+	sides := keyusage.Server
+	asked := host.Setting(node.Etcd, "peer-client-cert-auth") == "true" || host.Setting(node.Etcd, "peer-trusted-ca-file") != ""
+	if asked && host.Setting(node.Etcd, "peer-client-cert-file") == "" {
+		sides |= keyusage.Client
+	}
 	return check(host,
-		use{"etcd-peer", file{node.Etcd, "peer-cert-file"}, file{node.Etcd, "peer-key-file"}, file{node.Etcd, "peer-trusted-ca-file"}, hostsOf(host, node.Etcd, "initial-advertise-peer-urls")},
-		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{}, hostsOf(host, node.Etcd, "advertise-client-urls")})
+		use{
+			"etcd-peer", file{node.Etcd, "peer-cert-file"}, file{node.Etcd, "peer-key-file"}, file{node.Etcd, "peer-trusted-ca-file"},
+			hostsOf(host, node.Etcd, "initial-advertise-peer-urls"), sides,
+		},
+		use{"etcd-server", file{node.Etcd, "cert-file"}, file{node.Etcd, "key-file"}, file{}, hostsOf(host, node.Etcd, "advertise-client-urls"), 0})
 }
 
 func check(host node.Host, uses ...use) (found []Finding) {
@@ -83,6 +96,9 @@ func (u use) problem(host node.Host) string {
 	}
 	if u.from != (file{}) && !signed(pair, u.from.on(host)) {
 		return fmt.Sprintf("the certificate %s is not from the CA %s", path, u.from.on(host))
+	}
+	if flaw := keyusage.Flaw(pair.Leaf, u.sides); flaw != "" {
+		return "the certificate " + path + " " + flaw
 	}
 	if len(u.hosts) > 0 && !slices.ContainsFunc(u.hosts, func(name string) bool { return pair.Leaf.VerifyHostname(name) == nil }) {
 		return fmt.Sprintf("the certificate %s is not for the address %s; it may be another node's", path, u.hosts[0])
