@@ -33,6 +33,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 // known returns what c and its overview show without another request.
@@ -190,10 +191,11 @@ func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Over
 	})
 }
 
-// exits reads the logs of the pods that don't answer, on nodes that do.
+// exits reads the logs of the pods that don't answer, on nodes that do. A kubelet that uses its own node's API server can't
+// report once etcd is down there, so its pod stays ready and its Node doesn't. Only its refusal then shows that it answers.
 func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]cluster.Fact[*nodestate.Exit] {
 	ended := func(m *connect.Member, view etcd.MemberView) bool {
-		return m.Pod != nil && view.Status == nil && m.Pod.NodeReady && !m.Pod.Ready
+		return m.Pod != nil && view.Status == nil && (m.Pod.NodeReady && !m.Pod.Ready || errors.Is(view.Err, tunnel.ErrRefused))
 	}
 	return askEach(c, overview, ended, func(m *connect.Member, _ etcd.MemberView) (*nodestate.Exit, error) {
 		read := func(previous bool) (*nodestate.Exit, error) {

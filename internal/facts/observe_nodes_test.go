@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -15,6 +16,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 // The roles in docs/rbac may get nodes, but not list them.
@@ -34,5 +37,26 @@ func TestControlPlaneWithoutListingNodes(t *testing.T) {
 	client.PrependReactor("get", "nodes", forbid)
 	if got := controlPlane(t.Context(), c); got.Known() {
 		t.Errorf("without any right, got %+v", got)
+	}
+}
+
+func TestWhoseLogIsRead(t *testing.T) {
+	for _, test := range []struct {
+		pod  discover.Pod
+		err  error
+		want bool
+	}{
+		{discover.Pod{NodeReady: true}, context.DeadlineExceeded, true},
+		{discover.Pod{NodeReady: true, Ready: true}, tunnel.ErrRefused, true},
+		{discover.Pod{Ready: true}, tunnel.ErrRefused, true},
+		{discover.Pod{Ready: true}, tunnel.ErrUnreachable, false},
+		{discover.Pod{NodeReady: true, Ready: true}, tunnel.ErrForbidden, false},
+	} {
+		c := &connect.Cluster{
+			Members: []*connect.Member{{Source: etcd.Source{Name: "a"}, Pod: &test.pod}}, Kubernetes: &connect.Kubernetes{Client: fake.NewClientset()},
+		}
+		if _, read := exits(t.Context(), c, etcd.Overview{Members: []etcd.MemberView{{Source: "a", Err: test.err}}})["a"]; read != test.want {
+			t.Errorf("ready %t, on a node that is ready %t, %v: read is %t", test.pod.Ready, test.pod.NodeReady, test.err, read)
+		}
 	}
 }

@@ -138,7 +138,8 @@ func replaceTheLost(t *testing.T) {
 	var report struct {
 		Steps []walk.Step `json:"nextSteps"`
 	}
-	fix := advised(t, awaitStatus(t, "member replace"), "member replace")
+	awaitStatus(t, "etcd's log on node2 says: cannot access member directory")
+	fix := advised(t, run(t, "status", "-o", "wide", patient), "member replace")
 	mustRun(t, append(fix, "--yes", "-o", "json", patient)...).decode(t, &report)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
