@@ -72,7 +72,7 @@ type Command struct {
 
 // Name returns the words before the flags and arguments, such as "member replace".
 func (c Command) Name() string {
-	if len(c.Args) > 1 && slices.Contains(strings.Fields("disarm list add remove replace promote update move-leader undo status"), c.Args[1]) {
+	if len(c.Args) > 1 && slices.Contains(strings.Fields("disarm list add remove replace promote update move-leader undo status install"), c.Args[1]) {
 		return c.Args[0] + " " + c.Args[1]
 	}
 	return first(c.Args)
@@ -86,7 +86,8 @@ func (c Command) Changes() bool {
 	case name == "tune":
 		return slices.Contains(c.Args, "--apply")
 	default:
-		return strings.HasPrefix(name, "member ") || slices.Contains([]string{"recover", "recover undo", "defrag", "compact", "alarm disarm"}, name)
+		return strings.HasPrefix(name, "member ") ||
+			slices.Contains([]string{"recover", "recover undo", "defrag", "compact", "alarm disarm", "agent install"}, name)
 	}
 }
 

@@ -50,6 +50,16 @@ func TestAssess(t *testing.T) {
 	}
 }
 
+func TestWhatNeedsAConfirmation(t *testing.T) {
+	for line, want := range map[string]bool{
+		"agent install": true, "agent install --dry-run": false, "agent status": false, "member add a": true, "member list": false, "tune": false,
+	} {
+		if got := (Command{Args: strings.Fields(line)}).Changes(); got != want {
+			t.Errorf("%s: %t", line, got)
+		}
+	}
+}
+
 func TestRules(t *testing.T) {
 	var (
 		well, down, unwell, untidy = State{}, State{Down: []string{"down"}}, State{Unwell: []string{"unwell"}}, State{Untidy: []string{"untidy"}}
