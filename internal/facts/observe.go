@@ -200,6 +200,9 @@ func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[
 	return askEach(c, overview, ended, func(m *connect.Member, _ etcd.MemberView) (*nodestate.Exit, error) {
 		read := func(previous bool) (*nodestate.Exit, error) {
 			log, err := logOf(ctx, c.Kubernetes.Client, m.Pod.Namespace, m.Pod.Name, corev1.PodLogOptions{Container: m.Pod.Container, Previous: previous})
+			if apierrors.IsNotFound(err) { // only its mirror pod is left
+				return nil, nil
+			}
 			return nodestate.ReadLog(strings.NewReader(log)), err
 		}
 		exit, err := read(false)

@@ -60,3 +60,15 @@ func TestWhoseLogIsRead(t *testing.T) {
 		}
 	}
 }
+
+func TestAPodThatIsGoneHasNoLog(t *testing.T) {
+	pods := corev1.Resource("pods")
+	for err, known := range map[error]bool{apierrors.NewNotFound(pods, "a"): true, apierrors.NewForbidden(pods, "a", errors.New("no")): false} {
+		client := fake.NewClientset()
+		client.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, err })
+		c := &connect.Cluster{Members: []*connect.Member{{Source: etcd.Source{Name: "a"}, Pod: &discover.Pod{}}}, Kubernetes: &connect.Kubernetes{Client: client}}
+		if got := exits(t.Context(), c, etcd.Overview{Members: []etcd.MemberView{{Source: "a", Err: tunnel.ErrRefused}}})["a"]; got.Known() != known {
+			t.Errorf("%v: %+v", err, got)
+		}
+	}
+}
