@@ -49,11 +49,11 @@ func (s Site) add(name string, peers []string) command.Command {
 
 // makeRoom ends a join that is under way, because etcd takes only one learner at a time.
 func makeRoom(learner etcd.MemberView) Action {
-	if learner.Healthy {
+	if learner.Healthy || learner.NotAsked {
 		return say("promote %s first, because etcd takes one learner at a time: %s",
 			learner.Name, command.New(command.Cluster, "member", "promote", learner.Argument()))
 	}
-	return say("remove the learner %s first, which doesn't work, because etcd takes one at a time: %s",
+	return say("let the learner %s finish joining, or remove it, because etcd takes one at a time: %s",
 		learner.Name, command.New(command.Cluster, "member", "remove", learner.Argument()))
 }
 
