@@ -44,17 +44,21 @@ func AddMember(name string, peers []string) Action {
 
 // add returns the command that adds a member. Without peers, it has a placeholder.
 func (s Site) add(name string, peers []string) command.Command {
-	return command.New(command.Cluster, "member", "add", name, "--peer-urls", cmp.Or(strings.Join(peers, ","), "https://ADDRESS:"+s.peerPort()))
+	peerURLs := cmp.Or(strings.Join(peers, ","), "https://ADDRESS:"+s.peerPort())
+	return command.New(command.Cluster, "member", "add", name, "--peer-urls", peerURLs)
 }
 
 // makeRoom ends a join that is under way, because etcd takes only one learner at a time.
-func makeRoom(learner etcd.MemberView) Action {
-	if learner.Healthy || learner.NotAsked {
-		return say("promote %s first, because etcd takes one learner at a time: %s",
-			learner.Name, command.New(command.Cluster, "member", "promote", learner.Argument()))
+func makeRoom(m etcd.MemberView) Action {
+	if m.Healthy || m.NotAsked {
+		return say("promote %s first, because etcd takes one learner at a time: %s", m.Name, promote(m))
 	}
 	return say("let the learner %s finish joining, or remove it, because etcd takes one at a time: %s",
-		learner.Name, command.New(command.Cluster, "member", "remove", learner.Argument()))
+		m.Name, command.New(command.Cluster, "member", "remove", m.Argument()))
+}
+
+func promote(m etcd.MemberView) command.Command {
+	return command.New(command.Cluster, "member", "promote", m.Argument())
 }
 
 // AddVoter is for a cluster that has too few members.
@@ -65,7 +69,7 @@ func AddVoter() Action {
 		case s.Learner == nil:
 			return add
 		case s.Learner.Healthy: // it is the missing voter
-			return say("promote the learner %s: %s", s.Learner.Name, command.New(command.Cluster, "member", "promote", s.Learner.Argument()))
+			return say("promote the learner %s: %s", s.Learner.Name, promote(*s.Learner))
 		}
 		return makeRoom(*s.Learner).Then(add)
 	})
@@ -95,7 +99,7 @@ func RegisterNode(node string) Action {
 
 // Promote gives a learner its vote.
 func Promote(m etcd.MemberView) Action {
-	return say("promote it: %s", command.New(command.Cluster, "member", "promote", m.Argument()))
+	return say("promote it: %s", promote(m))
 }
 
 // AwaitLearner is Promote for one that is still catching up.

@@ -72,9 +72,9 @@ func RecoverFromAny() Action {
 func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
 
 // RecoverDatabase is for a member whose log is unusable. etcd commits its database ten times a second.
-func RecoverDatabase(file string, revision int64) Action {
+func RecoverDatabase(path string, revision int64) Action {
 	return ifRecovers(say("recover from its database, which has all writes up to revision %d, on this node: %s",
-		revision, command.New(command.Nothing, "recover", file, "--on-node", "--overrule", "no-checksum")))
+		revision, command.New(command.Nothing, "recover", path, "--on-node", "--overrule", "no-checksum")))
 }
 
 // ReplaceOrRestore is for a member without data, if it is not known whether there are others.

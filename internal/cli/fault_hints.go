@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
@@ -230,6 +231,7 @@ var PlainRules = rules{
 		and(command.Textf("or use the data directory of another member: %s", otherDataDir)).
 		and(command.Textf("or give up the newest writes, and restore only its file member/snap/db: %s", command.New(command.Nothing, "restore", "FILE", "--skip-hash-check"))),
 	is(backup.ErrSpoolFull, "the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", SameAgain),
+	is(split.ErrApart, "name the one to take: %s", FromMember),
 	is(backup.ErrBaseNeeded, "take a full backup: %s", TakeBase),
 	is(capture.ErrEventsWithheld, "log in as an etcd user that may read every key: %s", rerun.Set("--etcd-user", rerun.User)),
 	is(lock.ErrLost, "run this again: %s", SameAgain),

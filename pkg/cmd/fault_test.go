@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -54,8 +55,8 @@ import (
 var sentinels = map[string]error{
 	"backup.ErrQuota": backup.ErrQuota, "backup.ErrStalled": backup.ErrStalled, "backup.ErrNoMember": backup.ErrNoMember, "backup.ErrWrite": backup.ErrWrite,
 	"backup.ErrBaseNeeded": backup.ErrBaseNeeded, "backup.ErrSpoolFull": backup.ErrSpoolFull,
-	"backup.ErrAuthority": backup.ErrAuthority,
-	"capture.ErrFork":     capture.ErrFork, "capture.ErrCompacted": capture.ErrCompacted, "capture.ErrFarBehind": capture.ErrFarBehind,
+	"backup.ErrAuthority": backup.ErrAuthority, "split.ErrApart": split.ErrApart,
+	"capture.ErrFork": capture.ErrFork, "capture.ErrCompacted": capture.ErrCompacted, "capture.ErrFarBehind": capture.ErrFarBehind,
 	"capture.ErrEventsWithheld": capture.ErrEventsWithheld, "capture.ErrDisagree": capture.ErrDisagree,
 	"connect.ErrSearch": connect.ErrSearch, "connect.ErrNeedsCertificate": connect.ErrNeedsCertificate, "connect.ErrNodeCertificates": connect.ErrNodeCertificates,
 	"connect.ErrNeedsRoot": connect.ErrNeedsRoot, "connect.ErrNodeFiles": connect.ErrNodeFiles, "connect.ErrHelperImage": connect.ErrHelperImage,

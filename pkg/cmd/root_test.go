@@ -47,7 +47,7 @@ func TestUsageHints(t *testing.T) {
 		{[]string{"status", "--tokem", "x"}, "error: unknown flag: --tokem\n"},
 		{[]string{"status", "--interval", "3s"}, "error: --interval can't be used here: it works only with --watch\n"},
 		{[]string{"status", "--endpoint", "x"}, "error: unknown flag: --endpoint; did you mean --endpoints?\n"},
-		{[]string{"status", "--by", "x"}, "error: unknown flag: --by\n"}, // not --as
+		{[]string{"status", "--bx", "x"}, "error: unknown flag: --bx\n"}, // not --as
 		{[]string{"status", "--tiemout", "3s"}, "error: unknown flag: --tiemout; did you mean --timeout?\n"},
 		{[]string{"status", "--replay", "f"}, "error: unknown flag: --replay; it belongs to kubectl etcd health\n"}, // not --relay
 		{[]string{"status", "--nope"}, "error: unknown flag: --nope\n"},

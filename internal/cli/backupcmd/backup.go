@@ -219,9 +219,6 @@ func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 	if errors.Is(err, split.ErrApart) && c.Node != nil && !c.Node.Remote {
 		return cli.WithHint(err, "back up only the data of this node: %s", rerun.Set("--from", rerun.From(&c.Members[0].Name)))
 	}
-	if errors.Is(err, split.ErrApart) {
-		return cli.WithHint(err, "name the one to take: %s", cli.FromMember)
-	}
 	if !errors.Is(err, backup.ErrNoMember) {
 		return err
 	}
