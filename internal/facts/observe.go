@@ -130,7 +130,8 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 		f.Node.APIServer.Connect(ctx, o.Timeout)
 	}
 	if needs&cluster.Causes != 0 && f.System.Rancher() && len(f.Working()) == len(f.Members) {
-		readOtherServers(ctx, o.Cluster, f, o.Timeout)
+		readStoredNodes(ctx, o.Cluster, f, o.Timeout)
+		keepOtherServers(f)
 	}
 }
 
@@ -333,12 +334,14 @@ func readStored(ctx context.Context, c *connect.Cluster, f *cluster.Observation,
 	}
 }
 
-// readOtherServers adds the servers of k3s or RKE2 that run an etcd outside the member list, as all others do after a
+// keepOtherServers keeps a server of k3s or RKE2 without a member only if it runs an etcd, as all others do after a
 // --cluster-reset of this one. A server without an etcd may have been set up so.
-func readOtherServers(ctx context.Context, c *connect.Cluster, f *cluster.Observation, timeout time.Duration) {
-	readStoredNodes(ctx, c, f, timeout)
+func keepOtherServers(f *cluster.Observation) {
 	outsiders := f.Outsiders()
 	f.ControlPlane.Value = slices.DeleteFunc(f.ControlPlane.Value, func(n cluster.ControlNode) bool { return !n.RunsEtcd && slices.Contains(outsiders, n) })
+	if at := slices.IndexFunc(outsiders, func(n cluster.ControlNode) bool { return n.Late }); at >= 0 {
+		f.ControlPlane.Reason = cmp.Or(f.ControlPlane.Reason, outsiders[at].Name+" did not answer in time on etcd's port")
+	}
 }
 
 // readStoredNodes adds the control plane's Nodes as this node's member has them, and whether those without a member run an etcd.

@@ -72,3 +72,14 @@ func TestAPodThatIsGoneHasNoLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherServerIsFoundOrNotKnown(t *testing.T) {
+	for _, other := range []cluster.ControlNode{{Name: "b"}, {Name: "b", RunsEtcd: true}, {Name: "b", Late: true}} {
+		f := &cluster.Observation{ControlPlane: cluster.Known([]cluster.ControlNode{{Name: "a"}, other})}
+		f.Members = []etcd.MemberView{{Node: "a", Member: &etcd.Member{}}}
+		keepOtherServers(f)
+		if slices.Contains(f.Outsiders(), other) != other.RunsEtcd || f.ControlPlane.Known() == other.Late {
+			t.Errorf("%+v: %+v", other, f.ControlPlane)
+		}
+	}
+}
