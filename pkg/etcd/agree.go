@@ -96,16 +96,25 @@ func samplesOf(statuses []*Status) []sample {
 // maxRounds is how often members whose answers don't fit together are asked again.
 const maxRounds = 5
 
+// firstPause lets an entry reach every member. It doubles with each round.
+const firstPause = 50 * time.Millisecond
+
 // Compare returns the agreement of each source. statuses are their answers, or nil. One answer of each only raises a
 // suspicion, because a write may have come in between. Two prove a difference that the raft entries between them can't
 // explain, and even a request for the alarms is such an entry. So it asks again until all that it suspects is proven.
+// Any two revisions are a suspicion until a write is seen.
 func Compare(ctx context.Context, sources []Source, statuses []*Status, timeout time.Duration) []Agreement {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	latest, proven := slices.Clone(statuses), make([]Agreement, len(statuses))
-	for range maxRounds {
+	written := false
+	for round := range maxRounds {
 		samples := samplesOf(latest)
-		if suspected, conflicts := vote(samples); !conflicts || ctx.Err() != nil || someDiffer(proven) && slices.Equal(suspected, proven) {
+		suspected, conflicts := vote(samples)
+		if !conflicts && (written || oneRevision(samples)) || someDiffer(proven) && slices.Equal(suspected, proven) {
+			break
+		}
+		if ctx.Err() != nil || round > 0 && !written && !Sleep(ctx, firstPause<<(round-1)) {
 			break
 		}
 		var asked sync.WaitGroup
@@ -118,11 +127,21 @@ func Compare(ctx context.Context, sources []Source, statuses []*Status, timeout 
 			}
 		}
 		asked.Wait()
+		written = slices.ContainsFunc(samples, func(s sample) bool { return s.usable() && s.after.Revision != s.before.Revision })
 		if agreements, _ := vote(samples); someDiffer(agreements) {
 			proven = agreements
 		}
 	}
 	return proven
+}
+
+// oneRevision reports whether the members of each cluster have the same revision.
+func oneRevision(samples []sample) bool {
+	return !slices.ContainsFunc(samples, func(s sample) bool {
+		return s.usable() && slices.ContainsFunc(samples, func(other sample) bool {
+			return other.usable() && other.after.ClusterID == s.after.ClusterID && other.after.Revision != s.after.Revision
+		})
+	})
 }
 
 func someDiffer(agreements []Agreement) bool {

@@ -3,7 +3,9 @@ package etcd_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -84,5 +86,44 @@ func TestCompareDuringWrites(t *testing.T) {
 		if got != test.want || members[0].asked != test.asked {
 			t.Errorf("%s: %s after %d more answers, want %s after %d", name, got, members[0].asked, test.want, test.asked)
 		}
+	}
+}
+
+// unapplied is a member that applies an entry without a revision, such as a request for the alarms, after some answers.
+type unapplied struct {
+	etcd.Reader
+	status  etcd.Status
+	answers int
+}
+
+func (u *unapplied) Status(context.Context) (etcd.Status, error) {
+	status := u.status
+	if u.answers > 0 {
+		u.answers--
+		status.RaftApplied--
+	}
+	return status, nil
+}
+
+func TestAnEntryOnItsWayHidesNoDifference(t *testing.T) {
+	t.Parallel()
+	for n := range 2 * 4 * 4 * 4 {
+		synctest.Test(t, func(t *testing.T) {
+			extra, answers := int64(n%2), []int{n / 2 % 4, n / 8 % 4, n / 32}
+			var sources []etcd.Source
+			var first []*etcd.Status
+			for i := range etcd.ID(3) {
+				member := &unapplied{status: etcd.Status{MemberID: i + 1, Revision: 43, RaftIndex: 50, RaftApplied: 50}, answers: answers[i]}
+				if i == 0 {
+					member.status.Revision += extra
+				}
+				status, _ := member.Status(t.Context())
+				sources, first = append(sources, etcd.Source{Reader: member}), append(first, &status)
+			}
+			want := []etcd.Agreement{[]etcd.Agreement{etcd.Agrees, etcd.Outvoted}[extra], etcd.Agrees, etcd.Agrees}
+			if got := etcd.Compare(t.Context(), sources, first, deadline); !slices.Equal(got, want) {
+				t.Errorf("with %d revisions too many, and an entry that is applied after %v answers: %q", extra, answers, got)
+			}
+		})
 	}
 }
