@@ -66,6 +66,19 @@ func drawStatus(t *testing.T, terminal render.Terminal, wide bool, clusters ...c
 	return out.String()
 }
 
+// A cluster that has just got a fourth machine needs attention, and its agent there lacks the program.
+func TestTheBackupHasItsFixWhileEtcdWorks(t *testing.T) {
+	even := healthyStatus()
+	even.Verdict.Level, even.Verdict.State = etcd.LevelWarning, etcd.Attention
+	for _, c := range []clusterStatus{healthyStatus(), even, brokenStatus()} {
+		c.backupFix = command.Textf("%s", cli.InstallAgent)
+		out := drawStatus(t, render.Terminal{}, false, c)
+		if strings.Contains(out, "Fix for the backup: ") == (c.Verdict.State == etcd.ReadOnly) {
+			t.Errorf("%s:\n%s", c.Verdict.State, out)
+		}
+	}
+}
+
 func TestStatusViews(t *testing.T) {
 	exec := healthyStatus()
 	exec.Way = connect.Exec
