@@ -319,7 +319,11 @@ func (p *memberPlanner) remove(view etcd.MemberView) {
 		p.moveAway(view)
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionRemove, Member: name, ID: view.Member.ID, PeerURLs: view.Member.PeerURLs})
-	p.warn("before %s can join again, its data directory must be emptied; its etcd stops when you confirm", name)
+	stops := ""
+	if view.Status != nil {
+		stops = "; its etcd stops when you confirm"
+	}
+	p.warn("before the machine of %s can join again, its data directory must be emptied%s", name, stops)
 }
 
 // moveAway plans to give the leadership of view to another member.
