@@ -53,7 +53,7 @@ type Options struct {
 	InMemory bool
 	// Workers is the number of worker nodes, worker0 …, at most 9. Each runs a pod with its name, in the default namespace.
 	Workers int
-	// Encrypted makes the API servers encrypt Secrets with "key1" (see [Node.SetEncryptionKeys]).
+	// Encrypted makes the API servers encrypt Secrets with "key1" (see [Node.SetEncryptionKeys]). k3s has its own key.
 	Encrypted bool
 	// Events stores Kubernetes' Events in a second etcd, with a member on every node.
 	Events bool

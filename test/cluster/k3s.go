@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
@@ -40,12 +41,16 @@ const (
 	K3sEtcdctl = "etcdctl --cacert " + k3sEtcdTLS + "/server-ca.crt --cert " + k3sEtcdTLS + "/client.crt --key " + k3sEtcdTLS + "/client.key"
 )
 
-// k3sConfig turns off what needs iptables or an image from a registry. It takes how to join, the token, and the addresses
-// of the node and the load balancer.
+// k3sConfig takes how to join, the token, and the node's address.
 const k3sConfig = `%s
 token: %s
 node-ip: %s
-tls-san: [%s]
+`
+
+// k3sServerConfig turns off what needs iptables or an image from a registry. It takes the load balancer's address, and whether
+// Secrets are encrypted.
+const k3sServerConfig = `tls-san: [%s]
+secrets-encryption: %t
 cluster-cidr: 10.244.0.0/16
 flannel-backend: none
 disable-kube-proxy: true
@@ -89,18 +94,11 @@ func (c *Cluster) buildK3s(ctx context.Context, log io.Writer) error {
 	}
 	join, token := "cluster-init: true", randomHex(16)
 	for _, n := range c.nodes {
-		if err := n.installK3s(ctx, fmt.Sprintf(k3sConfig, join, token, n.IP, gateway)); err != nil {
-			return fmt.Errorf("install k3s on %s: %w", n.Name, err)
-		}
-		err := eventually(ctx, readyTimeout, 500*time.Millisecond, "k3s has started on "+n.Name, func() (bool, error) {
-			_, err := n.Run(ctx, "systemctl --quiet is-active k3s || { journalctl --unit k3s --lines 10 --output cat >&2; exit 1; }")
-			return err == nil, err
-		})
-		if err != nil {
+		if err := n.startK3s(ctx, controlPlane, join, token); err != nil {
 			return err
 		}
 		_, _ = fmt.Fprintf(log, "[%5.1fs] k3s serves on %s\n", time.Since(began).Seconds(), n.Name)
-		join = "server: https://" + c.nodes[0].IP + ":6443"
+		join = c.throughFirstServer()
 	}
 	if err := c.writeAccess(); err != nil {
 		return err
@@ -112,7 +110,40 @@ func (c *Cluster) buildK3s(ctx context.Context, log io.Writer) error {
 	return writeState(c.dir, c.state)
 }
 
-// installK3s starts k3s as a service, and doesn't wait for it.
+func (c *Cluster) throughFirstServer() string { return "server: https://" + c.nodes[0].IP + ":6443" }
+
+// JoinK3s makes a bare machine a server. The load balancer is not told.
+func (n *Node) JoinK3s(ctx context.Context) error { return n.joinK3s(ctx, controlPlane) }
+
+func (n *Node) joinK3s(ctx context.Context, as role) error {
+	token, err := os.ReadFile(n.cluster.nodes[0].Path(K3sHome + "/server/token"))
+	if err != nil {
+		return fmt.Errorf("join %s: %w", n.Name, err)
+	}
+	return n.startK3s(ctx, as, n.cluster.throughFirstServer(), strings.TrimSpace(string(token)))
+}
+
+// startK3s installs a server or an agent, and returns when it has started.
+func (n *Node) startK3s(ctx context.Context, as role, join, token string) error {
+	service, unit, config := "k3s", k3sUnit, fmt.Sprintf(k3sConfig, join, token, n.IP)
+	if as == worker {
+		service, unit = "k3s-agent", strings.Replace(unit, " server ", " agent ", 1)
+	} else {
+		config += fmt.Sprintf(k3sServerConfig, gateway, n.cluster.state.Encrypted)
+	}
+	err := n.installK3s(ctx, config)
+	if err == nil {
+		err = n.addService(ctx, service, unit)
+	}
+	if err != nil {
+		return fmt.Errorf("install k3s on %s: %w", n.Name, err)
+	}
+	return eventually(ctx, readyTimeout, 500*time.Millisecond, "k3s has started on "+n.Name, func() (bool, error) {
+		_, err := n.Run(ctx, fmt.Sprintf("systemctl --quiet is-active %[1]s || { journalctl --unit %[1]s --lines 10 --output cat >&2; exit 1; }", service))
+		return err == nil, err
+	})
+}
+
 func (n *Node) installK3s(ctx context.Context, config string) error {
 	program, images, err := k3sSupplies(ctx, io.Discard, n.cluster.release) // cached since Up
 	if err != nil {
@@ -131,10 +162,8 @@ func (n *Node) installK3s(ctx context.Context, config string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := n.Run(ctx, k3sInstall); err != nil {
-		return err
-	}
-	return n.addService(ctx, "k3s", k3sUnit)
+	_, err = n.Run(ctx, k3sInstall)
+	return err
 }
 
 // k3sServes checks the server's own etcd, API server and kubelet. A node's status says which images it has only some

@@ -30,8 +30,11 @@ func (o Options) checkKind() error {
 	case Kubeadm:
 		return nil
 	case K3s, External:
-		if o.Workers > 0 || o.Encrypted || o.Events {
-			return fmt.Errorf("the kind %s has no workers, no encryption and no etcd for events", o.Kind)
+		if o.Workers > 0 || o.Events {
+			return fmt.Errorf("the kind %s starts with no workers and no etcd for events", o.Kind)
+		}
+		if o.Encrypted && o.Kind == External {
+			return fmt.Errorf("the kind %s has no encryption", o.Kind)
 		}
 		return nil
 	}

@@ -56,7 +56,7 @@ func (c *Cluster) assign(r role, machines ...*Node) error {
 }
 
 // AddMachine starts a bare machine with a new name and address. It has containerd with the images, kubeadm, and the
-// kubelet as a service. [Cluster.SSH] gives it sshd.
+// kubelet as a service, or for k3s nothing. [Cluster.SSH] gives it sshd.
 func (c *Cluster) AddMachine(ctx context.Context, name string) (*Node, error) {
 	n, err := c.startMachine(ctx, name, spare)
 	if err != nil {
@@ -65,6 +65,9 @@ func (c *Cluster) AddMachine(ctx context.Context, name string) (*Node, error) {
 	// Without --node-ip, the kubelet looks its name up again and again, and no name server answers.
 	if _, err := n.Run(ctx, "echo "+n.IP+" "+name+" >>/etc/hosts"); err != nil {
 		return nil, err
+	}
+	if c.Kind() == K3s {
+		return n, nil
 	}
 	return n, n.InstallPackages(ctx)
 }
@@ -175,24 +178,34 @@ func (c *Cluster) PointEndpoint(ctx context.Context, machines ...*Node) error {
 	return c.startBalancer(ctx)
 }
 
-// AddWorker joins a new machine with kubeadm, and returns when a pod runs there.
+// AddWorker joins a new machine, and returns when a pod runs there.
 func (c *Cluster) AddWorker(ctx context.Context, name string) error {
 	n, err := c.AddMachine(ctx, name)
 	if err != nil {
 		return err
 	}
-	line, err := c.nodes[0].Run(ctx, "kubeadm token create --print-join-command")
-	if err != nil {
-		return err
+	busybox := BusyboxImage
+	if c.Kind() == K3s {
+		busybox, err = K3sBusyboxImage, n.joinK3s(ctx, worker)
+	} else {
+		err = n.joinAsWorker(ctx)
 	}
-	if err := n.Join(ctx, line); err != nil {
+	if err != nil {
 		return err
 	}
 	_, err = c.nodes[0].Run(ctx, fmt.Sprintf(`
 		kubectl run %[1]s --image %[2]s --overrides '{"spec": {"nodeSelector": {"kubernetes.io/hostname": "%[1]s"}}}' -- sleep inf
-		kubectl wait --for condition=Ready --timeout %[3]s pod/%[1]s`, name, BusyboxImage, leverTimeout))
+		kubectl wait --for condition=Ready --timeout %[3]s pod/%[1]s`, name, busybox, leverTimeout))
 	if err != nil {
 		return err
 	}
 	return c.assign(worker, n)
+}
+
+func (n *Node) joinAsWorker(ctx context.Context) error {
+	line, err := n.cluster.nodes[0].Run(ctx, "kubeadm token create --print-join-command")
+	if err != nil {
+		return err
+	}
+	return n.Join(ctx, line)
 }
