@@ -75,9 +75,9 @@ backup-drills: ## take backups for weeks, with random rules and outages, and res
 	go test -tags drills -count=1 -timeout 0 -parallel 4 $(if $(SEED),-v) -run TestBackups ./test/drill/backups \
 		-seeds '$(if $(SEED),1,$(or $(SEEDS),20))' -from '$(or $(SEED),$(FROM),0)'
 
-life: ## do ten ordinary things in a row to a real cluster; needs root on Debian or Ubuntu (SEEDS=1 FROM=1, or SEED=17; DEEDS=defrag,recover)
+life: ## do ten ordinary things in a row to a real cluster; needs root on Debian or Ubuntu (SEEDS=1 FROM=1, or SEED=17; KIND=k3s, DEEDS=defrag,recover)
 	go test -tags e2e,drills -count=1 -timeout 0 -v -run '^TestLife$$' ./test/e2e -no-shared \
-		-seeds '$(if $(SEED),1,$(or $(SEEDS),1))' -from '$(or $(SEED),$(FROM),0)' -deeds '$(DEEDS)'
+		-seeds '$(if $(SEED),1,$(or $(SEEDS),1))' -from '$(or $(SEED),$(FROM),0)' -deeds '$(DEEDS)' -kind '$(or $(KIND),kubeadm)'
 
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...

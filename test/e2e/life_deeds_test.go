@@ -23,8 +23,8 @@ type lifeDeed struct {
 	after             string // the deed that it must follow directly, if any
 }
 
-func allDeeds() []lifeDeed {
-	return []lifeDeed{
+func allDeeds(kind cluster.Kind) []lifeDeed {
+	all := []lifeDeed{
 		{name: "replace-member", do: (*life).replaceMember},
 		{name: "replace-machine", do: (*life).replaceMachine},
 		{name: "add-machine", do: (*life).addMachine, machines: 1},
@@ -40,18 +40,22 @@ func allDeeds() []lifeDeed {
 		{name: "undo", do: (*life).undo, after: "recover"},
 		{name: "rebuild", do: (*life).rebuild},
 	}
+	if kind == cluster.K3s {
+		return k3sDeeds(all)
+	}
+	return all
 }
 
 // chooseDeeds returns the deeds in a list, or else ten that the seed chooses. There are always three or four control plane
 // machines, and up to two workers.
-func chooseDeeds(seed uint64, list string) (story []lifeDeed, err error) {
+func chooseDeeds(seed uint64, kind cluster.Kind, list string) (story []lifeDeed, err error) {
 	names := strings.Split(list, ",")
 	if list == "" {
 		names = make([]string, 10)
 	}
 	random, machines, workers, last := rand.New(rand.NewPCG(seed, 0)), 3, 0, ""
 	for _, name := range names {
-		possible := slices.DeleteFunc(allDeeds(), func(d lifeDeed) bool {
+		possible := slices.DeleteFunc(allDeeds(kind), func(d lifeDeed) bool {
 			m, w := machines+d.machines, workers+d.workers
 			return m < 3 || m > 4 || w < 0 || w > 2 || d.after != "" && d.after != last
 		})
@@ -85,7 +89,12 @@ func (l *life) run(format string, values ...any) {
 func (l *life) anyMachine() *cluster.Node { return shared.Nodes()[l.random.IntN(len(shared.Nodes()))] }
 
 // anyAccess returns the flag for SSH, or none for pods.
-func (l *life) anyAccess() string { return []string{"", "--ssh root@{node}"}[l.random.IntN(2)] }
+func (l *life) anyAccess() string {
+	if l.random.IntN(2) == 0 && !onK3s() {
+		return ""
+	}
+	return "--ssh root@{node}"
+}
 
 func (l *life) destroy(n *cluster.Node) {
 	must(l.t, n.Destroy(l.t.Context()))
@@ -116,16 +125,24 @@ func (l *life) replaceMachine() {
 	l.destroy(n)
 	must(l.t, shared.PointEndpoint(l.t.Context(), shared.Nodes()...))
 	settled(l.t)
-	l.run("member replace %s --kubeadm-join", n.Name)
+	if onK3s() {
+		l.run("member replace %s", n.Name)
+	} else {
+		l.run("member replace %s --kubeadm-join", n.Name)
+	}
 }
 
 func (l *life) addMachine() {
 	ctx, n := l.t.Context(), addMachine(l.t, l.newName("machine"))
-	must(l.t, n.SetEncryptionKeys(l.keys...))
-	line, err := shared.Nodes()[0].Run(ctx,
-		`kubeadm token create --print-join-command --certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"`)
-	must(l.t, err)
-	must(l.t, n.Join(ctx, line))
+	if onK3s() {
+		must(l.t, n.JoinK3s(ctx))
+	} else {
+		must(l.t, n.SetEncryptionKeys(l.keys...))
+		line, err := shared.Nodes()[0].Run(ctx,
+			`kubeadm token create --print-join-command --certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"`)
+		must(l.t, err)
+		must(l.t, n.Join(ctx, line))
+	}
 	must(l.t, shared.PointEndpoint(ctx, append(slices.Clone(shared.Nodes()), n)...))
 	settled(l.t)
 }
@@ -134,9 +151,11 @@ func (l *life) removeMachine() {
 	n := l.anyMachine()
 	must(l.t, shared.PointEndpoint(l.t.Context(), slices.DeleteFunc(slices.Clone(shared.Nodes()), func(other *cluster.Node) bool { return other == n })...))
 	settled(l.t)
+	l.leaving = []*cluster.Node{n}
 	l.run("member remove %s", n.Name)
+	l.leaving = nil
 	l.destroy(n)
-	kubectl(l.t, "delete", "node", n.Name)
+	kubectl(l.t, "delete", "node", n.Name, "--ignore-not-found") // the steps for k3s have done it
 }
 
 func (l *life) addWorker() {
@@ -189,17 +208,24 @@ func (l *life) undelete() {
 
 func (l *life) goBack() {
 	to := l.moments[l.random.IntN(len(l.moments))]
-	l.run("recover --identity archive-key.txt --at %s %s", to.at.UTC().Format(time.RFC3339), l.anyAccess())
-	settled(l.t)
-	l.deleteNodesAsPrinted()
+	l.restore(fmt.Sprintf("recover --identity archive-key.txt --at %s %s", to.at.UTC().Format(time.RFC3339), l.anyAccess()))
 	l.undone, l.marks = l.marks, to.marks
 }
 
 func (l *life) undo() {
-	l.run("recover undo %s", l.anyAccess())
+	l.restore("recover undo " + l.anyAccess())
+	l.marks = l.undone
+}
+
+func (l *life) restore(line string) {
+	if onK3s() { // its encryption keys are part of the data
+		l.judge.ForgetKeys()
+		defer l.judge.NoteKeys(l.judged()[0])
+		l.allowEarlierKeys(line)
+	}
+	l.run("%s", line)
 	settled(l.t)
 	l.deleteNodesAsPrinted()
-	l.marks = l.undone
 }
 
 // rebuild loses all control plane machines, and ends with as many new ones.

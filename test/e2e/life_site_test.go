@@ -19,7 +19,7 @@ func (l *life) judged() (nodes []judge.Node) {
 	for _, n := range shared.Nodes() {
 		if root, err := n.Root(); err == nil {
 			pid, _ := strconv.Atoi(strings.Split(root, "/")[2]) // it is /proc/PID/root
-			nodes = append(nodes, judge.Node{Name: n.Name, PID: pid, Layout: judge.Kubeadm})
+			nodes = append(nodes, judge.Node{Name: n.Name, PID: pid, Layout: judge.Layout(shared.Kind())})
 		}
 	}
 	return nodes
@@ -27,7 +27,7 @@ func (l *life) judged() (nodes []judge.Node) {
 
 // Machines implements [drill.Site].
 func (l *life) Machines() (machines []drill.Machine) {
-	for _, n := range slices.Concat(shared.Nodes(), l.gone) {
+	for _, n := range slices.Concat(shared.Nodes(), l.leaving, l.gone) {
 		gone := slices.Contains(l.gone, n)
 		works := slices.ContainsFunc(l.judge.Last().Members, func(m judge.Member) bool { return m.Node == n.Name && !m.Learner })
 		machines = append(machines, drill.Machine{Name: n.Name, Member: n.Name, Address: n.IP, On: !gone, Gone: gone, Troubled: !works})
@@ -40,8 +40,12 @@ func (l *life) Program(ctx context.Context, on string, args []string, _ func(str
 	if on != "" {
 		return l.onMachine(ctx, on, plugin, args...)
 	}
-	l.printed, exit = l.show(ctx, "laptop$ kubectl etcd", args, l.laptop.command(append(l.laptop.store.env(), sshEnv(l.t)...), args))
-	return l.printed, exit
+	output, exit = l.show(ctx, "laptop$ kubectl etcd", args, l.laptop.command(append(l.laptop.store.env(), sshEnv(l.t)...), args))
+	if exit != 0 && strings.Contains(output, "needs your permission to start temporary pods") && !slices.Contains(args, "--relay") {
+		return l.Program(ctx, on, append(slices.Clone(args), "--relay"), nil) // at a terminal, the person would say yes
+	}
+	l.printed = output
+	return output, exit
 }
 
 // Shell implements [drill.Site].
@@ -74,13 +78,17 @@ func (l *life) show(ctx context.Context, prompt string, args []string, c *exec.C
 }
 
 // Do implements [drill.Site]. Nothing in a life is merely stopped, full or expired.
-func (l *life) Do(_ context.Context, deed drill.Deed) (changed bool, err error) {
+func (l *life) Do(ctx context.Context, deed drill.Deed) (changed bool, err error) {
 	switch deed.Action {
 	case drill.Wait:
 		time.Sleep(10 * time.Second)
 		return true, nil
 	case drill.DeleteNode:
-		return l.deleteNodesAsPrinted(), nil
+		changed = l.deleteNodesAsPrinted()
+		if onK3s() { // which removes the member then
+			l.judge.Await(ctx, time.Minute, judge.State.Well)
+		}
+		return changed, nil
 	case drill.Join:
 		l.deleteNodesAsPrinted()
 		l.addMachine()

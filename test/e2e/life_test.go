@@ -27,25 +27,33 @@ var (
 	lifeSeeds = flag.Uint64("seeds", 1, "how many lives to run")
 	lifeFrom  = flag.Uint64("from", 0, "the first seed (default a random one)")
 	lifeDeeds = flag.String("deeds", "", "do these deeds, separated by commas, in place of the seed's")
+	lifeKind  = flag.String("kind", string(cluster.Kubeadm), "kubeadm or k3s")
 )
 
 // TestLife does ordinary things in a row to one cluster, which has the agent and a writer. It expects no message: the
 // drills' judge watches each command, and their operator follows the advice.
 func TestLife(t *testing.T) {
-	from := cmp.Or(*lifeFrom, 1000+rand.Uint64N(1e9))
+	from, kind := cmp.Or(*lifeFrom, 1000+rand.Uint64N(1e9)), cluster.Kind(*lifeKind)
+	if kind != cluster.Kubeadm && kind != cluster.K3s {
+		t.Fatalf("the kind is %q; choose %s or %s", kind, cluster.Kubeadm, cluster.K3s)
+	}
 	for seed := from; seed < from+*lifeSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			story, err := chooseDeeds(seed, *lifeDeeds)
+			story, err := chooseDeeds(seed, kind, *lifeDeeds)
 			must(t, err)
-			t.Logf("to repeat this: make life SEED=%d DEEDS=%s", seed, deedNames(story))
-			l := beginLife(t, seed)
+			t.Logf("to repeat this: make life KIND=%s SEED=%d DEEDS=%s", kind, seed, deedNames(story))
+			l := beginLife(t, seed, kind)
 			for i, d := range story {
 				t.Logf("deed %d of %d: %s", i+1, len(story), d.name)
 				d.do(l)
 				l.review()
 				t.Logf("passed: %s", d.name)
 			}
-			l.laptop.wantRebuildPossible()
+			if onK3s() {
+				l.run("verify --deep --identity archive-key.txt --yes")
+			} else {
+				l.laptop.wantRebuildPossible()
+			}
 		})
 	}
 }
@@ -59,6 +67,7 @@ type life struct {
 	operator *drill.Operator
 
 	workers []*cluster.Node
+	leaving []*cluster.Node // the endpoint no longer leads to them
 	gone    []*cluster.Node
 	named   int      // machines, keys and marks so far
 	keys    []string // that decrypt Secrets; the first encrypts
@@ -74,8 +83,8 @@ type lifeMoment struct {
 	marks []string
 }
 
-func beginLife(t *testing.T, seed uint64) *life {
-	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-life", Nodes: 3, Encrypted: true, Log: os.Stderr})
+func beginLife(t *testing.T, seed uint64, kind cluster.Kind) *life {
+	useOwnCluster(t, cluster.Options{Name: sharedOptions().Name + "-life", Kind: kind, Nodes: 3, Encrypted: true, Log: os.Stderr})
 	l := &life{t: t, random: rand.New(rand.NewPCG(seed, 1)), keys: []string{"key1"}}
 	l.laptop = &operator{t: t, store: startLabStore(t), dir: t.TempDir()}
 	l.judge = judge.New(l.judged)
@@ -112,13 +121,15 @@ func (l *life) review() {
 	t := l.t
 	l.operator.Home = shared.Nodes()[0].Name
 	l.Settle(t.Context())
-	must(t, l.operator.Repair(t.Context(), "", func() []string { return nil }, func(c judge.Command) bool { return l.judge.Last().Well() && c.Exit == 0 }))
+	must(t, l.operator.Repair(t.Context(), "", consent, func(c judge.Command) bool { return l.judge.Last().Well() && c.Exit == 0 }))
 	waitReady(t)
 	var machines, shown []string
 	for _, n := range shared.Nodes() {
 		machines = append(machines, n.Name)
 	}
-	status := statusOf(t).Items[0]
+	var list statusList
+	l.laptop.run("status -o json --timeout "+execTimeout+" "+strings.Join(consent(), " ")).decode(t, &list)
+	status := list.Items[0]
 	for _, m := range status.Members {
 		shown = append(shown, m.Node)
 	}
@@ -161,7 +172,11 @@ func (l *life) wantSame(what string, got, want []string) {
 // mark makes the present differ from all other moments, and waits until it is backed up.
 func (l *life) mark() {
 	name := l.newName("mark")
-	createSecret(l.t, name, l.keys[0])
+	if onK3s() {
+		createK3sSecret(l.t, name)
+	} else {
+		createSecret(l.t, name, l.keys[0])
+	}
 	l.marks = append(slices.Clone(l.marks), name)
 	const margin = 3 * time.Second // the agent dates a change when it sees it
 	l.laptop.awaitStored(revisionOf(l.t, "secret", name))

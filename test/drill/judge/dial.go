@@ -111,9 +111,14 @@ func (n Node) asAPIServer(ctx context.Context) error {
 
 // servesAPI reports whether the node's API server is ready.
 func (n Node) servesAPI(ctx context.Context) bool {
+	const admin = k3sServer + "/tls/client-admin" // k3s answers nobody without a name
+	config := &tls.Config{InsecureSkipVerify: true}
+	if pair, err := tls.LoadX509KeyPair(n.path(admin+".crt"), n.path(admin+".key")); err == nil {
+		config.Certificates = []tls.Certificate{pair}
+	}
 	client := http.Client{Timeout: answerLimit, Transport: &http.Transport{
 		DialContext:     func(_ context.Context, _, address string) (net.Conn, error) { return n.dial(ctx, address) },
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true,
+		TLSClientConfig: config, DisableKeepAlives: true,
 	}}
 	answer, err := client.Get("https://127.0.0.1:6443/readyz")
 	if err != nil {

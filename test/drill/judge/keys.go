@@ -12,6 +12,9 @@ import (
 // NoteKeys remembers the keys of a node. From then on, a member's node is well only if it has the same.
 func (j *Judge) NoteKeys(n Node) { j.keys = n.keys() }
 
+// ForgetKeys accepts any keys until the next [Judge.NoteKeys].
+func (j *Judge) ForgetKeys() { j.keys = nil }
+
 // keys returns the content of the files that can't be made anew: the layout's shared keys by their paths, and by their flags
 // those that the API server is told to use.
 func (n Node) keys() map[string]string {

@@ -198,7 +198,7 @@ func (n Node) files() view {
 		v.marks[pod+" manifest"] = hash(text)
 	}
 	if unit := n.Layout.Unit(); unit != "" {
-		active := n.glob(ActiveUnits+"/"+unit) != nil
+		active := n.glob(ActiveUnits+"/"+unit+" /run/systemd/units/invocation:"+unit+".service") != nil // the lab's, or the real one
 		settings := n.content(fmt.Sprintf("%s /etc/systemd/system/%s.service /etc/systemd/system/%[2]s.service.d/*", places.settings, unit))
 		if !active {
 			v.absent = append(v.absent, unit)

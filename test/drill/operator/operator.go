@@ -370,7 +370,7 @@ func (o *Operator) companions(line, here string) (tasks []task) {
 
 var (
 	asksToJoin    = regexp.MustCompile(`(?m)^\s+kubeadm (token create|join) `)
-	pointsAtSteps = regexp.MustCompile(`(?m)^hint: follow (the|these) steps`)
+	pointsAtSteps = regexp.MustCompile(`(?m)^hint: (nothing was changed; )?follow (the|these) steps`)
 )
 
 func hasSteps(output string) bool {
