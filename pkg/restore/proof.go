@@ -83,6 +83,9 @@ func (p *Proof) by(group []segment.Hash) *Proof {
 			p.Members = append(p.Members, id)
 		}
 	}
+	if p.Voters > 0 { // they are those of the base, and more may have joined
+		p.Voters = max(p.Voters, len(p.Members))
+	}
 	if p.Proven = p.Voters > 0 && len(p.Members) > p.Voters/2; !p.Proven {
 		p.Reason = fmt.Sprintf("%d of %d members reported the hash, which is not a quorum", len(p.Members), p.Voters)
 	}
