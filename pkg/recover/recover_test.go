@@ -431,6 +431,9 @@ func TestMissedGiveUpRepaired(t *testing.T) {
 	t.Parallel()
 	p, again := missedGiveUp(t)
 	parts := p.interrupt([]string{"starting the API server", "no API server answers"}, again...)
+	for _, part := range parts[1:] { // one that starts after node0 has finished waits for another recovery, here without a limit
+		part.await(t, "no API server answers")
+	}
 	write(t, p.nodes[0].open(), configMaps+"repaired")
 	if _, err := p.nodes[0].open().Delete(t.Context(), "/poison"); err != nil {
 		t.Fatal(err)
