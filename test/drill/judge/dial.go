@@ -111,7 +111,7 @@ func (n Node) asAPIServer(ctx context.Context) error {
 
 // servesAPI reports whether the node's API server is ready.
 func (n Node) servesAPI(ctx context.Context) bool {
-	const admin = k3sServer + "/tls/client-admin" // k3s answers nobody without a name
+	const admin = k3sServer + "/tls/client-admin" // k3s refuses anonymous requests
 	config := &tls.Config{InsecureSkipVerify: true}
 	if pair, err := tls.LoadX509KeyPair(n.path(admin+".crt"), n.path(admin+".key")); err == nil {
 		config.Certificates = []tls.Certificate{pair}
