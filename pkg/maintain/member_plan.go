@@ -319,11 +319,7 @@ func (p *memberPlanner) remove(view etcd.MemberView) {
 		p.moveAway(view)
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionRemove, Member: name, ID: view.Member.ID, PeerURLs: view.Member.PeerURLs})
-	stops := ""
-	if view.Status != nil {
-		stops = "; its etcd stops when you confirm"
-	}
-	p.warn("before the machine of %s can join again, its data directory must be emptied%s", name, stops)
+	p.warn("before the machine of %s can join again, its data directory must be emptied; if its etcd runs, it stops when you confirm", name)
 }
 
 // moveAway plans to give the leadership of view to another member.
