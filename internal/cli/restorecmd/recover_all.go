@@ -296,14 +296,14 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recoverPlan
 		views.Fact(screen, "undone", "all later changes")
 	}
 	if plan.Undone != nil {
-		viewLostResources(screen, plan.Undone)
+		viewLostResources(screen, besideMachines(plan.Undone, plan.Machines))
 	}
 	if plan.Backup != nil {
 		if a := plan.archive; a != nil {
 			loss, _ := a.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
 			o.source.reached = plan.Sources[0].Revision
 			viewMoment(screen, a, o.source.now())
-			o.source.viewUndone(screen, a, loss)
+			o.source.viewUndone(screen, a, besideMachines(loss, plan.Machines))
 		}
 		viewReview(screen, plan.Backup, o.HintFlags)
 		viewAgents(screen, plan.Agents, o.KubeFlags())

@@ -224,12 +224,12 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 		if o.Survivor { // an undo also asks the old data
 			o.Members = members.Targets(plan.Members)
 		}
-		o.showLoss(ctx, screen, left, nil)
+		o.showLoss(ctx, screen, left, nil, changes)
 		return screen.Flush()
 	}
 	o.Members = members.Targets(plan.Members)
 	viewSize(screen, backup.Size, fit.Quota{}.Min(left.Quota, "on "+left.Member))
-	o.showLoss(ctx, screen, left, backup)
+	o.showLoss(ctx, screen, left, backup, changes)
 	viewReview(screen, backup, o.HintFlags)
 	o.compareAgents(ctx, backup, left, o.archive)
 	viewAgents(screen, o.source.gaps, o.KubeFlags())
@@ -252,7 +252,7 @@ func (o *recoverOptions) explainMembers(err error) error {
 }
 
 // showLoss says which writes the recovery loses, as far as this node can tell. backup is nil if none is restored.
-func (o *recoverOptions) showLoss(ctx context.Context, s *render.Screen, left recover.Look, backup *recover.Review) {
+func (o *recoverOptions) showLoss(ctx context.Context, s *render.Screen, left recover.Look, backup *recover.Review, changes machines.Changes) {
 	o.source.reached = left.Revision
 	switch {
 	case o.Back:
@@ -263,14 +263,14 @@ func (o *recoverOptions) showLoss(ctx context.Context, s *render.Screen, left re
 		}
 	case o.fetched != nil:
 		viewMoment(s, o.fetched.Plan, o.source.now())
-		o.source.viewUndone(s, o.fetched.Plan, o.fetched.Loss)
+		o.source.viewUndone(s, o.fetched.Plan, besideMachines(o.fetched.Loss, changes))
 	case o.source.spec.NamesArchive(): // a dry run ends with the archive's plan
 	case left.Revision <= backup.Revision || left.Damage != "":
 		views.Fact(s, "undone", "all later changes; this node's data shows none")
 	default:
 		views.Fact(s, "undone", "all later changes")
 		if loss, err := o.Node.Loss(ctx, o.Snapshot); err == nil { // it only adds details
-			viewLostResources(s, loss)
+			viewLostResources(s, besideMachines(loss, changes))
 		}
 	}
 }

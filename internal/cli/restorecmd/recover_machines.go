@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // viewMachines names each machine that has joined or left since the restored state, and what happens to it.
@@ -29,6 +30,25 @@ func viewMachines(s *render.Screen, changes machines.Changes) {
 	show(machines.Left, "the Node comes back; delete it afterwards if the machine is gone")
 	show(machines.Replaced, "the Node stays deleted, because another machine has its pod range or its address")
 	show(machines.Stale, "the Node is deleted again; it has not reported since a recovery brought it back")
+}
+
+// besideMachines returns a loss without what viewMachines says about Nodes: a recovery doesn't undo all that happened to them.
+func besideMachines(loss *restore.LossReport, changes machines.Changes) *restore.LossReport {
+	if loss == nil || len(changes.Nodes) == 0 {
+		return loss
+	}
+	const nodes = "nodes"
+	rest := *loss
+	rest.Outside = slices.DeleteFunc(slices.Clone(loss.Outside), func(o restore.LossObject) bool {
+		return o.Object.ResourceName() == nodes && slices.ContainsFunc(changes.Nodes, func(c machines.Change) bool { return c.Node == o.Object.Name })
+	})
+	rest.Resources = slices.Clone(loss.Resources)
+	for i, count := range rest.Resources {
+		if count.Resource == nodes {
+			rest.Resources[i] = restore.LossCount{Resource: nodes, Changed: max(0, count.Changed-len(changes.With(machines.Rejoined)))}
+		}
+	}
+	return &rest
 }
 
 // viewGone shows how to remove the Nodes of machines that are gone. way are the flags that choose the cluster.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -31,15 +32,15 @@ func TestPlanOnNodeSaysWhatIsLost(t *testing.T) {
 	archive := &source.Plan{ArchivePlan: &restore.ArchivePlan{Revision: 80, Newest: 80}}
 	for want, show := range map[string]func(*recoverOptions, *render.Screen){
 		"all later changes\n": func(o *recoverOptions, s *render.Screen) {
-			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 80})
+			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 80}, machines.Changes{})
 		},
 		"node's data shows none": func(o *recoverOptions, s *render.Screen) {
-			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 100})
+			o.showLoss(t.Context(), s, left, &recover.Review{Revision: 100}, machines.Changes{})
 		},
-		"confirmed writes": func(o *recoverOptions, s *render.Screen) { o.showLoss(t.Context(), s, left, nil) },
+		"confirmed writes": func(o *recoverOptions, s *render.Screen) { o.showLoss(t.Context(), s, left, nil, machines.Changes{}) },
 		"the 10 changes since": func(o *recoverOptions, s *render.Screen) {
 			o.Back = true
-			o.showLoss(t.Context(), s, left, nil)
+			o.showLoss(t.Context(), s, left, nil, machines.Changes{})
 		},
 		"revisions 81 to 100": func(o *recoverOptions, s *render.Screen) {
 			o.source.reached = left.Revision

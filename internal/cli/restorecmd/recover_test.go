@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -144,6 +145,23 @@ func TestMachineViews(t *testing.T) {
 		viewRecovered(s, proof)
 		viewGone(s, proof.Gone, []string{"--context", "prod"})
 	}))
+}
+
+func TestAMachineHasOneFate(t *testing.T) {
+	for fate, was := range map[machines.Fate]struct{ existed, exists bool }{
+		machines.Joined: {false, true}, machines.Stale: {false, true}, machines.Rejoined: {true, true},
+		machines.Left: {true, false}, machines.Replaced: {true, false},
+	} {
+		var loss restore.Loss
+		loss.AddDifference("/registry/minions/node3", nil, was.existed, was.exists)
+		loss.AddDifference("/registry/persistentvolumes/node3", nil, false, true)
+		report, changes := loss.Report(-1), machines.Changes{Nodes: []machines.Change{{Node: "node3", Fate: fate}}}
+		beside := drawRestore(t, func(s *render.Screen) { viewLostResources(s, besideMachines(&report, changes)) })
+		alone := drawRestore(t, func(s *render.Screen) { viewLostResources(s, besideMachines(&report, machines.Changes{})) })
+		if strings.Contains(beside, "nodes") || !strings.Contains(beside, "holds a volume") || !strings.Contains(alone, "nodes") {
+			t.Errorf("beside the fate %s, the plan says\n%s\nand without it\n%s", fate, beside, alone)
+		}
+	}
 }
 
 func TestALatePartIsNotShownAsDown(t *testing.T) {
