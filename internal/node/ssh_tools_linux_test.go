@@ -150,6 +150,12 @@ func TestToolOneLoginWithSudo(t *testing.T) {
 	}
 	works(2)
 
+	t.Log("sudo remembers passwords, and logs all input")
+	do("printf 'Defaults timestamp_type=global, log_input, !compress_io\\n' >>/etc/sudoers")
+	works(2)
+	works(2)
+	do("[ -s /var/log/sudo-io/seq ] && ! grep -rq ecret /var/log/sudo-io")
+
 	t.Log("sudo no longer reads the password")
 	do("echo 'etcdops ALL=(root) NOPASSWD: ALL' >/etc/sudoers")
 	works(2)

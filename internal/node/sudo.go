@@ -61,7 +61,8 @@ const (
 	// asRoot runs the script $0, with sudo if the user is not root.
 	asRoot = `if [ "$(id -u)" = 0 ]; then exec sh -c "$0"; else LC_ALL=C exec sudo -n sh -c "$0"; fi`
 	// withPassword is asRoot for an input that begins with the password. So it is in no command line, variable or file.
-	withPassword = `LC_ALL=C exec sudo -S -p "" sh -c "$0"`
+	// With -k, sudo always reads it itself; otherwise it could pass it on as input, which log_input stores.
+	withPassword = `LC_ALL=C exec sudo -k -S -p "" sh -c "$0"`
 	// skipPassword reads up to the empty line after the password. If sudo has not asked this time, the script would get it.
 	skipPassword = `(while IFS= read -r line && [ -n "$line" ]; do :; done); `
 
