@@ -36,6 +36,11 @@ func TestEventsCluster(t *testing.T) {
 		got.wantExit(t, 0)
 		wantClusters(t, got, "events")
 	})
+	t.Run("replace by SSH", func(t *testing.T) {
+		got := runWithCerts(t, "member", "replace", "node0", "--etcd", "events", "--ssh", "root@node0", "--yes")
+		got.wantExit(t, 1)
+		got.wantStderr(t, "not the one for Events", "member replace node0 --etcd events")
+	})
 	t.Run("on the node", onNodeWithTwo)
 	t.Run("restore in place", restoreEventsInPlace)
 	t.Run("recover", recoverMainOfTwo)

@@ -44,6 +44,9 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 			return o.explainUnreached(err)
 		}
 		defer func() { err = errors.Join(err, c.Close()) }()
+		if c.Name == "events" {
+			return cli.WithHints(errors.New("nothing was changed: --ssh replaces only a machine's main etcd, not the one for Events"), replace.ByHand)
+		}
 		place = o.Place(c)
 	}
 	machines, failed := o.openMachines(ctx, c, names)

@@ -3,6 +3,7 @@ package replace
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -27,6 +28,26 @@ func Match(overview etcd.Overview, machines []*Machine, names []string) (chosen 
 		}
 	}
 	return chosen, nil
+}
+
+// hasOtherPort reports whether the members are on other hosts than a machine, and share a peer port that it lacks. The etcd
+// for Events has the names and the CA of the main one, so only the port tells them apart once a member is removed.
+func hasOtherPort(overview etcd.Overview, m *Machine) bool {
+	hosts, ports := map[string]bool{}, map[string]bool{}
+	for _, view := range overview.Members {
+		if view.Member == nil {
+			continue
+		}
+		for _, peer := range view.Member.PeerURLs {
+			if u, err := url.Parse(peer); err == nil {
+				hosts[u.Hostname()], ports[u.Port()] = true, true
+			}
+		}
+	}
+	return len(ports) == 1 && !slices.ContainsFunc(m.PeerURLs, func(peer string) bool {
+		u, err := url.Parse(peer)
+		return err != nil || hosts[u.Hostname()] || ports[u.Port()]
+	})
 }
 
 func machineOf(overview etcd.Overview, machines []*Machine, name string) (*Machine, error) {

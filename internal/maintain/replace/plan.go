@@ -75,13 +75,18 @@ type planner struct {
 	refusals []maintain.Refusal
 }
 
-// newPlan removes all lost members first, because older etcds take no new member while one is down. They then join one by
-// one, because etcd has one learner at a time.
+// newPlan removes all lost members first, because older etcds take no new member while one is down. It then stops them, because
+// a removed one without data may serve an empty cluster. They join one by one, because etcd has one learner at a time.
 func newPlan(overview etcd.Overview, machines []*Machine, force bool) Plan {
 	p := &planner{rest: overview, Plan: Plan{Steps: []Step{}, Before: maintain.ShapeOf(overview)}}
 	var joining, learners []*Machine
 	for _, m := range machines {
 		switch view := viewOf(p.rest, m); {
+		case view.Member == nil && hasOtherPort(overview, m):
+			p.refusals = append(p.refusals, maintain.Refusal{
+				Reason:  fmt.Sprintf("the etcd of %s is at %s, and all members use another port: it may belong to another cluster", m.Login, m.PeerURLs[0]),
+				Instead: ByHand,
+			})
 		case view.Member == nil && m.Listens && !force: // a removed member ends by itself, and another cluster may share the CA
 			p.refusals = append(p.refusals, maintain.Refusal{
 				Reason:  m.Login + " runs an etcd that is no member of this cluster",
@@ -96,6 +101,9 @@ func newPlan(overview etcd.Overview, machines []*Machine, force bool) Plan {
 			p.remove(m, view, force)
 			joining = append(joining, m)
 		}
+	}
+	for _, m := range joining {
+		p.add(m, maintain.MemberStep{Action: ActionStop})
 	}
 	for _, m := range learners {
 		p.promote(m)
@@ -163,7 +171,6 @@ func (p *planner) join(m *Machine) {
 	}
 	addition := maintain.PlanAdd(p.rest, maintain.NewMember{Name: m.Member, PeerURLs: m.PeerURLs})
 	p.refusals = addition.Refusals
-	p.add(m, maintain.MemberStep{Action: ActionStop})
 	p.add(m, addition.Steps...)
 	p.add(m, maintain.MemberStep{Action: ActionStart}, maintain.MemberStep{Action: maintain.ActionPromote})
 }
