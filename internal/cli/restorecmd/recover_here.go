@@ -219,6 +219,7 @@ func (o *recoverOptions) review(ctx context.Context, journal *recover.Journal) (
 	}
 	screen := o.PlanScreen()
 	viewMembers(screen, names, plan.Others, plan.Lists)
+	changes = changes.Among(names)
 	viewMachines(screen, changes)
 	if backup == nil {
 		if o.Survivor { // an undo also asks the old data

@@ -28,7 +28,8 @@ func viewMachines(s *render.Screen, changes machines.Changes) {
 	show(machines.Joined, "kept, with today's labels, taints and pod range; pods that the restored state lacks are stopped there")
 	show(machines.Rejoined, "today's Node is kept, with its role and pod range")
 	show(machines.Left, "the Node comes back; delete it afterwards if the machine is gone")
-	show(machines.Replaced, "the Node stays deleted, because another machine has its pod range or its address")
+	show(machines.Replaced, "the Node stays deleted, because another machine has its pod range or its address; if it still runs, restart its kubelet")
+	show(machines.Displaced, "the Node comes back with a new pod range, because another machine has the old one; restart its pods afterwards")
 	show(machines.Stale, "the Node is deleted again; it has not reported since a recovery brought it back")
 }
 

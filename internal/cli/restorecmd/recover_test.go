@@ -140,6 +140,7 @@ func TestMachineViews(t *testing.T) {
 		viewMachines(s, machines.Changes{Nodes: []machines.Change{
 			{Node: "node2", Fate: machines.Left}, {Node: "node3", Fate: machines.Joined}, {Node: "worker1", Fate: machines.Joined},
 			{Node: "worker2", Fate: machines.Rejoined}, {Node: "worker3", Fate: machines.Replaced}, {Node: "worker4", Fate: machines.Stale},
+			{Node: "node0", Fate: machines.Displaced},
 		}})
 		proof := &recover.Proof{Silent: []string{"node2", "worker5"}, Gone: []string{"node2"}}
 		viewRecovered(s, proof)

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ const (
 	// Replaced is Left, but another machine has its pod range or its address today. Its Node stays deleted: deleting it
 	// later would free the other's range (kubernetes pkg/controller/nodeipam/ipam, ReleaseCIDR).
 	Replaced Fate = "replaced"
+	// Displaced is Replaced, but the machine takes part in the recovery. Its Node comes back, without its pod range.
+	Displaced Fate = "displaced"
 	// Stale is a Node that only an earlier recovery has brought back, and whose kubelet has not reported since. It is not kept.
 	Stale Fate = "stale"
 )
@@ -26,6 +29,8 @@ const (
 type Change struct {
 	Node string `json:"node"`
 	Fate Fate   `json:"fate"`
+	// Member is the etcd member that a Replaced machine may still run, because no other one has its address or that member.
+	Member string `json:"member,omitempty"`
 }
 
 // Changes are the machines that differ between a backup and today.
@@ -45,6 +50,17 @@ func (all Changes) With(fate Fate) (names []string) {
 	return names
 }
 
+// Among returns the changes for a new cluster that has these members.
+func (all Changes) Among(members []string) Changes {
+	all.Nodes = slices.Clone(all.Nodes)
+	for i, c := range all.Nodes {
+		if c.Member != "" && slices.Contains(members, c.Member) {
+			all.Nodes[i].Fate = Displaced
+		}
+	}
+	return all
+}
+
 // NoNewerData is [Changes.Unknown] if nothing says which machines there are today.
 const NoNewerData = "no newer data of this cluster can be read"
 
@@ -58,12 +74,12 @@ func Compare(backup, today *State, revision int64) (all Changes) {
 		switch then := backup.machines[name]; {
 		case max(now.created, now.reported) <= revision:
 			if then == nil {
-				all.Nodes = append(all.Nodes, Change{name, Stale})
+				all.Nodes = append(all.Nodes, Change{Node: name, Fate: Stale})
 			}
 		case then == nil:
-			all.Nodes, kept = append(all.Nodes, Change{name, Joined}), append(kept, now)
+			all.Nodes, kept = append(all.Nodes, Change{Node: name, Fate: Joined}), append(kept, now)
 		case now.hasRejoined(then):
-			all.Nodes, kept = append(all.Nodes, Change{name, Rejoined}), append(kept, now)
+			all.Nodes, kept = append(all.Nodes, Change{Node: name, Fate: Rejoined}), append(kept, now)
 		}
 	}
 	users := map[string]int{} // behind NAT, all machines may have one address
@@ -71,15 +87,19 @@ func Compare(backup, today *State, revision int64) (all Changes) {
 		users[m.address]++
 	}
 	for name, then := range backup.machines {
-		succeeds := func(now *machine) bool {
-			return overlap(now.ranges, then.ranges) || now.address == then.address && now.address != "" && users[now.address] == 1
+		hasAddress := func(now *machine) bool {
+			return now.address == then.address && now.address != "" && users[now.address] == 1
 		}
+		hasRange := func(now *machine) bool { return overlap(now.ranges, then.ranges) }
+		member := cmp.Or(then.member, name)
 		switch {
 		case today.machines[name] != nil:
-		case slices.ContainsFunc(kept, succeeds):
-			all.Nodes = append(all.Nodes, Change{name, Replaced})
+		case slices.ContainsFunc(kept, func(now *machine) bool { return hasAddress(now) || hasRange(now) && now.member == member }):
+			all.Nodes = append(all.Nodes, Change{Node: name, Fate: Replaced})
+		case slices.ContainsFunc(kept, hasRange):
+			all.Nodes = append(all.Nodes, Change{Node: name, Fate: Replaced, Member: member})
 		default:
-			all.Nodes = append(all.Nodes, Change{name, Left})
+			all.Nodes = append(all.Nodes, Change{Node: name, Fate: Left})
 		}
 	}
 	slices.SortFunc(all.Nodes, func(a, b Change) int { return strings.Compare(a.Node, b.Node) })

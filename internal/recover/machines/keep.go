@@ -33,7 +33,7 @@ type Result struct {
 //
 // The Lease of a kept Node is not among them: its kubelet writes that, which shows that it has reached the new cluster.
 func Keep(ctx context.Context, r Recovery) (result Result, writes map[string][]byte, err error) {
-	result.Changes, writes = Compare(r.Backup, r.Today, r.Revision), map[string][]byte{}
+	result.Changes, writes = Compare(r.Backup, r.Today, r.Revision).Among(r.Members), map[string][]byte{}
 	prefix, fates, all := r.Backup.store.Prefix, map[string]Fate{}, maps.Clone(r.Backup.machines)
 	for _, c := range result.Nodes {
 		fates[c.Node] = c.Fate
@@ -48,6 +48,11 @@ func Keep(ctx context.Context, r Recovery) (result Result, writes map[string][]b
 		case Replaced:
 			writes[prefix+nodeKeys+c.Node], writes[prefix+leaseKeys+c.Node] = nil, nil
 			delete(all, c.Node)
+		case Displaced:
+			writes[prefix+nodeKeys+c.Node], err = r.withoutRange(ctx, c.Node)
+			if err != nil {
+				return result, nil, err
+			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -70,6 +75,18 @@ func Keep(ctx context.Context, r Recovery) (result Result, writes map[string][]b
 		}
 	}
 	return result, writes, nil
+}
+
+// withoutRange returns a Node of the backup, to which Kubernetes gives a new pod range. It is nil if the Node is encrypted:
+// [Enrol] then says how to register it.
+func (r Recovery) withoutRange(ctx context.Context, name string) ([]byte, error) {
+	stored, err := r.Backup.store.get(ctx, r.Backup.store.Prefix+nodeKeys+name)
+	if err != nil || registry.EncryptionKey(stored.Value) != "" {
+		return nil, err
+	}
+	n := decode[corev1.Node](stored.Value)
+	n.Spec.PodCIDR, n.Spec.PodCIDRs = "", nil
+	return encodeLike(stored.Value, n)
 }
 
 // takesPart reports whether a machine has a member in the new cluster. m may be nil.

@@ -219,6 +219,35 @@ func TestNodeThatWasDeletedByAccident(t *testing.T) {
 	}
 }
 
+// All Nodes are deleted by accident. A worker registers again, and gets a pod range that was another machine's.
+func TestAMemberKeepsItsNode(t *testing.T) {
+	for count := 1; count <= 3; count++ {
+		for taken := range count {
+			w, name := newWorld(t), fmt.Sprint("cp", taken)
+			var members []string
+			for i := range count {
+				w.join(fmt.Sprint("cp", i), true, i, i)
+				members = append(members, fmt.Sprint("of-cp", i))
+			}
+			w.join("worker", false, 7, 7)
+			backup := w.clone()
+			for _, name := range slices.Sorted(maps.Keys(w.read().machines)) {
+				w.leave(name)
+			}
+			w.join("worker", false, taken, 7)
+			after, result := w.backTo(backup, members...)
+			want := backup.node(name)
+			want.Spec.PodCIDRs = nil
+			if got := after.node(name); got.String() != want.String() || !slices.Equal(result.With(Displaced), []string{name}) || result.Retired != nil {
+				t.Errorf("%d members: %s is %v; %+v", count, name, &got, result)
+			}
+			if after, _ := w.backTo(backup, slices.Delete(members, taken, taken+1)...); after.get(nodeKeys+name) != nil {
+				t.Errorf("%d members: %s is back without its member, beside a Node with its range", count, name)
+			}
+		}
+	}
+}
+
 func TestClusterThatStartedEmptyShowsNoMachines(t *testing.T) {
 	backup, w := newWorld(t), newWorld(t)
 	w.revision = 100

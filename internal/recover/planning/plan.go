@@ -98,7 +98,11 @@ func CheckOwner(owner *discover.Owner, override bool) error {
 // too old to say, the error is [errors.ErrUnsupported].
 func (p *Plan) Examine(ctx context.Context, overruled []recover.ObstacleKind) error {
 	found, err := remote.Examine(ctx, p.jobs)
-	p.Machines = found.Machines
+	var names []string
+	for _, n := range p.nodes {
+		names = append(names, n.Member)
+	}
+	p.Machines = found.Machines.Among(names)
 	if p.Others, p.Size = found.Others, found.Size; err != nil {
 		return err
 	}
