@@ -21,7 +21,8 @@ func integrityChecks() []Check {
 			ID: "H40", Title: "same data", Category: Integrity, judge: judgeHashes,
 			Measures: "revisions against applied indexes; with --deep, which reads every key, also HashKV of the voters at one revision, of those with the same compact revision",
 			Source:   "server/v3 etcdserver corrupt.go; hashes of different minors differ (etcd #18274)",
-			Remedy:   command.Textf("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", "NAME", "--force")),
+			Remedy: command.Textf("replace the member that differs from the others: %s",
+				command.New(command.Cluster, "member", "replace", "NAME", "--overrule", "running")),
 		},
 		{
 			ID: "H41", Title: "one version", Category: Integrity, judge: judgeVersions, Limits: []string{"mixed-versions"},
