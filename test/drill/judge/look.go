@@ -110,7 +110,9 @@ func (n Node) ask(ctx context.Context, client *clientv3.Client, v *view, probe s
 		}
 	}
 	if kv, err := client.HashKV(short, localEtcd, 0); err == nil {
-		v.marks["compaction"] = fmt.Sprint(kv.CompactRevision)
+		if noted, err := client.Get(short, compactionKey, clientv3.WithSerializable()); err == nil {
+			v.marks["compaction"] = compactionMark(kv.CompactRevision, noted.Kvs)
+		}
 	}
 	v.apiErr = n.asAPIServer(ctx)
 	short, cancel = context.WithTimeout(ctx, answerLimit)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // three returns a cluster that is well.
@@ -19,6 +21,24 @@ func three() []view {
 		views = append(views, view{node: m.PeerURL, peerURL: m.PeerURL, id: m.ID, members: members, reads: []string{"a", "b", "c"}})
 	}
 	return views
+}
+
+func TestOnlyACommandsCompactionCounts(t *testing.T) {
+	at := func(revision int64, noted ...string) State {
+		var kvs []*mvccpb.KeyValue
+		for _, value := range noted {
+			kvs = append(kvs, &mvccpb.KeyValue{Value: []byte(value)})
+		}
+		return State{Marks: map[string]string{"compaction": compactionMark(revision, kvs)}}
+	}
+	for _, before := range []State{at(-1), at(10), at(10, "10"), at(10, "20"), at(15, "10")} {
+		if changed := at(20, "20").changedSince(before); changed != nil {
+			t.Errorf("after %v, Kubernetes' own compaction changes %v", before.Marks, changed)
+		}
+		if at(25, "20").changedSince(before) == nil || at(25).changedSince(before) == nil {
+			t.Errorf("after %v, a command's compaction is missed", before.Marks)
+		}
+	}
 }
 
 func TestAssess(t *testing.T) {

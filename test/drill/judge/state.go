@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // State is what the judge has seen at one moment. Each list has sentences.
@@ -58,11 +61,28 @@ func (s State) Fingerprint() string { return fmt.Sprint(s.Marks, s.Well()) }
 // changedSince returns the marks that both states have, with different values.
 func (s State) changedSince(before State) (changed []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.Marks)) {
-		if old, known := before.Marks[name]; known && old != s.Marks[name] {
+		if old, known := before.Marks[name]; known && old != s.Marks[name] && s.Marks[name] != byKubernetes {
 			changed = append(changed, name)
 		}
 	}
 	return changed
+}
+
+const (
+	// compactionKey is where an API server notes a revision before it compacts, every five minutes (k8s.io/apiserver, etcd3/compact.go).
+	compactionKey = "compact_rev_key"
+	// byKubernetes is the mark of something that no command has changed last.
+	byKubernetes = "by Kubernetes"
+)
+
+// compactionMark returns the mark of a compacted revision. noted has the compactionKey, if that exists.
+func compactionMark(revision int64, noted []*mvccpb.KeyValue) string {
+	for _, kv := range noted {
+		if own, err := strconv.ParseInt(string(kv.Value), 10, 64); err == nil && revision <= own {
+			return byKubernetes
+		}
+	}
+	return fmt.Sprint(revision)
 }
 
 func first(texts []string) string {
