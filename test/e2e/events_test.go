@@ -39,7 +39,7 @@ func TestEventsCluster(t *testing.T) {
 	t.Run("replace by SSH", func(t *testing.T) {
 		got := runWithCerts(t, "member", "replace", "node0", "--etcd", "events", "--ssh", "root@node0", "--yes")
 		got.wantExit(t, 1)
-		got.wantStderr(t, "not the one for Events", "member replace node0 --etcd events")
+		got.wantStderr(t, "not the one for Events", "to get the steps for doing it yourself")
 	})
 	t.Run("on the node", onNodeWithTwo)
 	t.Run("restore in place", restoreEventsInPlace)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os"
@@ -24,7 +25,9 @@ func TestRecoverWithDefaultTimings(t *testing.T) {
 			}
 		}
 		must(t, json.Unmarshal([]byte(kubectl(t, "get", "--raw", "/api/v1/nodes/"+n.Name+"/proxy/configz")), &page))
-		if c := page.KubeletConfig; c.FileCheckFrequency != "20s" || c.SyncFrequency != "1m0s" || c.CrashLoopBackOff.MaxContainerRestartPeriod != "5m0s" {
+		c := page.KubeletConfig
+		backOff := cmp.Or(c.CrashLoopBackOff.MaxContainerRestartPeriod, "5m0s") // without its feature gate, the kubelet shows none
+		if c.FileCheckFrequency != "20s" || c.SyncFrequency != "1m0s" || backOff != "5m0s" {
 			t.Fatalf("the kubelet of %s has %+v", n.Name, c)
 		}
 	}
