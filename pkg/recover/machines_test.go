@@ -57,7 +57,7 @@ func TestMachinesAreKept(t *testing.T) {
 	takeSnapshot(t, client) // etcd commits first
 
 	needs, err := first.NeedsOf(t.Context(), snapshot)
-	if got := fmt.Sprint(needs.Machines.Nodes); err != nil || got != "[{former left} {node1 joined} {sold replaced} {worker joined}]" {
+	if got := fmt.Sprint(needs.Machines.Nodes); err != nil || got != "[{former left } {node1 joined } {sold replaced sold} {worker joined }]" {
 		t.Errorf("the plan has %+v: %v", needs.Machines, err)
 	}
 	p.recover(Options{Snapshot: snapshot}, Options{})
