@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
@@ -152,11 +153,15 @@ func noAPIServer(f Failure) []command.Text {
 		return nil
 	case apierrors.IsUnauthorized(f.Err):
 		return []command.Text{logInHint, OnNodeHint, endpointsHint}
+	case dial.ProxyAway(f.Err):
+		return []command.Text{proxyHint, command.Textf("or %s", sshHint)}
 	case slices.Contains([]string{"status", "health", "recover"}, strings.TrimPrefix(f.path, CommandName+" ")):
 		return []command.Text{sshHint, orOnNodeHint, endpointsHint, advice.IfGone}
 	}
 	return []command.Text{sshHint, orOnNodeHint, endpointsHint}
 }
+
+var proxyHint = command.Textf("start the proxy, or correct proxy-url in the kubeconfig or HTTPS_PROXY; then run this again: %s", SameAgain)
 
 var logInHint = command.Textf("log in to the cluster again; to check that it worked: kubectl auth whoami")
 

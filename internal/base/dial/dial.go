@@ -2,6 +2,7 @@
 package dial
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"syscall"
@@ -11,6 +12,9 @@ import (
 func Cause(err error) string {
 	if errors.Is(err, ErrPagesElsewhere) {
 		return ErrPagesElsewhere.Error()
+	}
+	if failed := toProxy(err); failed != nil {
+		return "the proxy can't be reached: " + cmp.Or(Cause(failed.Err), failed.Err.Error())
 	}
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return "no address was found for the name " + lookup.Name
@@ -25,6 +29,16 @@ func Cause(err error) string {
 		return "no route to " + failed.Addr.String()
 	}
 	return ""
+}
+
+// ProxyAway reports whether a request has failed on its way to a proxy. That says nothing about the server behind it.
+func ProxyAway(err error) bool { return toProxy(err) != nil }
+
+func toProxy(err error) *net.OpError {
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "proxyconnect" { // as net/http calls it, also for SOCKS
+		return failed
+	}
+	return nil
 }
 
 // Reword returns an error with another text, which wraps err.
