@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -34,8 +33,10 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 		screen := help.Screen(s, c.OutOrStdout())
 		names, page := slices.Collect(maps.Keys(topics)), topics[name]
 		parts := help.Parts(page, cli.CommandName+" help "+name, names)
-		asked, _, _ := c.Root().Find([]string{"help"}) // cobra doesn't pass its further arguments on
-		part := cmp.Or(asked.Flags().Arg(1), "1")
+		part := "1"
+		if asked := help.Asked(c.Root()); len(asked) > 1 {
+			part = asked[1]
+		}
 		if n, err := strconv.Atoi(part); err == nil && n >= 1 && n <= len(parts) {
 			page = parts[n-1]
 		} else if part != "all" {

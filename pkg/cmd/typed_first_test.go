@@ -75,3 +75,15 @@ func TestWrongGuess(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpSaysWhatItDoesNotKnow(t *testing.T) {
+	for line, unknown := range map[string]bool{
+		"help ssh": true, "help member rename": true,
+		"help": false, "--help": false, "help member": false, "member": false, "help member add": false, "help recovery 2": false,
+	} {
+		code, out, errOut := upkeep(t.Context(), line, nil)
+		if code != cli.ExitOK || out == "" || strings.Contains(errOut, "there is no help for") != unknown {
+			t.Errorf("%s: code %d, %s", line, code, errOut)
+		}
+	}
+}

@@ -29,8 +29,22 @@ func Install(s *cli.Session, root *cobra.Command) {
 		return screen.Flush()
 	}
 	// "COMMAND --help" comes with its arguments, "help COMMAND" without any.
-	root.SetHelpFunc(func(c *cobra.Command, args []string) { _ = show(c, len(args) == 0) })
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		_ = show(c, len(args) == 0)
+		if _, unknown, _ := root.Find(Asked(root)); len(unknown) > 0 && c.HasSubCommands() {
+			s.Noticef("note: there is no help for %q, so this is that of %s", unknown[0], c.CommandPath())
+		}
+	})
 	root.SetUsageFunc(func(c *cobra.Command) error { return show(c, false) })
+}
+
+// Asked returns the words after "help" in the command line. cobra doesn't pass them on.
+func Asked(root *cobra.Command) []string {
+	c, _, _ := root.Find([]string{"help"})
+	if c == root {
+		return nil
+	}
+	return c.Flags().Args()
 }
 
 // Screen returns the screen for help texts.
