@@ -37,7 +37,10 @@ jobs:
           go-version-file: go.mod
       - uses: sigstore/cosign-installer@398d4b0eeef1380460a10c8013a76f728fb906ac # v3.9.1
       - name: build, and try it with krew
-        run: make test-release release VERSION="$VERSION" STEPS=release RELEASE_IMAGE="$IMAGE"
+        run: |
+          sudo apt-get update # a test downloads rpm
+          make test-release STEPS=release
+          make release VERSION="$VERSION" RELEASE_IMAGE="$IMAGE"
       - name: push the image and the chart
         env:
           REGISTRY: ${{ vars.IMAGE_REGISTRY }}

@@ -55,6 +55,9 @@ func TestWorkflow(t *testing.T) {
 			if !strings.Contains(string(makefile), "\n"+target+":") {
 				t.Errorf("make %s: there is no such target", target)
 			}
+			if strings.HasPrefix(target, "test-") {
+				t.Errorf("make %s: beside %s, VERSION is that of Kubernetes", call[1], target)
+			}
 		}
 	}
 	for name := range strings.FieldsSeq("*.tar.gz *.zip *.deb *.rpm *.tar *.tgz *.cdx.json checksums.txt krew-manifest.yaml notes.md image.txt") {
