@@ -18,7 +18,7 @@ func TestAProxyThatIsDownIsNamed(t *testing.T) {
 		if err := os.WriteFile(kubeconfig, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for _, line := range []string{"status", "health", "backup -f a.db", "undelete", "member list"} {
+		for _, line := range []string{"status", "health", "backup -f a.db", "undelete", "member list", "recover", "recover status", "recover undo"} {
 			code, _, said := upkeep(t.Context(), line, []string{"--kubeconfig", kubeconfig})
 			named := strings.Contains(said, "the proxy can't be reached: connection refused by 127.0.0.1:1") && strings.Contains(said, "hint: start the proxy")
 			if code == 0 || !named || strings.Contains(said, "--rebuild") {

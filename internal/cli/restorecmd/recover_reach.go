@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/replace"
@@ -169,6 +170,9 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 	k, err := (&cli.Target{Session: o.Session, Name: "main"}).Find(ctx)
 	if absent := new(discover.NotFoundError); errors.As(err, &absent) {
 		return nil, discover.Cluster{}, ownersWay(err)
+	}
+	if dial.ProxyAway(err) { // that says nothing about quorum
+		return nil, discover.Cluster{}, err
 	}
 	if err != nil {
 		return nil, discover.Cluster{}, cli.WithHints(err, bySSH, command.Textf("to read what to do when quorum is lost: %s", cli.RecoverySteps))
