@@ -20,7 +20,8 @@ var topics = map[string]string{
 	"events-etcd":      docs.EventsEtcd,
 }
 
-// newTopic builds "kubectl etcd help NAME", which shows one of topics. A long one has parts: "help NAME 2", "help NAME all".
+// newTopic builds "kubectl etcd help NAME", which shows one of topics. On a terminal, a long one has parts:
+// "help NAME 2", "help NAME all".
 func newTopic(s *cli.Session, name, short string) *cobra.Command {
 	c := &cobra.Command{
 		Use:    name,
@@ -34,6 +35,9 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 		names, page := slices.Collect(maps.Keys(topics)), topics[name]
 		parts := help.Parts(page, cli.CommandName+" help "+name, names)
 		part := "1"
+		if !screen.TTY { // a pager, or a search for an error's text
+			part = "all"
+		}
 		if asked := help.Asked(c.Root()); len(asked) > 1 {
 			part = asked[1]
 		}

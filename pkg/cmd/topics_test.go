@@ -45,13 +45,14 @@ an error
 
 var nextPart = regexp.MustCompile(`The next part: kubectl etcd (.*)`)
 
-// No topic shows Markdown, and all its code can be copied from one line.
+// No topic shows Markdown, and all its code can be copied from one line. A pipe gets all parts.
 func TestTopics(t *testing.T) {
 	t.Parallel()
 	markdown := regexp.MustCompile("(?m)^[#|>].*|.*(`|\\*\\*|\\]\\(|<!--).*")
 	code := regexp.MustCompile("(?s)```\\w*\n(.*?)```|`(.*?)`")
 	for name, page := range topics {
-		exit, out, errOut := upkeep(t.Context(), "help "+name, nil)
+		exit, out, errOut := upkeep(t.Context(), "help "+name+" 1", nil)
+		_, piped, _ := upkeep(t.Context(), "help "+name, nil)
 		for part := out; nextPart.MatchString(part); out += part {
 			_, part, _ = upkeep(t.Context(), nextPart.FindStringSubmatch(part)[1], nil)
 		}
@@ -60,7 +61,7 @@ func TestTopics(t *testing.T) {
 		}
 		for _, match := range code.FindAllStringSubmatch(page, -1) {
 			for line := range strings.Lines(match[1] + match[2]) {
-				if !strings.Contains(out, line) {
+				if !strings.Contains(out, line) || !strings.Contains(piped, line) {
 					t.Errorf("help %s lacks %q", name, line)
 				}
 			}
