@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,6 +22,21 @@ func timeAfterAt(args []string) []string {
 		args[i] = args[i][1:]
 	}
 	return args
+}
+
+// countError matches cobra's errors about the number of arguments. The number is the limit that was passed.
+var countError = regexp.MustCompile(`^(?:accepts|requires) .*?(\d+) arg\(s\)`)
+
+// sayCount puts such an error into plain words, and names the argument. Other errors stay as they are.
+func sayCount(err error, args []string) error {
+	match := countError.FindStringSubmatch(err.Error())
+	if match == nil {
+		return err
+	}
+	if most, _ := strconv.Atoi(match[1]); len(args) > most {
+		return fmt.Errorf("too many arguments, from %q on", WithoutPassword(args[most]))
+	}
+	return errors.New("an argument is missing")
 }
 
 // IsLocation reports whether an argument is an archive's URL, such as s3://bucket/etcd.

@@ -111,7 +111,7 @@ func markArgsErrors(c *cobra.Command) {
 			case err == nil:
 				return nil
 			case !c.HasSubCommands():
-				return Usage(err).Hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
+				return Usage(sayCount(err, args)).Hint("write it like this: %s", strings.TrimSuffix(c.UseLine(), " [flags]"))
 			}
 			return Usage(err).seeHelp(c)
 		}
@@ -176,10 +176,11 @@ func (s *Session) refuseLogin() error {
 
 // otherWords are what people type for our commands. The command that changes least comes first.
 var otherWords = map[string][]string{
-	"defragment": {"defrag"},
-	"rollback":   {"revert", "recover"},
-	"snapshots":  {"backups"},
-	"undo":       {"undelete", "revert", "recover undo"},
+	"defragment":  {"defrag"},
+	"emergencies": {"help emergency"},
+	"rollback":    {"revert", "recover"},
+	"snapshots":   {"backups"},
+	"undo":        {"undelete", "revert", "recover undo"},
 }
 
 // OnlyCommands refuses arguments where a command is expected.
@@ -187,14 +188,18 @@ func OnlyCommands(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+	return fmt.Errorf("unknown command %q%s", args[0], DidYouMean(c, args[0]))
+}
+
+// DidYouMean returns the end of a sentence that names the commands of c which a word may mean, if there are any.
+func DidYouMean(c *cobra.Command, word string) string {
 	c.SuggestionsMinimumDistance = 2
-	text := fmt.Sprintf("unknown command %q", args[0])
-	near := c.SuggestionsFor(args[0])
-	if meant, ok := otherWords[args[0]]; ok && !c.HasParent() {
+	near := c.SuggestionsFor(word)
+	if meant, ok := otherWords[word]; ok && !c.HasParent() {
 		near = meant
 	}
-	if len(near) > 0 {
-		text += fmt.Sprintf("; did you mean %s?", strings.Join(near, " or "))
+	if len(near) == 0 {
+		return ""
 	}
-	return fmt.Errorf("%s", text)
+	return fmt.Sprintf("; did you mean %s?", strings.Join(near, " or "))
 }

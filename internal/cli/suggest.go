@@ -56,8 +56,11 @@ func flagError(c *cobra.Command, err error) error {
 			near, best = ShownName(f), distance
 		}
 	})
-	if owners := commandsWith(c.Root(), name); len(owners) == 1 && !strings.HasPrefix(near, name) {
-		near, err = "", fmt.Errorf("%w; it belongs to %s", err, owners[0])
+	if owners := commandsWith(c.Root(), name); len(owners) > 0 && !strings.HasPrefix(near, name) { // so it is no typing error
+		near = ""
+		if len(owners) == 1 {
+			err = fmt.Errorf("%w; it belongs to %s", err, owners[0])
+		}
 	}
 	if ours := etcdctlFlags[name]; c.Flags().Lookup(ours) != nil {
 		near = ours

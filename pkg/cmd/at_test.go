@@ -29,7 +29,7 @@ import (
 
 func TestAtUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"at":                                "requires at least 1 arg",
+		"at":                                "an argument is missing",
 		"at -- kubectl get pods":            "the time is missing: put it before --",
 		"at 1h kubectl get pods -A -o wide": "hint: run this: kubectl etcd at 1h -- kubectl get pods -A -o wide\n",
 		"at 1h kubectl get pods":            "-- is missing between the time and the command\nhint: run this: kubectl etcd at 1h -- kubectl get pods\n",

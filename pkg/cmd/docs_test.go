@@ -95,7 +95,7 @@ func TestWrongCommandsAreFound(t *testing.T) {
 	for text, want := range map[string]string{
 		"kubectl etcd stauts":                                   "unknown command",
 		"kubectl etcd backup --flush-often":                     "unknown flag",
-		"kubectl etcd member replace":                           "at least 1 arg",
+		"kubectl etcd member replace":                           "an argument is missing",
 		"kubectl etcd tune --sample soon":                       "invalid argument",
 		"kubectl etcd status --context x | less":                "",
 		"kubectl etcd health -o jsonpath='{.a b}' > file.json":  "",

@@ -62,6 +62,15 @@ func TestWrongGuess(t *testing.T) {
 		"recover ns/shop --context prod":     "kubectl etcd undelete ns/shop --context prod",
 		"restore crd/widgets.example.com":    "kubectl etcd undelete crd/widgets.example.com",
 		"restore deployment.apps/web -n app": "kubectl etcd undelete deployment.apps/web --namespace app",
+		"restore namespace shop":             "kubectl etcd undelete namespace shop",
+		"recover deploy/a deploy/b -n app":   "kubectl etcd undelete deploy/a deploy/b --namespace app",
+		"restore cm/root-ca.crt -n app":      "kubectl etcd undelete cm/root-ca.crt --namespace app",
+		"restore ns/shop --archive backups":  "kubectl etcd undelete ns/shop --archive backups",
+		"restore backups monday":             `too many arguments, from "monday" on`,
+		"restore a.db b.db":                  `too many arguments, from "b.db" on`,
+		"tune --suggest --ssh root@node0":    "run this: kubectl etcd tune --suggest\n",
+		"backup --ssh root@node0":            "unknown flag: --ssh\n",
+		"emergencies":                        "did you mean help emergency?",
 		"restore backups/monday":             "no such file",
 		"restore missing/monday.db":          "no such file",
 		"undo":                               "did you mean undelete or revert or recover undo?",
@@ -84,6 +93,44 @@ func TestHelpSaysWhatItDoesNotKnow(t *testing.T) {
 		code, out, errOut := upkeep(t.Context(), line, nil)
 		if code != cli.ExitOK || out == "" || strings.Contains(errOut, "there is no help for") != unknown {
 			t.Errorf("%s: code %d, %s", line, code, errOut)
+		}
+	}
+}
+
+func TestHelpSuggestsACommand(t *testing.T) {
+	if _, _, errOut := upkeep(t.Context(), "help defragment", nil); !strings.Contains(errOut, "did you mean defrag?") {
+		t.Errorf("help defragment: %s", errOut)
+	}
+}
+
+// The words of an error about the number of arguments are ours, for every command and number.
+func TestAWrongNumberOfArgumentsIsSaidPlainly(t *testing.T) {
+	said := map[string]bool{}
+	for path, c := range allCommands() {
+		for n := 0; n < 4 && c.Args != nil && !c.HasSubCommands(); n++ {
+			err := c.Args(c, []string{"./a", "./b", "s3://me:secret@c"}[:n])
+			if err == nil {
+				continue
+			}
+			said[err.Error()] = true
+			if strings.Contains(err.Error(), "arg(s)") || strings.Contains(err.Error(), "secret") {
+				t.Errorf("%s with %d arguments: %v", path, n, err)
+			}
+		}
+	}
+	if !said["an argument is missing"] || !said[`too many arguments, from "./b" on`] {
+		t.Errorf("the errors are %v", said)
+	}
+}
+
+// The short help has only the first paragraph, so that one names the danger.
+func TestShortHelpNamesTheDanger(t *testing.T) {
+	for line, danger := range map[string]string{
+		"recover": "lost", "recover undo": "lost", "undelete": "admission", "agent install": "CA keys", "defrag": "does not answer", "top": "slow down",
+	} {
+		_, out, _ := upkeep(t.Context(), line+" --help", nil)
+		if about, _, _ := strings.Cut(out, "\n\n"); !strings.Contains(strings.Join(strings.Fields(about), " "), danger) {
+			t.Errorf("%s --help doesn't say %q: %s", line, danger, about)
 		}
 	}
 }

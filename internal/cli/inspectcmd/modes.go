@@ -41,7 +41,12 @@ func declareTune(s *cli.Session, c *cobra.Command) {
 		cli.Mode{Name: "without -o patch", On: func(l cli.Line) bool { return l.Value("output") != "patch" }, Uses: "for-version"},
 		cli.Mode{
 			Name: "with --apply", On: cli.With("apply"), Uses: "program", Owns: "dry-run force give-up-after set ssh unset",
-			Enter: func(cli.Line) rerun.Line { return rerun.Add("--apply").Without("--yes") },
+			Enter: func(l cli.Line) rerun.Line {
+				if !l.Has("dry-run force give-up-after set unset") { // --ssh alone asks for no change
+					return rerun.Without("--ssh")
+				}
+				return rerun.Add("--apply").Without("--yes")
+			},
 		},
 		cli.Mode{Name: "with --apply, without --ssh", On: func(l cli.Line) bool { return cli.With("apply")(l) && cli.Without("ssh")(l) }, Uses: "overrule"},
 		cli.Mode{Name: "with {node} in --ssh", On: cli.NamesNodes, Uses: cli.KubectlFlags},

@@ -71,7 +71,7 @@ type tuneOptions struct {
 func NewTuneCommand(s *cli.Session) *cobra.Command {
 	o := &tuneOptions{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
-		Use: "tune [CLUSTER]", Short: "Recommend timeouts and other settings",
+		Use: "tune [CLUSTER]", Short: "Recommend timeouts and other settings, or apply them",
 		Long: tuneLong, Example: tuneExample, Args: cobra.MaximumNArgs(1),
 		Annotations: map[string]string{cli.SpecialFormat: "patch"},
 		RunE:        o.start,

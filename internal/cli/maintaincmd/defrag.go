@@ -38,8 +38,9 @@ const defragExample = `  # Show the order of the members, how much space is free
   kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json`
 
 const defragLong = `Returns free space in etcd's databases to the disk, one member at a time, the leader last.
+A member does not answer while it is defragmented.
 
-A member does not answer while it is defragmented. Cluster health is checked before each member;
+Cluster health is checked before each member;
 defrag stops at the first problem. If you interrupt it, it stops after the current member. It is refused
 while another defrag, member, tune --apply or recover runs, unless etcd has no space for their lock (NOSPACE).
 

@@ -41,7 +41,7 @@ All later writes are lost, in every namespace. To only make data directories, us
 
 With a moment and no backup, it reads the agent's archive, or the one that the file of --identity names.
 
-It reaches the nodes through pods, or by SSH if Kubernetes is down or is k3s. It shows what would be lost, and asks.
+It reaches the nodes through pods. On k3s, or if Kubernetes is down, add --ssh. It shows what would be lost, and asks.
 The old data is kept, and comes back by itself if Kubernetes doesn't start.
 
 With --rebuild, it first makes a control plane node of a machine that has only a container runtime, kubeadm and the kubelet.
@@ -85,9 +85,9 @@ func NewRecoverCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use: "recover [FILE | URL]", Short: "Restore a control plane in place, on all its nodes",
 		Long: recoverLong, Example: recoverExample,
-		Args: cobra.MaximumNArgs(1),
+		Args: oneBackup,
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := refuseObject(args); err != nil {
+			if err := refuseObjects(c, args); err != nil {
 				return err
 			}
 			if err := o.complete(args); err != nil {
@@ -260,12 +260,16 @@ func (o *recoverOptions) withLost(text string) string {
 	return text + " Continue?"
 }
 
+const recoverUndoLong = `Puts back the data from before a recovery, or ends one that is under way. Kubernetes stops meanwhile, and
+what was written since the recovery is lost.`
+
 // newRecoverUndoCommand builds the command that goes back to the old data.
 func newRecoverUndoCommand(s *cli.Session) *cobra.Command {
 	o := &recoverOptions{Session: s}
 	o.Back, o.OverrideOwner = true, true // the recovery has overridden an owner already
 	c := &cobra.Command{
 		Use: "undo", Short: "Go back to the data from before a recovery", Args: cobra.NoArgs,
+		Long:    recoverUndoLong,
 		Example: "  # Through pods; if Kubernetes is down, add --ssh with the nodes\n  kubectl etcd recover undo",
 		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c.Context()) },
 	}

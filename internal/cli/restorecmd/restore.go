@@ -117,9 +117,9 @@ func NewRestoreCommand(s *cli.Session) *cobra.Command {
 		Short:   "Make etcd data directories from a backup",
 		Long:    restoreLong,
 		Example: restoreExample,
-		Args:    cobra.MaximumNArgs(1),
+		Args:    oneBackup,
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := refuseObject(args); err != nil {
+			if err := refuseObjects(c, args); err != nil {
 				return err
 			}
 			if err := o.RefuseNamespace("restore", o.ReadAgain()); err != nil {
@@ -161,7 +161,8 @@ func (o *restoreOptions) complete(args []string) (err error) {
 			return noMoment()
 		}
 		if o.dataDir != "" || o.outDir != "" || o.member != "" || o.dryRun {
-			return cli.RunThis(cli.Usagef("the backup to restore is missing: add --from-file FILE, or --archive LOCATION"), rerun.Set("--from-file", rerun.File))
+			return cli.RunThis(cli.Usagef("the backup to restore is missing: name a snapshot file, or add --archive LOCATION"),
+				rerun.Set("--from-file", rerun.File))
 		}
 		return nil
 	}

@@ -43,7 +43,8 @@ func (o *restoreOptions) findSource(ctx context.Context) error {
 // missingArchive adds the next step to the error of a search that has found no archive.
 func missingArchive(err error) error {
 	if missing, ok := errors.AsType[*source.NotFoundError](err); ok {
-		return cli.RunThis(cli.Usagef("the backup to restore is missing: add --archive LOCATION, or --from-file FILE\n%s", missing.Why), rerun.Set("--archive", rerun.Location))
+		return cli.RunThis(cli.Usagef("the backup to restore is missing: name a snapshot file, or add --archive LOCATION\n%s", missing.Why),
+			rerun.Set("--archive", rerun.Location))
 	}
 	return err
 }

@@ -29,7 +29,8 @@ const topExample = `  # What fills etcd?
   kubectl etcd top --archive archive --identity archive-key.txt --since 12h`
 
 const topLong = `Shows what fills etcd: the largest cause with its remedy, how much of the database is live data, history
-and free pages, and a table by resource, namespace, object or client.
+and free pages, and a table by resource, namespace, object or client. On a large etcd, it can slow down
+writes; reading a snapshot FILE on another machine can't.
 
 It reads the running etcd, a snapshot FILE, a data directory or an archive. For an archive, it shows what
 grew between --since and --until. With one of them and no --archive, it reads the agent's archive.
