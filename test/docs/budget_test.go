@@ -23,7 +23,7 @@ var budgets = map[string]int{
 	"archive-format.md":        4100,
 	"archive-reference.md":     1950,
 	"backup.md":                1050,
-	"benchmarks.md":            2000,
+	"benchmarks.md":            1600,
 	"comparison.md":            550,
 	"distributions.md":         1250,
 	"emergency.md":             1000,
