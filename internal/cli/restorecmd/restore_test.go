@@ -42,7 +42,7 @@ func TestRestoreComplete(t *testing.T) {
 		{"folder", restoreOptions{fromFile: "f", outDir: "d"}, ""},
 		{"one member", restoreOptions{fromFile: "f", dataDir: "d", member: "m"}, ""},
 		{"no bump", restoreOptions{fromFile: "f", outDir: "d", bumpGiven: true}, ""},
-		{"no file", restoreOptions{dryRun: true}, "--from-file"},
+		{"no file", restoreOptions{dryRun: true}, "name a snapshot file"},
 		{"both", restoreOptions{fromFile: "f", outDir: "d", dataDir: "e", member: "m"}, "can't be combined"},
 		{"whose", restoreOptions{fromFile: "f", dataDir: "d"}, "--member"},
 		{"back in time", restoreOptions{fromFile: "f", outDir: "d", bumpGiven: true, bump: -1}, "negative"},
