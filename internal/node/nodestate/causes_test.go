@@ -104,6 +104,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"authentication refuses":            apiLogs("compact failed: etcdserver: permission denied"),
 		"data is damaged":                   logs("proto: Record: illegal tag 0 (wire type 1)"),
 		"is older than":                     logs("tocommit(90) is out of range [lastIndex(40)]"),
+		"without its write-ahead log":       logs("tocommit(90) is out of range [lastIndex(0)]"),
 		"other data than its peers":         logs("checkInitialHashKV failed: 1 found data inconsistency with peers"),
 		"the owner of that file":            logs("failed to open database: open /var/lib/etcd/member/snap/db: permission denied"),
 		"repair etcd's disk":                logs("failed to read WAL, cannot be repaired: read 0.wal: input/output error"),

@@ -183,10 +183,22 @@ func (s *State) DataFaults() []Fault {
 	case s.Elsewhere.Dir != "":
 		return []Fault{s.Moved()}
 	case s.Data.Database != nil && s.Data.Database.Revision > 1:
-		return []Fault{{Kind: NoData, Stops: true,
-			Cause: fmt.Sprintf("etcd's write-ahead log is gone; its database in %s is still there, at revision %d", s.DataDir, s.Data.Database.Revision)}}
+		return []Fault{{Kind: NoData, Stops: true, Cause: s.withoutLog("etcd's write-ahead log is gone")}}
 	}
 	return []Fault{{Kind: NoData, Stops: true, Cause: "etcd's data in " + s.DataDir + " is gone"}}
+}
+
+func (s *State) withoutLog(cause string) string {
+	return fmt.Sprintf("%s; its database in %s is still there, at revision %d", cause, s.DataDir, s.Data.Database.Revision)
+}
+
+// whyBehind says why a member that has data knows less than it has confirmed. An etcd that starts without its log begins
+// an empty one, whereas every earlier state of a disk has entries. Only a founder adds some at once, one for each member.
+func (s *State) whyBehind() string {
+	if strings.Contains(s.Log.Text, emptyLog) {
+		return s.withoutLog("etcd has started without its write-ahead log")
+	}
+	return "etcd's data in " + s.DataDir + " is older than what this member has confirmed, as after its disk was taken back or its log was lost"
 }
 
 // Moved returns the fault of a manifest that doesn't lead to the data in Elsewhere.
@@ -211,7 +223,7 @@ func (s *State) logFaults() []Fault {
 	over := f.Kind == Address && s.Live && s.LostAddress == "" ||
 		f.Kind == DiskFull && s.Disk != nil && s.Disk.Free > 4*logSegment || f.Kind == DiskReadOnly && s.Live && s.Disk != nil && !s.Disk.ReadOnly
 	if f.Kind == NoData && s.Data.Database != nil && !s.Data.Blank() {
-		f.Cause = "etcd's data in " + s.DataDir + " is older than what this member has confirmed, as after its disk was taken back; " + f.Cause
+		f.Cause = s.whyBehind() + "; " + f.Cause
 	}
 	if db := s.Data.Database; db != nil && f.Kind == Other && !s.system().Known() {
 		if image, data := minorOf(s.Pods[0].Image), minorOf(db.Version); data > 0 && image > data {

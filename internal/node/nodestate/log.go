@@ -44,6 +44,9 @@ const (
 	mismatch = "cluster ID mismatch"
 )
 
+// emptyLog is in raft's panic if the member has no entry at all.
+const emptyLog = "[lastIndex(0)]"
+
 // plainErrors begin the lines about errors that are not in JSON: those of Go, and of etcd's flags.
 var plainErrors = regexp.MustCompile(`^(panic: |fatal error: |flag provided but not defined|invalid (boolean )?value )`)
 
