@@ -151,6 +151,9 @@ func (f facts) stalled() (cause, bool) {
 		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
 	})
 	where := f.machinesOf(stuck)
-	return memberCause("etcd on "+where+" has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded",
-		advice.WatchLoad(where)), len(stuck) > 0
+	text := "etcd on " + where + " has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded"
+	if slices.ContainsFunc(stuck, func(m etcd.MemberView) bool { return m.Lag != nil && *m.Lag > 0 }) { // TCP is slow to resume after a long outage
+		return memberCause(text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)), true
+	}
+	return memberCause(text, advice.WatchLoad(where)), len(stuck) > 0
 }

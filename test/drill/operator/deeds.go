@@ -62,7 +62,7 @@ var phrases = []phrase{
 	{SwitchOff, regexp.MustCompile(`\bswitch\b.*\boff\b`)},
 	{Start, regexp.MustCompile(`\b(re)?start\b|\bswitch\b.*\bon\b|\bmake sure that .*\bruns?\b|\b(put|move)\b.*\b(manifest|etcd\.yaml)\b.*\bback\b`)},
 	{ReadLog, regexp.MustCompile(`\b(read|see|look|check)\b.*\blogs?\b|(crictl|kubectl) logs|journalctl|/var/log/pods`)},
-	{Wait, regexp.MustCompile(`^(then |and )?wait\b`)},
+	{Wait, regexp.MustCompile(`^(then |and |if [^,]*, )?wait\b`)},
 }
 
 // tools are the commands that a person runs with a kubeconfig or an inventory. The first that fits counts.

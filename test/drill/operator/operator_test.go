@@ -105,6 +105,7 @@ func TestFollowsAdvice(t *testing.T) {
 				"3. Let it join (on node2)\n     systemctl start k3s\nhint: follow the steps above\n",
 		}, []string{"node0$ member replace node2", string(DeleteNode) + " [node2]", string(Join) + " [node2]"}},
 		{map[string]string{"status": "Fix: free some space on the disk of node1"}, []string{string(FreeDisk) + " [node1]"}},
+		{map[string]string{"status": "Fix: look at it: vmstat 1 5; if it is idle, wait a minute"}, []string{string(Wait) + " []"}},
 		{map[string]string{
 			"status":                              "Fix: kubectl etcd recover --ssh USER@NODE",
 			"recover --ssh root@node0,root@node1": "error: no\nhint: do it anyway: kubectl etcd defrag\nhint: name a backup:\n  kubectl etcd recover --ssh a --from-file FILE",
