@@ -65,7 +65,7 @@ func processFailures() []failure {
 			failure{name: "peer-port:duplicated", do: secondEtcd("0.0.0.0:2380"), traits: ofProcess | single, named: stranger, cure: stop},
 			failure{name: "database:refused", do: (*world).lockDatabase, traits: ofProcess | single, named: `has locked`},
 			failure{name: "open-files:gone", do: (*world).useUpFiles, traits: ofProcess | single | local, named: `open files`, cure: `LimitNOFILE`},
-			failure{name: "kubelet:gone", do: rewrite(lab.KubeletOff, text("off")), traits: whileOff, named: `kubelet.* does not run`},
+			failure{name: "kubelet:gone", do: rewrite(judge.KubeletOff, text("off")), traits: whileOff, named: `kubelet.* does not run`},
 			failure{name: "kubelet:wrong", do: rewrite("/var/lib/kubelet/config.yaml", nothing), traits: whileOff, named: `kubelet`, cure: `-u kubelet`},
 		),
 		in(judge.Settings, onlyKubeadm, 0,

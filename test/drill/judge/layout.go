@@ -13,6 +13,9 @@ const (
 // ActiveUnits has a file for each unit that a node's systemd runs, or restarts whenever it ends.
 const ActiveUnits = "/run/lab/active"
 
+// KubeletOff is a file with which a node boots without its kubelet, until systemctl starts that.
+const KubeletOff = "/etc/kubelet-disabled"
+
 const k3sServer = "/var/lib/rancher/k3s/server"
 
 // DataDir returns etcd's data directory.

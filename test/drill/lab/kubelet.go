@@ -58,9 +58,6 @@ type kubelet struct {
 
 const kubeletHealth = "127.0.0.1:10248"
 
-// KubeletOff is a file with which a node boots without its kubelet, until systemctl starts that.
-const KubeletOff = "/etc/kubelet-disabled"
-
 // boot is the first process of a node: its kubelet, and its systemd if the layout has a service. It writes a line when the
 // node can be entered, and starts pods and the service once its input is closed.
 func boot(root string, layout judge.Layout) (err error) {
@@ -81,7 +78,7 @@ func boot(root string, layout judge.Layout) (err error) {
 	_, _ = io.WriteString(os.Stdout, "booted\n")
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	for serves := layout == judge.K3s; ; { // k3s has a kubelet of its own
-		if !serves && !exists(KubeletOff) {
+		if !serves && !exists(judge.KubeletOff) {
 			if err := serveHealth(); err != nil {
 				return err
 			}
@@ -122,7 +119,7 @@ func serveHealth() error {
 // configured reports whether the kubelet has its configuration. Without it, a real one ends as soon as it has started.
 func configured() bool {
 	_, missing := os.Stat(kubeletConfigFile)
-	return missing == nil && !exists(KubeletOff)
+	return missing == nil && !exists(judge.KubeletOff)
 }
 
 // endNode kills the other processes of the node, and waits for them. The kernel would do that too, but then their CPU

@@ -75,7 +75,7 @@ exec nsenter -t "$pid" -m -p -u -n env -i HOME=/root PATH=%s sh -c "cd; $*"
 // systemctlScript is for nodes without a service. It knows only the kubelet.
 const systemctlScript = `#!/bin/sh
 case "$*" in
-*start*kubelet*) rm -f ` + KubeletOff + ` ;;
+*start*kubelet*) rm -f ` + judge.KubeletOff + ` ;;
 *status*kubelet* | *is-active*kubelet* | daemon-reload) ;;
 *) echo "systemctl: no such unit: $*" >&2; exit 1 ;;
 esac
