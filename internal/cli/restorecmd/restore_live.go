@@ -76,17 +76,24 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 func (o *restoreOptions) enough(overview etcd.Overview, found running) error {
 	switch {
 	case found.highest == 0:
-		errs := []error{errors.New("no member answers")}
-		for _, m := range overview.Members {
-			errs = append(errs, fmt.Errorf("%s: %s", m.Name, m.Error))
-		}
-		return errors.Join(errs...)
+		return withReasons("no member answers", overview)
 	case overview.Disagree:
 		return errors.New("its members disagree about the member list")
 	case len(found.members) == 0 && len(o.members) == 0:
-		return errors.New("no member could list the members")
+		return withReasons("no member could list the members", overview)
 	}
 	return nil
+}
+
+// withReasons returns an error that also says what is wrong with each member.
+func withReasons(text string, overview etcd.Overview) error {
+	errs := []error{errors.New(text)}
+	for _, m := range overview.Members {
+		if m.Error != "" {
+			errs = append(errs, fmt.Errorf("%s: %s", m.Name, m.Error))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // fits refuses a snapshot of another etcd of the same control plane, because it would replace the wrong data.

@@ -45,6 +45,7 @@ func TestLiveRefusesHalfAnAnswer(t *testing.T) {
 		{"all there", nil, etcd.Overview{}, running{members: []restore.Target{member}, highest: 7}, ""},
 		{"nobody answers", nil, etcd.Overview{}, running{members: []restore.Target{member}}, "no member answers"},
 		{"no list", nil, etcd.Overview{}, running{highest: 7}, "could list"},
+		{"why", nil, etcd.Overview{Members: []etcd.MemberView{{Name: "a", Error: "no answer in 5s"}}}, running{highest: 7}, "a: no answer in 5s"},
 		{"no list, but they are given", []restore.Target{member}, etcd.Overview{}, running{highest: 7}, ""},
 		{"two lists", nil, etcd.Overview{Disagree: true}, running{members: []restore.Target{member}, highest: 7}, "disagree"},
 	} {
