@@ -19,6 +19,8 @@ var (
 	objectName = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9.]*[/ ][a-z0-9][a-z0-9-]*|(crd|customresourcedefinition)s?[/ ][a-z0-9.-]+)( |$)`)
 	// nameInNamespace is objectName for a command line that has a namespace.
 	nameInNamespace = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9.]*[/ ][a-z0-9][a-z0-9.-]*( |$)`)
+	// snapshotName matches a file's usual name, which would otherwise pass for TYPE.GROUP.
+	snapshotName = regexp.MustCompile(`^[^/]*\.(db|snap|snapshot|age|gz|zip|zst)$`)
 )
 
 // namesObjects reports whether the arguments are like namespace/shop, and no file or folder has the type's name.
@@ -27,7 +29,7 @@ func namesObjects(c *cobra.Command, args []string) bool {
 	if c.Flags().Changed("namespace") {
 		pattern = nameInNamespace
 	}
-	if !pattern.MatchString(strings.Join(args, " ")) || strings.Contains(args[0], " ") {
+	if !pattern.MatchString(strings.Join(args, " ")) || strings.Contains(args[0], " ") || snapshotName.MatchString(args[0]) {
 		return false
 	}
 	kind, _, _ := strings.Cut(args[0], "/")
@@ -49,6 +51,11 @@ func refuseObjects(c *cobra.Command, args []string) error {
 		return nil
 	}
 	bringBack := append([]string{"undelete"}, args...)
+	for _, name := range []string{"at", "to-revision"} {
+		if c.Flags().Changed(name) {
+			bringBack = append(bringBack, "--at", c.Flags().Lookup(name).Value.String())
+		}
+	}
 	undelete := command.New(command.Cluster, bringBack...)
 	if c.Flags().Changed("archive") {
 		undelete.Needs |= command.Archive
