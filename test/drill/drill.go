@@ -112,6 +112,7 @@ func (w *world) causeTrouble(ctx context.Context) error {
 		return err
 	}
 	w.judge.NoteKeys(leader.judged())
+	w.wasUntidy = len(w.judge.Last().Untidy) > 0
 	w.say("trouble: %s (%s), while %s leads", t.name, names(hit, func(n *node) string { return n.name }), leader.name)
 	if err := t.cause(w, ctx, hit); err != nil {
 		return fmt.Errorf("trouble %s: %w", t.name, err)
@@ -148,7 +149,7 @@ func (w *world) repair(ctx context.Context) error {
 		node, flags = "", func() []string { return nil }
 	}
 	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill, or is as before, deserves none.
-	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && len(w.judge.Last().Untidy) == 0
+	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && !w.wasUntidy && len(w.judge.Last().Untidy) == 0
 	w.operator.Examine = w.examine
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine)
