@@ -46,6 +46,7 @@ var (
 	OthersDontWork = Condition{"if they don't"}
 	NoOtherQuorum  = Condition{"if no other node has a quorum"}
 	MachinesGone   = Condition{"if those machines are gone"}
+	DataLostToo    = Condition{"if its data is lost too"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 	NothingNewer   = Condition{"if no node and no backup has newer data"}
 	ThatWorks      = Condition{"if that works"}

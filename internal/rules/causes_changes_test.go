@@ -74,3 +74,18 @@ func TestNoSecondLearnerIsAdvised(t *testing.T) {
 		t.Error(fix)
 	}
 }
+
+// One member that is only stopped gives the survivor a quorum, without any loss.
+func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
+	blank, stopped, off := node{wiped: true}, node{stopped: true}, node{off: true}
+	for want, nodes := range map[string][]node{
+		"Fix: see why another member is down, as root on node2":  {blank, {}, stopped},
+		"status --on-node; if its data is lost too, recover":     {blank, {}, stopped, stopped, off},
+		"Fix: recover from the data that is left":                {blank, {}, off},
+		"Fix: recover from the data that is left: kubectl etcd ": {blank, {}, stopped, off, off},
+	} {
+		if said := words(world{nodes: nodes}.observe(t).judge()); !strings.Contains(said, want) {
+			t.Errorf("want %q in\n%s", want, said)
+		}
+	}
+}

@@ -88,15 +88,15 @@ func (f facts) fixForLostData(own etcd.MemberView) advice.Action {
 
 // fixFromKnownData is fixForLostData if the members that don't answer are down.
 func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
-	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
+	survivors := those(f.Members, func(m etcd.MemberView) bool {
 		return m.Source != f.Own && m.Status != nil && !m.Status.Learner && m.Status.Revision > 1
 	})
 	db := f.Node.Data.Database
 	switch {
 	case f.hasQuorum():
 		return f.replace(own)
-	case at >= 0:
-		return advice.Recover(f.machineOf(f.Members[at]))
+	case len(survivors) > 0:
+		return f.recoverIfNeeded(survivors)
 	case f.Node.OnlyLogIsLost() && len(db.Members) == 1: // no backup is newer
 		return advice.RecoverDatabase(db.Database, db.Revision).Or(advice.RestoreBackup())
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || db == nil): // the manifest of kubeadm's first member names no others
@@ -107,6 +107,19 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 		return advice.RecoverFromAny().Or(advice.RecoverDatabase(db.Database, db.Revision).If(advice.NothingNewer))
 	}
 	return advice.RecoverFromAny()
+}
+
+// recoverIfNeeded first leads to a member that may only be stopped, if such members and the survivors would have a quorum.
+// That loses no write, and a recovery would not start an etcd whose settings are wrong.
+func (f facts) recoverIfNeeded(survivors []etcd.MemberView) advice.Action {
+	recovery := advice.Recover(f.machineOf(survivors[0]))
+	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
+		return !f.visited(m) && (f.runs(m) || f.Ports[m.Source].Peer.Reach == cluster.Refused)
+	})
+	if len(unseen) == 0 || len(survivors)+len(unseen) < f.Verdict.Quorum {
+		return recovery
+	}
+	return advice.LookOn(f.machineOf(unseen[0]), "see why another member is down").Unless(advice.DataLostToo, recovery)
 }
 
 // peerURLs returns a peer URL of each member, from its settings or from a list. One that is not known may be "".
