@@ -3,6 +3,7 @@
 package advice
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -46,11 +47,15 @@ var (
 	OthersDontWork = Condition{"if they don't"}
 	NoOtherQuorum  = Condition{"if no other node has a quorum"}
 	MachinesGone   = Condition{"if those machines are gone"}
-	DataLostToo    = Condition{"if its data is lost too"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 	NothingNewer   = Condition{"if no node and no backup has newer data"}
 	ThatWorks      = Condition{"if that works"}
 )
+
+// FewerHaveData is the condition that starting members can't give a quorum.
+func FewerHaveData(quorum int) Condition {
+	return Condition{fmt.Sprintf("if fewer than %d members have their data", quorum)}
+}
 
 // If returns a, for the case that c holds.
 func (a Action) If(c Condition) Action { return a.after("%s, ", c.words) }

@@ -78,14 +78,24 @@ func TestNoSecondLearnerIsAdvised(t *testing.T) {
 // One member that is only stopped gives the survivor a quorum, without any loss.
 func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
 	blank, stopped, off := node{wiped: true}, node{stopped: true}, node{off: true}
-	for want, nodes := range map[string][]node{
-		"Fix: see why another member is down, as root on node2":  {blank, {}, stopped},
-		"status --on-node; if its data is lost too, recover":     {blank, {}, stopped, stopped, off},
-		"Fix: recover from the data that is left":                {blank, {}, off},
-		"Fix: recover from the data that is left: kubectl etcd ": {blank, {}, stopped, off, off},
+	const recovery = "Fix: recover from the data that is left"
+	for _, c := range []struct {
+		want    string
+		nodes   []node
+		learner bool // the last member
+	}{
+		{"as root on node2: kubectl etcd status --on-node; if fewer than 2 members have their data, recover", []node{blank, {}, stopped}, false},
+		{"Fix: see why etcd doesn't answer, as root on node3 and node4", []node{blank, {}, {}, blank, stopped}, false},
+		{recovery, []node{blank, {}, off}, false},
+		{recovery, []node{blank, {}, stopped, off, off}, false},
+		{recovery, []node{blank, {}, off, off, stopped, stopped}, true},
 	} {
-		if said := words(world{nodes: nodes}.observe(t).judge()); !strings.Contains(said, want) {
-			t.Errorf("want %q in\n%s", want, said)
+		f := world{nodes: c.nodes}.observe(t)
+		if c.learner {
+			f.Members[len(c.nodes)-1].Member.Learner, f.Verdict.Quorum = true, 3
+		}
+		if said := words(f.judge()); !strings.Contains(said, c.want) {
+			t.Errorf("want %q in\n%s", c.want, said)
 		}
 	}
 }

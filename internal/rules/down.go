@@ -109,17 +109,18 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	return advice.RecoverFromAny()
 }
 
-// recoverIfNeeded first leads to a member that may only be stopped, if such members and the survivors would have a quorum.
+// recoverIfNeeded first leads to the members that may only be stopped, if they and the survivors would have a quorum.
 // That loses no write, and a recovery would not start an etcd whose settings are wrong.
 func (f facts) recoverIfNeeded(survivors []etcd.MemberView) advice.Action {
 	recovery := advice.Recover(f.machineOf(survivors[0]))
 	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
-		return !f.visited(m) && (f.runs(m) || f.Ports[m.Source].Peer.Reach == cluster.Refused)
+		votes := m.Member != nil && !m.Member.Learner && !unstarted(m)
+		return votes && !f.visited(m) && (f.runs(m) || f.Ports[m.Source].Peer.Reach == cluster.Refused)
 	})
-	if len(unseen) == 0 || len(survivors)+len(unseen) < f.Verdict.Quorum {
+	if len(unseen) == 0 || len(survivors)+len(unseen) < f.Verdict.Quorum || f.mayHideQuorum() { // that has its own first step
 		return recovery
 	}
-	return advice.LookOn(f.machineOf(unseen[0]), "see why another member is down").Unless(advice.DataLostToo, recovery)
+	return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
 }
 
 // peerURLs returns a peer URL of each member, from its settings or from a list. One that is not known may be "".

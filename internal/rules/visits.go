@@ -32,8 +32,9 @@ func evaluateVisits(o *cluster.Observation, checks []rule) (all Findings) {
 		}
 	}
 	slices.SortStableFunc(views, func(a, b view) int {
-		return cmp.Or(order.FalseFirst(b.hasCause(), a.hasCause()), order.FalseFirst(b.main.diagnosed, a.main.diagnosed),
-			order.FalseFirst(b.isDown(), a.isDown()), order.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
+		return cmp.Or(order.FalseFirst(b.hasCause(), a.hasCause()), order.FalseFirst(a.advisesRecovery(), b.advisesRecovery()),
+			order.FalseFirst(b.main.diagnosed, a.main.diagnosed), order.FalseFirst(b.isDown(), a.isDown()),
+			order.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
 	})
 	all = slices.Concat(Findings{etcdItself(views)}, distinct(views), all)
 	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
@@ -88,6 +89,11 @@ func (f facts) isOwn(m etcd.MemberView) bool {
 // visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
 func (f facts) visited(m etcd.MemberView) bool {
 	return slices.ContainsFunc(f.Visits, func(v cluster.Visit) bool { return v.Seen.Known() && v.Seen.Value.Own == m.Name })
+}
+
+// advisesRecovery reports whether the node's own fault leads to a recovery, which starting another member may spare.
+func (v view) advisesRecovery() bool {
+	return v.hasCause() && !v.hasQuorum() && replacesData(v.main.Fix)
 }
 
 func (v view) isDown() bool {

@@ -67,6 +67,9 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		"most are wiped": {
 			[...]cluster.Visit{visit(0, 1, 2), with(visit(1, 1, 2), wiped), with(visit(2, 1, 2), wiped)}, etcd.Down, "Fix: recover from.*--ssh", "replace",
 		},
+		"one is wiped, and one only stopped": {
+			[...]cluster.Visit{visit(0, 1, 2), with(visit(1, 1, 2), wiped), visit(2, 1, 2)}, etcd.Down, "on node1: etcd's data.*Fix: on node2: ", "Fix: recover",
+		},
 		"two clusters": {
 			[...]cluster.Visit{visit(0), visit(1), with(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",
 		},
