@@ -149,10 +149,10 @@ func (w *world) repair(ctx context.Context) error {
 		node, flags = "", func() []string { return nil }
 	}
 	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill, or is as before, deserves none.
-	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && !w.wasUntidy && len(w.judge.Last().Untidy) == 0
+	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && len(w.judge.Last().Untidy) == 0
 	w.operator.Examine = w.examine
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
-		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine)
+		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine || w.wasUntidy && len(w.judge.Last().Untidy) > 0)
 	})
 	return cmp.Or(err, w.checkNamed("until the end"))
 }
