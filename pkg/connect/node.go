@@ -211,7 +211,7 @@ func (n *nodeSearch) dataLeft() string {
 	}
 	note := "; its data is in " + dir
 	if n.data != nil {
-		note += fmt.Sprintf(", up to revision %d, plus the changes in its log", n.data.Revision)
+		note += fmt.Sprintf(", up to revision %d, plus any changes in its log", n.data.Revision)
 	}
 	return note + "; keep a copy of it before anything is changed: cp -a " + command.Quote(dir) + " " + command.Quote(dir+".copy")
 }

@@ -158,7 +158,7 @@ func judgeLeaderChanges(f *Facts, limits Limits, o *outcome) {
 		}
 	}
 	if len(seen) > 0 {
-		o.ok("the leader stays")
+		o.ok("leader changes are rare")
 	}
 }
 

@@ -91,7 +91,7 @@ func judgeProposals(f *Facts, limits Limits, o *outcome) {
 		}
 	}
 	if len(failed) > 0 && len(pending) > 0 {
-		o.ok("writes are neither refused nor queued")
+		o.ok("proposals neither fail nor pile up")
 	}
 }
 
@@ -150,7 +150,7 @@ func judgePeers(f *Facts, limits Limits, o *outcome) {
 	}
 	judgePeerFailures(f, listed, limits, o)
 	if len(connected) > 0 {
-		o.ok("the members are connected to each other")
+		o.ok("the members that answer are connected to each other")
 	}
 }
 

@@ -100,7 +100,7 @@ func consensusCases() []checkCase {
 		{id: "H10", name: "silence", change: killAll, level: Unmeasured, says: "etcd-node0: it does not answer"},
 
 		{id: "H11", name: "a few in a month", change: resize(3), level: OK, says: "etcd-node0 saw 11 leader changes in 720h0m0s"},
-		{id: "H11", name: "without a sample", change: once, level: OK, says: "the leader stays"},
+		{id: "H11", name: "without a sample", change: once, level: OK, says: "changes are rare"},
 		{id: "H11", name: "many since the start", level: Warning, says: "etcd-node2 saw 4 leader changes in 10m0s; fewer than 4 in 15m0s are normal", fix: "disk", change: func(f *Facts) {
 			once(f)
 			set(f, 2, startedAgo(10*time.Minute), "etcd_server_leader_changes_seen_total 5")
@@ -120,10 +120,10 @@ func consensusCases() []checkCase {
 		{id: "H11", name: "many between the looks", level: Warning, says: "saw 4 leader changes within 10s", change: func(f *Facts) {
 			set(f, 1, "etcd_server_leader_changes_seen_total 16")
 		}},
-		{id: "H11", name: "restarted between the looks", level: OK, says: "the leader stays", change: func(f *Facts) {
+		{id: "H11", name: "restarted between the looks", level: OK, says: "changes are rare", change: func(f *Facts) {
 			set(f, 1, startedAgo(5*time.Second), "etcd_server_leader_changes_seen_total 1")
 		}},
-		{id: "H11", name: "restarted, and counts more by now", level: OK, says: "the leader stays", change: func(f *Facts) {
+		{id: "H11", name: "restarted, and counts more by now", level: OK, says: "changes are rare", change: func(f *Facts) {
 			setBefore(f, 1, "etcd_server_leader_changes_seen_total 1")
 			set(f, 1, startedAgo(5*time.Second), "etcd_server_leader_changes_seen_total 2")
 		}},
@@ -210,7 +210,7 @@ func peerCases() []checkCase {
 		}},
 		{id: "H14", name: "no list", level: Unmeasured, says: noList, change: unlisted},
 
-		{id: "H15", name: "none", change: resize(3), level: OK, says: "neither refused nor queued"},
+		{id: "H15", name: "none", change: resize(3), level: OK, says: "neither fail nor pile up"},
 		{id: "H15", name: "fail", level: Warning, says: "etcd-node1: 5.0 proposals a second fail", fix: "H10", change: func(f *Facts) {
 			set(f, 1, "etcd_server_proposals_failed_total 53")
 		}},

@@ -91,6 +91,10 @@ func judgeLists(f *Facts, _ Limits, o *outcome) {
 	}
 	if len(lists) == 1 {
 		for _, names := range lists {
+			if len(names) == 1 {
+				o.ok("there is only the list of %s", names[0])
+				continue
+			}
 			o.ok("%s list the same members", etcd.Count(len(names), "member"))
 		}
 		return
