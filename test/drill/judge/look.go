@@ -48,7 +48,7 @@ func (j *Judge) Look(ctx context.Context) State {
 	each(func(i int, v *view) {
 		*v = nodes[i].files()
 		v.marks["frozen processes"] = fmt.Sprint(nodes[i].frozen())
-		v.marks["kubelet"] = fmt.Sprint(nodes[i].glob(KubeletOff) == nil) // the etcd that it starts may answer nobody
+		v.marks["kubelet"] = fmt.Sprint(nodes[i].glob(KubeletOff) == nil) // starting it is a change, even if etcd then serves no client
 		v.foreign = differing(j.keys, nodes[i].keys())
 		if clients[i], _ = nodes[i].Client(ctx); clients[i] != nil { // otherwise it doesn't answer
 			nodes[i].ask(ctx, clients[i], v, probe(v.node))
