@@ -30,11 +30,8 @@ func (w *world) examine(ctx context.Context, c judge.Command, node string) error
 		return err
 	}
 	w.examined = append(w.examined, node)
-	// The cluster may change between two commands, so only what happens twice counts.
-	if w.crossCheck(ctx, c, node) == nil {
-		return nil
-	}
-	return w.crossCheck(ctx, w.call(ctx, w.lastStatus), node)
+	status := func() judge.Command { return w.call(ctx, w.lastStatus) }
+	return judge.WhileSteady(c, status, func(said judge.Command) error { return w.crossCheck(ctx, said, node) })
 }
 
 // crossCheck compares what status has said with health, and with the commands that its fix names.

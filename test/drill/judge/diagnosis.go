@@ -98,3 +98,26 @@ func CheckAgreement(status, health Command) error {
 	}
 	return nil
 }
+
+// maxComparisons ends [WhileSteady] for a cluster that never comes to rest.
+const maxComparisons = 5
+
+// WhileSteady compares what status has said with other commands. The cluster may change between two commands, so an error
+// counts if it comes twice, and status says the same before and after the second one.
+func WhileSteady(said Command, status func() Command, compare func(said Command) error) (err error) {
+	for done := range maxComparisons {
+		if err = compare(said); err == nil {
+			return nil
+		}
+		before := said
+		if said = status(); done > 0 && said.gist() == before.gist() {
+			break
+		}
+	}
+	return err
+}
+
+// gist returns the state and the fix of a verdict.
+func (c Command) gist() string {
+	return headline.FindString(c.Output) + timestamp.ReplaceAllString(c.fix(), "TIME")
+}

@@ -29,3 +29,27 @@ func TestDiagnosis(t *testing.T) {
 		}
 	}
 }
+
+// Each letter is the state of the cluster during one command. status and health take turns.
+func TestOnlyASteadyClusterIsCompared(t *testing.T) {
+	verdicts := map[byte]string{'h': "healthy: yes\n", 'a': "degraded: a is down\nFix: start a\n", 'b': "down: b is down too\nFix: start b\n"}
+	for states, broken := range map[string]bool{
+		"aa":          false,
+		"ahhh":        false,
+		"baahhh":      false, // members come back one by one
+		"ahaha":       true,
+		"bhahaha":     true,
+		"ahbhahbhahb": true, // it never rests
+	} {
+		left := states
+		next := func() Command {
+			said := Command{Output: verdicts[left[0]]}
+			left = left[1:]
+			return said
+		}
+		err := WhileSteady(next(), next, func(said Command) error { return CheckAgreement(said, next()) })
+		if (err != nil) != broken {
+			t.Errorf("%s: got %v", states, err)
+		}
+	}
+}
