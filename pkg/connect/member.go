@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/url"
@@ -161,7 +162,9 @@ func (c *Cluster) PeerCertificates(ctx context.Context, m *Member) (certificates
 	}
 	urls := m.Peers
 	if len(urls) == 0 && m.Reader != nil {
-		urls = peersOf(ctx, m.Reader)
+		if urls, err = peersOf(ctx, m.Reader); err != nil {
+			return nil, fmt.Errorf("its peer URLs are not known: %w", err)
+		}
 	}
 	for _, text := range urls {
 		u, err := url.Parse(text)
@@ -194,19 +197,19 @@ func peek(ctx context.Context, address string) (etcd.Certificate, error) {
 }
 
 // peersOf returns the peer URLs of the member that answers reader.
-func peersOf(ctx context.Context, reader etcd.Reader) []string {
+func peersOf(ctx context.Context, reader etcd.Reader) ([]string, error) {
 	status, err := reader.Status(ctx)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	members, err := reader.Members(ctx)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	for _, m := range members {
 		if m.ID == status.MemberID {
-			return m.PeerURLs
+			return m.PeerURLs, nil
 		}
 	}
-	return nil
+	return nil, errors.New("it is not in its own member list")
 }

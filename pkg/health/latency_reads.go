@@ -47,7 +47,7 @@ func judgeReads(f *Facts, limits Limits, o *outcome) {
 	}
 	if slowest != "" {
 		o.graded(worst.Seconds(), limits.at("linearizable-read"), never,
-			"a linearizable read takes %s at most, not counting the way from here (%s)", brief(worst.Seconds()), slowest)
+			"the median linearizable read takes %s on the slowest member, not counting the way from here (%s)", brief(worst.Seconds()), slowest)
 	}
 }
 

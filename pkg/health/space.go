@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -160,7 +161,7 @@ func judgeQuotaUse(f *Facts, limits Limits, o *outcome) {
 		o.say(level, "%s uses %.0f%% of its quota: %s of %s", m.Name(), m.Value*100, etcd.Size(last(m.Member).DBSize), etcd.Size(m.View.Quota))
 	}
 	if len(used) > 0 {
-		o.ok("at most %.0f%% of a quota is used", most*100)
+		o.ok("at most %.0f%% of a quota is used", max(math.Ceil(most*100), 1))
 	}
 }
 
@@ -311,7 +312,9 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return rules.NeedsLargeQuota(m.View) }) {
 		o.advise(advice.Shrink())
 	}
-	if len(quotas) > 0 {
+	if slices.ContainsFunc(quotas, func(m reading[int64]) bool { return m.Pod != nil && m.Pod.NodeMemory > 0 }) {
 		o.ok("quotas fit")
+	} else if len(quotas) > 0 {
+		o.ok("no quota is more than etcd is made for")
 	}
 }

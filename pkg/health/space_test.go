@@ -190,6 +190,11 @@ func sizeCases() []checkCase {
 		}},
 		{id: "H25", name: "none", change: quota(-1), level: Warning, says: "etcd-node0 has no quota"},
 		{id: "H25", name: "memory unknown", level: OK, says: "etcd-node1: its node's memory is not known", change: func(f *Facts) { f.Members[1].Pod = nil }},
+		{id: "H25", name: "no memory known", level: OK, says: "no quota is more than etcd is made for", change: func(f *Facts) {
+			for i := range f.Members {
+				f.Members[i].Pod = nil
+			}
+		}},
 		{id: "H25", name: "of a silent member", level: Warning, says: "etcd-node1 has a quota of 9 GiB", change: func(f *Facts) {
 			kill(f, 1)
 			f.Members[1].View.Quota = 9 << 30
