@@ -38,7 +38,10 @@ const (
 
 // Uncertain are the kinds that may be wrong about an unusual node, so a user can overrule them.
 func Uncertain() []ObstacleKind {
-	return []ObstacleKind{BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle, checks.LostKind, checks.CAKind, checks.VersionKind}
+	return []ObstacleKind{
+		BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle,
+		checks.LostKind, checks.CAKind, checks.VersionKind, checks.FlagsKind,
+	}
 }
 
 // Obstacle is something on a node that would make a recovery fail.
@@ -102,7 +105,7 @@ func (n *Node) Obstacles() []Obstacle {
 	if _, _, err := n.encryption(); err != nil {
 		found = append(found, n.obstacle(UnknownKeys, "can't read the API server's encryption keys: "+err.Error(), "check the file that kube-apiserver has as --encryption-provider-config"))
 	}
-	found = append(found, n.obstacles(checks.K3sKind, checks.K3sServer(n.service))...)
+	found = slices.Concat(found, n.obstacles(checks.FlagsKind, checks.Flags("/", n.host())), n.obstacles(checks.K3sKind, checks.K3sServer(n.service)))
 	if n.host().Pod(node.APIServer) && kubeletIsDown("/") {
 		found = append(found, n.obstacle(NoKubelet, "the kubelet doesn't run, so nothing would stop or start the control plane", "start it: systemctl start kubelet"))
 	}

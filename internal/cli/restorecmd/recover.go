@@ -149,7 +149,8 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
-	c.Flags().StringSliceVar(&o.overrule, "overrule", nil, "go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version")
+	c.Flags().StringSliceVar(&o.overrule, "overrule", nil,
+		"go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version, flags")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -55,6 +57,23 @@ func (s *State) settingFaults(now time.Time) []Fault {
 		}
 	}
 	return faults
+}
+
+// Rejection returns why etcd doesn't start with the flags in its manifest, whatever data it gets, or "". A log that is older
+// than the manifest is about other flags.
+func Rejection(root string, c discover.LocalCluster) string {
+	if faults := (&State{LocalCluster: c}).sharedPortFaults(); len(faults) > 0 {
+		return faults[0].Cause
+	}
+	logs := lastLogs(root, c.Pods[0])
+	manifest, err := os.Stat(c.Manifest)
+	if err != nil || len(logs) == 0 || manifest.ModTime().After(logs[0].ModTime()) {
+		return ""
+	}
+	if exit, _ := readLogs(root, c.Pods[0]); exit != nil && exit.Kind == Flags {
+		return "its log says: " + exit.Text
+	}
+	return ""
 }
 
 // isDeaf reports whether no listener can serve any advertised URL. Other addresses and ports may be translated on the way.
