@@ -86,6 +86,9 @@ func TestEachCauseIsNamed(t *testing.T) {
 			logs("membership: too many learner members in cluster")(s)
 			s.Pods[0].Image, s.Data.Database.Version = "etcd:3.6.4-0", "3.5.0"
 		},
+		"etcd waits for a write": func(s *State) {
+			s.Process.PID, s.Run.SlowSyncs = 7, slices.Repeat([]SlowSync{{now.Add(time.Second), 2 * time.Second}}, slowSyncs)
+		},
 		"two manifests":                     func(s *State) { s.Rival = "etcd.bak" },
 		"in no volume":                      func(s *State) { s.Unmounted = []FileFlag{{Name: "cert-file"}} },
 		"not for servers":                   usage(x509.ExtKeyUsageClientAuth),

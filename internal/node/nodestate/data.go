@@ -29,7 +29,7 @@ func (d Data) Blank() bool {
 }
 
 // ofLog matches the errors about a write-ahead log or its snapshots, and not about the database.
-var ofLog = regexp.MustCompile(`(?i)\b(wal|walpb|snap): |proto: Record|(open|read|repair) WAL`)
+var ofLog = regexp.MustCompile(`(?i)\b(wal|walpb|snap): |^proto: |proto: Record|(open|read|repair) WAL`)
 
 // OnlyLogIsLost reports whether the write-ahead log is gone or damaged, and nothing speaks against the database.
 func (s *State) OnlyLogIsLost() bool {

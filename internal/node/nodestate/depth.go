@@ -39,7 +39,7 @@ func (k Kind) Depth() Depth {
 func (s *State) Faults(now time.Time) []Fault {
 	return ranked(slices.Concat(
 		s.addressFaults(), s.apiServerFaults(now), s.certificateFaults(now), s.clonedFaults(), s.DataFaults(), s.diskFaults(), s.imageFaults(),
-		s.kernelFaults(), s.logFaults(), s.processFaults(), s.settingFaults(now), s.stoppedFaults(),
+		s.kernelFaults(), s.logFaults(), s.processFaults(now), s.settingFaults(now), s.stoppedFaults(),
 	))
 }
 

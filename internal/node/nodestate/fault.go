@@ -65,12 +65,12 @@ func say(format string, values ...any) advice.Action {
 	return advice.Worded(command.Textf(format, values...))
 }
 
-func (s *State) processFaults() []Fault {
+func (s *State) processFaults(now time.Time) []Fault {
 	switch {
 	case s.Process.Stopped:
 		return []Fault{{Kind: Frozen, Stops: true, Cause: "etcd's process on this node is frozen",
 			Fix: say("let it continue, on this node: kill -CONT %d", s.Process.PID)}}
-	case s.WaitsForDisk:
+	case s.WaitsForDisk, s.Process.PID != 0 && s.Run.SlowSince(now) > 0: // a look may fall between two slow writes
 		return []Fault{{Kind: DiskHangs, Stops: true, Cause: "the disk of " + s.DataDir + " hangs or is slow: etcd waits for a write to it",
 			Fix: advice.CheckDisk("this node")}}
 	case s.Process.PID == 0 && s.NoKubelet && s.Distro == "kubeadm":
@@ -194,11 +194,12 @@ func (s *State) withoutLog(cause string) string {
 
 // whyBehind says why a member that has data knows less than it has confirmed. An etcd that starts without its log begins
 // an empty one, whereas every earlier state of a disk has entries. Only a founder adds some at once, one for each member.
+// etcd takes a damaged record for a torn write if its length is wrong, and cuts the log off there (server/v3 storage/wal, Repair).
 func (s *State) whyBehind() string {
 	if strings.Contains(s.Log.Text, emptyLog) {
 		return s.withoutLog("etcd has started without its write-ahead log")
 	}
-	return "etcd's data in " + s.DataDir + " is older than what this member has confirmed, as after its disk was taken back or its log was lost"
+	return "etcd's data in " + s.DataDir + " is older than what this member has confirmed, as after its disk was taken back, or its log was lost or damaged"
 }
 
 // Moved returns the fault of a manifest that doesn't lead to the data in Elsewhere.

@@ -101,7 +101,8 @@ func ReadLog(log io.Reader) (found *Exit) {
 
 func parseLine(line string) (text string, fatal bool) {
 	var entry struct{ Log, Level, Msg, Error string }
-	line = criPrefix.ReplaceAllString(line, "")
+	// In some builds of etcd 3.7, protobuf's errors have a no-break space (google.golang.org/protobuf, internal/errors).
+	line = strings.ReplaceAll(criPrefix.ReplaceAllString(line, ""), "\u00a0", " ")
 	if text, fatal, ok := parseLogrus(line); ok {
 		return text, fatal
 	}

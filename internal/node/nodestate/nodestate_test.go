@@ -54,6 +54,21 @@ func TestReadLog(t *testing.T) {
 	}
 }
 
+// The words depend on etcd's version of protobuf, and the space after its name on the build.
+func TestOnlyLogIsLost(t *testing.T) {
+	const unreadable = "cannot parse invalid wire-format data"
+	for text, want := range map[string]bool{
+		"walpb: crc mismatch": true, "proto: wrong wireType = 5 for field Data": true, "proto: " + unreadable: true, "proto:\u00a0" + unreadable: true,
+		"failed to unmarshal mvccpb.KeyValue: proto: " + unreadable: false, "failed to open database: invalid database": false,
+	} {
+		exit := ReadLog(strings.NewReader(`{"level":"fatal","msg":"discovery failed","error":"` + text + `"}`))
+		s := State{Data: Data{Written: time.Now(), Database: &snapshot.DataDir{Revision: 50}}, Log: exit}
+		if exit.Kind != Damaged || s.OnlyLogIsLost() != want {
+			t.Errorf("%q: kind %d, want %t", text, exit.Kind, want)
+		}
+	}
+}
+
 func TestFaults(t *testing.T) {
 	for _, test := range []struct {
 		change     func(*State)

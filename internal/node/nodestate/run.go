@@ -115,7 +115,7 @@ func (r *Run) add(line []byte) {
 	case entry.Log != "": // Docker's format
 		r.add([]byte(entry.Log))
 	case entry.Msg == "Running: ":
-		*r = Run{}
+		*r = Run{Member: r.Member} // until this run has read its data
 	case entry.Msg == "now serving peer/client/metrics":
 		r.Listens = true
 	case entry.Msg == "prober detected unhealthy status" && entry.Error != "":

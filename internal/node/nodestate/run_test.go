@@ -18,3 +18,14 @@ func TestOnlyTheLastSlowSyncsCount(t *testing.T) {
 		}
 	}
 }
+
+// A service that ends again and again may be seen at any line of its journal.
+func TestTheMemberIsKnownWhileEtcdStartsAgain(t *testing.T) {
+	const starts, reads = `{"msg":"Running: "}` + "\n", `{"msg":"restarting local member","local-member-id":"%s"}` + "\n"
+	first := starts + fmt.Sprintf(reads, "a1")
+	for journal, want := range map[string]string{first: "a1", first + starts: "a1", first + starts + fmt.Sprintf(reads, "b2"): "b2"} {
+		if got := readRun([]byte(journal)).Member; fmt.Sprintf("%x", uint64(got)) != want {
+			t.Errorf("got %s, want %s from\n%s", got, want, journal)
+		}
+	}
+}
