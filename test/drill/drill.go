@@ -154,6 +154,9 @@ func (w *world) repair(ctx context.Context) error {
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine || w.wasUntidy && len(w.judge.Last().Untidy) > 0)
 	})
+	if w.generated.has(destroys) { // a repair is checked before it begins, and without one a new leader has sent all data
+		return err
+	}
 	return cmp.Or(err, w.checkNamed("until the end"))
 }
 

@@ -177,3 +177,18 @@ func TestAdviceThatLeadsNowhere(t *testing.T) {
 		}
 	}
 }
+
+func TestAWayThatDependsOnALookIsNotOnOffer(t *testing.T) {
+	const recovery = "recover: kubectl etcd recover --ssh root@10.0.0.1\n"
+	for fix, want := range map[string]int{
+		"Fix: " + recovery: 1,
+		"Fix: start it; if it has no data, " + recovery:                                  1,
+		"Fix: look on node1: kubectl etcd status --on-node\nOr: " + recovery:             1,
+		"Fix: look on node1: kubectl etcd status --on-node; if it has none, " + recovery: 0,
+	} {
+		o := Operator{Site: &play{}, Console: true, SSH: true, Home: "node0"}
+		if got := o.Offers(judge.Command{Output: fix}, "node0"); len(got) != want {
+			t.Errorf("got %v for\n%s", got, fix)
+		}
+	}
+}

@@ -100,11 +100,14 @@ type Call struct {
 
 // Offers returns the commands that change something, and with which a way out in an output begins. It leaves out those that
 // wait for their like on other nodes, and those with a placeholder, where a refusal may be about the operator's own input.
+// Nor is a way on offer whose condition a look at other nodes has yet to settle.
 func (o *Operator) Offers(c judge.Command, here string) (calls []Call) {
+	looks := false
 	for _, opt := range options(c.Output) {
-		if placeholder.MatchString(opt[0].command) {
+		if placeholder.MatchString(opt[0].command) || looks && strings.HasPrefix(opt[0].words, "if ") {
 			continue
 		}
+		looks = looks || strings.HasPrefix(opt[0].command, "kubectl etcd status ")
 		if tasks := o.plan(opt[:1], here); len(tasks) > 0 && (judge.Command{Args: tasks[0].args}).Changes() && !together(tasks[0]) {
 			calls = append(calls, Call{tasks[0].nodes[0], tasks[0].args})
 		}
