@@ -63,13 +63,34 @@ func RecoverOn(survivor string) Action {
 	return ifRecovers(say("recover from the data that is left, on %s: %s", survivor, fromThisNode))
 }
 
-// RecoverFromAny is Recover if it is not known whether any node has data.
-func RecoverFromAny() Action {
-	return ifRecovers(Recover("a control plane node that still has its data").Or(RestoreBackup().If(Condition{"if no node has its data"})))
+// RecoverFromAnother is Recover if this node has no data, and it is not known which one has.
+func RecoverFromAnother() Action {
+	return Recover("another control plane node that still has its data")
+}
+
+// OrRestore adds the last resort to a recovery for which no node may have data. The way of another owner covers both.
+func OrRestore(recovery Action) Action {
+	return bySite(func(s Site) Action {
+		if !s.insteadOfRecover().IsZero() {
+			return recovery
+		}
+		return recovery.Or(RestoreBackup().If(Condition{"if no node has its data"}))
+	})
 }
 
 // RestoreBackup starts again from a backup.
 func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
+
+// RestoreOwnBackup gives new logs to a cluster that has a quorum. machine has its newest data.
+func RestoreOwnBackup(machine string) Action {
+	return bySite(func(s Site) Action {
+		if other := s.insteadOfRecover(); !other.IsZero() {
+			return say("back it up: %s", command.New(command.Cluster, "backup", "-f", "FILE")).Then(other)
+		}
+		return say("back it up, as root on %s: %s", machine, command.New(command.Nothing, "backup", "--on-node", "-f", "FILE")).
+			Then(say("restore that for all nodes, there: %s", fromBackup))
+	})
+}
 
 // RecoverDatabase is for a member whose log is unusable. etcd commits its database ten times a second.
 func RecoverDatabase(path string, revision int64) Action {

@@ -54,6 +54,7 @@ func suspects() []suspect {
 		{"joiner cut off", admission, facts.cutOffJoiner},
 		{"joiner unreachable", admission, facts.unreachableJoiner},
 		{"moved", admission, facts.movedWithoutList},
+		{"skipping", admission, facts.skippedWrites},
 		{"data", data, facts.lostData},
 		{"leftover alarm", data, facts.leftoverAlarm},
 		{"changed machines", symptom, facts.outdatedNodes},

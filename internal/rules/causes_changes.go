@@ -112,20 +112,17 @@ func (f facts) cutOffJoiner() (cause, bool) {
 	}
 	return memberCause("etcd on this node has no data, and reaches no port of "+f.machinesOf(away)+
 		": either those machines are off, or a firewall or the network is in the way", f.startOrLook(away...).
-		Or(advice.RecoverFromAny().If(advice.MachinesGone))), true
+		Or(advice.OrRestore(advice.RecoverFromAnother()).If(advice.MachinesGone))), true
 }
 
-// neverStarted fits a new member, which has no data yet, and so has lost none. Without an error in its log, etcd's own fix stays.
+// neverStarted fits a new member that has ended. One that runs without an error waits for the leader, like any other.
 func (f facts) neverStarted() (cause, bool) {
 	own, down := f.ownDown()
 	if !down || !unstarted(own) {
 		return cause{}, false
 	}
 	if f.Node.Log == nil {
-		if f.Node.Process.PID == 0 {
-			return memberCause("etcd does not run on this node, and no log shows why", advice.StartHere().Or(advice.Worded(f.Verdict.Fix))), true
-		}
-		return cause{fix: advice.Worded(f.Verdict.Fix)}, true
+		return memberCause("etcd does not run on this node, and no log shows why", advice.StartHere().Or(advice.Worded(f.Verdict.Fix))), f.Node.Process.PID == 0
 	}
 	text, fix := "etcd on this node can't join: "+f.Node.Log.Text, advice.CorrectFlag("initial-cluster", "this node")
 	answering := those(f.Members, func(m etcd.MemberView) bool { return m.Status != nil })

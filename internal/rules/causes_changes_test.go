@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -20,6 +21,7 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		f.Node.Run.Complaints = []nodestate.Complaint{{Peer: last.ID(), At: f.At, Text: "dial tcp: network is unreachable"}}
 		f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"}
 	}
+	waits := func(f *facts) { f.Members[0].Member.Name, f.Node.Process.PID = "", 7 }
 	for _, c := range []struct {
 		want, not string
 		nodes     []node
@@ -41,6 +43,13 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		{"Fix: correct initial-cluster", "correct the member list", []node{blank, {}, {}}, func(f *facts) {
 			f.Node.Peers = []discover.Peer{{Name: "node1", URLs: []string{"http://localhost:2380"}}}
 		}},
+		{"but this node reaches none of its ports", "is gone", []node{blank, {}, {clientPort: cluster.Dropped}}, func(f *facts) {
+			waits(f)
+			f.Ports["node2"] = cluster.Ports{Client: f.Ports["node2"].Client, Peer: cluster.Port{Reach: cluster.Dropped}}
+		}},
+		{"MTU", "is gone", []node{blank, {}, {}}, func(f *facts) { waits(f); f.Node.Run.Stalled = f.At }},
+		{"Fix: ", "is gone", []node{blank, {}, {}}, waits},
+		{"Fix: back it up, as root on node1", "member replace", []node{blank, {}, {}}, func(f *facts) { f.Verdict.Topic = topic.Skipping }},
 		{"disk hangs", "address is wrong", []node{{}, {hung: true}, off}, added},
 		{"Fix: start etcd on node1 and node2", "is gone", []node{blank, off, off}, ended},
 		{"if those machines are gone, recover", "member replace", []node{{}, off, off}, func(*facts) {}},
@@ -86,6 +95,8 @@ func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
 	}{
 		{"as root on node2: kubectl etcd status --on-node; if fewer than 2 members have their data, recover", []node{blank, {}, stopped}, false},
 		{"Fix: see why etcd doesn't answer, as root on node3 and node4", []node{blank, {}, {}, blank, stopped}, false},
+		{"as root on node1 and node2: kubectl etcd status --on-node; if fewer than 2 members have their data, recover", []node{blank, stopped, stopped}, false},
+		{recovery, []node{blank, stopped, off}, false},
 		{recovery, []node{blank, {}, off}, false},
 		{recovery, []node{blank, {}, stopped, off, off}, false},
 		{recovery, []node{blank, {}, off, off, stopped, stopped}, true},

@@ -116,6 +116,8 @@ func (f facts) refusedCertificate() (cause, bool) {
 func (f facts) lostData() (cause, bool) {
 	own, _ := f.own()
 	switch fault, found := f.ownFault(); {
+	case unstarted(own): // it has no data yet, and so has lost none
+		return cause{}, false
 	case fault.Kind == nodestate.MovedData:
 		return memberCause(fault.Cause, fault.Fix.Unless(advice.OutOfDate, f.fixForLostData(own))), true
 	case !found || !fault.Fix.IsZero():
@@ -136,6 +138,8 @@ func (f facts) awaitsOthers(own etcd.MemberView) bool {
 func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 	pid, last := f.Node.Process.PID, f.orReplace(own)
 	switch {
+	case unstarted(own):
+		return "", advice.Worded(f.Verdict.Fix)
 	case f.awaitsOthers(own):
 		return "", f.regainQuorum()
 	case own.Status != nil && own.Status.Leader != 0 && f.visited(own): // the verdict may be from a node that takes it for stopped

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -165,4 +166,15 @@ func (f facts) staleCache() []Finding {
 		found.Causes[0] += " (on " + strings.Join(nodes, " and ") + ")"
 	}
 	return []Finding{found}
+}
+
+// skippedWrites comes before the lost data of one member, because no member can be replaced without a write.
+func (f facts) skippedWrites() (cause, bool) {
+	working := f.Working()
+	if f.Verdict.Topic != topic.Skipping || len(working) == 0 {
+		return cause{}, false
+	}
+	newest := slices.MaxFunc(working, func(a, b etcd.MemberView) int { return cmp.Compare(a.Status.Revision, b.Status.Revision) })
+	return memberCause("etcd skips writes while its database is ahead of its write-ahead log: either the logs were damaged, or a database was copied in",
+		advice.RestoreOwnBackup(f.machineOf(newest))), true
 }

@@ -96,28 +96,29 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	case f.hasQuorum():
 		return f.replace(own)
 	case len(survivors) > 0:
-		return f.recoverIfNeeded(survivors)
+		return f.recoverIfNeeded(len(survivors), advice.Recover(f.machineOf(survivors[0])))
 	case f.Node.OnlyLogIsLost() && len(db.Members) == 1: // no backup is newer
 		return advice.RecoverDatabase(db.Database, db.Revision).Or(advice.RestoreBackup())
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || db == nil): // the manifest of kubeadm's first member names no others
 		return advice.ReplaceOrRestore(f.Node.MemberName)
 	case len(f.silentOthers()) == 0:
 		return advice.RestoreBackup()
-	case f.Node.OnlyLogIsLost():
-		return advice.RecoverFromAny().Or(advice.RecoverDatabase(db.Database, db.Revision).If(advice.NothingNewer))
 	}
-	return advice.RecoverFromAny()
+	fix := advice.OrRestore(f.recoverIfNeeded(0, advice.RecoverFromAnother()))
+	if f.Node.OnlyLogIsLost() {
+		return fix.Or(advice.RecoverDatabase(db.Database, db.Revision).If(advice.NothingNewer))
+	}
+	return fix
 }
 
 // recoverIfNeeded first leads to the members that may only be stopped, if they and the survivors would have a quorum.
 // That loses no write, and a recovery would not start an etcd whose settings are wrong.
-func (f facts) recoverIfNeeded(survivors []etcd.MemberView) advice.Action {
-	recovery := advice.Recover(f.machineOf(survivors[0]))
+func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Action {
 	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
-		votes := m.Member != nil && !m.Member.Learner && !unstarted(m)
+		votes := len(f.Voters()) == 0 || m.Member != nil && !m.Member.Learner && !unstarted(m) // without a list, each counts
 		return votes && !f.visited(m) && (f.runs(m) || f.Ports[m.Source].Peer.Reach == cluster.Refused)
 	})
-	if len(unseen) == 0 || len(survivors)+len(unseen) < f.Verdict.Quorum || f.mayHideQuorum() { // that has its own first step
+	if len(unseen) == 0 || survivors+len(unseen) < f.Verdict.Quorum || f.mayHideQuorum() { // that has its own first step
 		return recovery
 	}
 	return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)

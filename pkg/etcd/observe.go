@@ -43,6 +43,9 @@ type reading struct {
 	proxy   bool  // it is a gRPC proxy
 	quota   int64 // from its metrics; 0 if they were not read
 
+	unanswered bool // the request for the alarms, which etcd treats as a write, timed out
+	skips      bool // see [reading.skipsWrites]
+
 	agreement Agreement
 }
 
@@ -67,16 +70,19 @@ func read(ctx context.Context, source Source, timeout time.Duration) reading {
 		return r
 	}
 	r.status, r.certs = &status, certificatesOf(source.Reader)
-	ctx, cancel = context.WithTimeout(ctx, timeout)
+	second, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asked sync.WaitGroup
 	if source.Client != nil {
-		asked.Go(func() { r.quota = source.Client.Quota(ctx, status) })
+		asked.Go(func() { r.quota = source.Client.Quota(second, status) })
 	}
 	if !status.Learner {
-		r.readRest(ctx)
+		r.readRest(second)
 	}
 	asked.Wait()
+	if r.passed && r.unanswered {
+		r.skips = r.skipsWrites(ctx)
+	}
 	return r
 }
 
@@ -91,7 +97,7 @@ func (r *reading) readRest(ctx context.Context) {
 		r.proxy = errors.Is(err, ErrProxy)
 	})
 	if r.status.Leader != 0 {
-		asked.Go(func() { r.alarms, _ = r.source.Reader.Alarms(ctx) })
+		asked.Go(func() { r.unanswered = r.readAlarms(ctx) })
 		if reader, ok := r.source.Reader.(HealthReader); ok {
 			asked.Go(func() {
 				r.health = deadlineError(ctx, reader.Health(ctx))
@@ -180,6 +186,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
 		v.Lag = &lag
 		v.passed, v.failed, v.untried = r.reading.passed, r.reading.failed(), r.reading.untried()
+		v.skips = r.reading.skips
 		v.Healthy = r.reading.health == nil && v.Member != nil && !v.unstarted() &&
 			v.Status.Leader != 0 && !v.has("CORRUPT")
 	}

@@ -35,6 +35,7 @@ func judge(o Overview) Verdict {
 	}
 	j.judgeQuorum(o.Members)
 	j.judgeAlarms(o)
+	j.judgeWrites(o.Members)
 	j.judgeAgreement(o.Members)
 	j.judgeMembers(o.Members)
 	for _, member := range o.Members {

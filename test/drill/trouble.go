@@ -56,6 +56,7 @@ func troubles() []trouble {
 		{name: "wiped-few", needs: several, hits: fewer, cause: (*world).wipe, harmless: true}, // a new leader may send it all data
 		{name: "wiped-most", needs: several, hits: most, cause: (*world).wipe, harmless: true},
 		{name: "wiped-all", needs: files, hits: all, cause: (*world).wipe},
+		{name: "database-ahead", needs: notK3s, hits: all, cause: (*world).advanceDatabases},
 		{name: "frozen-few", needs: several, hits: fewer, cause: (*world).freeze},
 		{name: "frozen-most", hits: most, cause: (*world).freeze},
 		{name: "disk-full", hits: one, cause: (*world).fillDisk},

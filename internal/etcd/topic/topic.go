@@ -11,4 +11,5 @@ const (
 	Certificate       // a certificate ends soon
 	LargeQuota        // a quota is above what etcd is made for
 	Silent            // members don't answer, and the others have a quorum
+	Skipping          // reads work, and writes get no answer
 )

@@ -39,7 +39,7 @@ func (s *State) OnlyLogIsLost() bool {
 	if s.Log != nil && s.Log.Kind == Damaged {
 		return ofLog.MatchString(s.Log.Text)
 	}
-	return s.Data.Written.IsZero()
+	return s.Data.Written.IsZero() || s.Run.Skips()
 }
 
 // Disk is the file system of the data directory.

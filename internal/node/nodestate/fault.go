@@ -178,6 +178,9 @@ func (s *State) DataFaults() []Fault {
 		return []Fault{{Kind: Damaged, Stops: true, Cause: "etcd's database in " + s.DataDir + " is damaged"}}
 	case !s.Data.Blank() && s.Data.Database == nil && s.Data.Dir != "" && s.Process.PID == 0:
 		return []Fault{{Kind: Damaged, Stops: true, Cause: "etcd's database in " + s.DataDir + " is missing, or can't be read"}}
+	case !s.Data.Blank() && s.Process.PID != 0 && s.Run.Skips():
+		return []Fault{{Kind: Damaged, Stops: true, Cause: fmt.Sprintf("etcd's database in %s is at entry %d, but its write-ahead log only at %d: "+
+			"either that log was lost or damaged, or the database was copied in", s.DataDir, s.Run.Applied, s.Run.LastEntry)}}
 	case !s.Data.Blank():
 		return nil
 	case s.Elsewhere.Dir != "":

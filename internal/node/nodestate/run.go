@@ -26,7 +26,16 @@ type Run struct {
 	Signalled  bool        // it was told to stop
 	Again      bool        // and so was the run before it, of the same pod
 	SlowSyncs  []SlowSync  // the last few, the latest last
+
+	Applied, LastEntry uint64 // how far its database and its log had got when it started; etcd 3.5 doesn't log Applied
+	Unready            bool   // its first write, which comes before it serves clients, gets no answer
 }
+
+// Skips reports whether etcd waits for a write that it drops itself, because its database claims to have that already.
+func (r Run) Skips() bool { return r.Unready && r.Applied > r.LastEntry }
+
+// raftStart matches the line with which raft starts.
+var raftStart = regexp.MustCompile(`^newRaft .* lastindex: (\d+)`)
 
 // SlowSync is a write to the log that took more than a second (server/v3 storage/wal, warnSyncDuration).
 type SlowSync struct {
@@ -101,6 +110,7 @@ func (r *Run) add(line []byte) {
 		Peer                string `json:"remote-peer-id"`
 		Caller              string `json:"remote-addr"`
 		Took                string
+		Index               json.RawMessage
 	}
 	if json.Unmarshal(line, &entry) != nil {
 		return
@@ -126,6 +136,12 @@ func (r *Run) add(line []byte) {
 		}
 	case entry.Error == nameRefused && ofPeer:
 		r.Unwelcome = at
+	case entry.Msg == "restore consistentIndex":
+		r.Applied, _ = strconv.ParseUint(string(entry.Index), 10, 64) // 0 causes no finding
+	case raftStart.MatchString(entry.Msg):
+		r.LastEntry, _ = strconv.ParseUint(raftStart.FindStringSubmatch(entry.Msg)[1], 10, 64) // etcd's are in range
+	case strings.HasSuffix(entry.Msg, " local member to cluster through raft"):
+		r.Unready = strings.HasPrefix(entry.Msg, "failed")
 	case entry.Msg == "slow fdatasync":
 		took, _ := time.ParseDuration(entry.Took) // 0 causes no finding
 		r.SlowSyncs = append(r.SlowSyncs[max(0, len(r.SlowSyncs)-slowSyncs+1):], SlowSync{at, took})

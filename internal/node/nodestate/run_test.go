@@ -29,3 +29,24 @@ func TestTheMemberIsKnownWhileEtcdStartsAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestADatabaseAheadOfItsLog(t *testing.T) {
+	const (
+		starts = `{"msg":"restore consistentIndex","index":%d}
+{"msg":"newRaft a1 [peers: [], term: 2, commit: 4, applied: 0, lastindex: 40, lastterm: 2]"}
+`
+		waits = `{"msg":"failed to publish local member to cluster through raft"}` + "\n"
+		ready = `{"msg":"published local member to cluster through raft"}` + "\n"
+	)
+	for log, want := range map[string]bool{
+		fmt.Sprintf(starts, 90) + waits:         true,
+		fmt.Sprintf(starts, 90):                 false,
+		fmt.Sprintf(starts, 90) + waits + ready: false, // the leader has sent the rest
+		fmt.Sprintf(starts, 40) + waits:         false, // it lacks a quorum
+	} {
+		s := State{Run: readRun([]byte(log)), Process: Process{PID: 7}, Data: Data{Dir: "/d", Written: time.Now()}}
+		if faults := s.DataFaults(); len(faults) > 0 != want {
+			t.Errorf("got %q from\n%s", causesOf(faults), log)
+		}
+	}
+}
