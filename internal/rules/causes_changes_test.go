@@ -21,6 +21,7 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		f.Node.Run.Complaints = []nodestate.Complaint{{Peer: last.ID(), At: f.At, Text: "dial tcp: network is unreachable"}}
 		f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"}
 	}
+	skips := func(f *facts) { f.Verdict.State, f.Verdict.Topic = etcd.Down, topic.Skipping }
 	waits := func(f *facts) { f.Members[0].Member.Name, f.Node.Process.PID = "", 7 }
 	for _, c := range []struct {
 		want, not string
@@ -49,7 +50,8 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		}},
 		{"MTU", "is gone", []node{blank, {}, {}}, func(f *facts) { waits(f); f.Node.Run.Stalled = f.At }},
 		{"Fix: ", "is gone", []node{blank, {}, {}}, waits},
-		{"Fix: back it up, as root on node1", "member replace", []node{blank, {}, {}}, func(f *facts) { f.Verdict.Topic = topic.Skipping }},
+		{"Fix: back it up, as root on node1", "member replace", []node{blank, {}, {}}, skips},
+		{"Fix: see whether the other members work, as root on node2", "member replace", []node{{}, {}, {clientPort: cluster.Dropped}}, skips},
 		{"disk hangs", "address is wrong", []node{{}, {hung: true}, off}, added},
 		{"Fix: start etcd on node1 and node2", "is gone", []node{blank, off, off}, ended},
 		{"if those machines are gone, recover", "member replace", []node{{}, off, off}, func(*facts) {}},

@@ -171,10 +171,13 @@ func (f facts) staleCache() []Finding {
 // skippedWrites comes before the lost data of one member, because no member can be replaced without a write.
 func (f facts) skippedWrites() (cause, bool) {
 	working := f.Working()
-	if f.Verdict.Topic != topic.Skipping || len(working) == 0 {
+	if f.Verdict.Topic != topic.Skipping || f.Verdict.State != etcd.Down || len(working) == 0 {
 		return cause{}, false
 	}
 	newest := slices.MaxFunc(working, func(a, b etcd.MemberView) int { return cmp.Compare(a.Status.Revision, b.Status.Revision) })
-	return memberCause("etcd skips writes while its database is ahead of its write-ahead log: either the logs were damaged, or a database was copied in",
-		advice.RestoreOwnBackup(f.machineOf(newest))), true
+	fix := advice.RestoreOwnBackup(f.machineOf(newest))
+	if unseen := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.visited(m) }); len(unseen) > 0 { // they may apply each write
+		fix = advice.LookOn(f.machinesOf(unseen), "see whether the other members work").Unless(advice.OthersDontWork, fix)
+	}
+	return memberCause("etcd skips writes while its database is ahead of its write-ahead log: either the logs were damaged, or a database was copied in", fix), true
 }

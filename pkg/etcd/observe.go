@@ -43,8 +43,8 @@ type reading struct {
 	proxy   bool  // it is a gRPC proxy
 	quota   int64 // from its metrics; 0 if they were not read
 
-	unanswered bool // the request for the alarms, which etcd treats as a write, timed out
-	skips      bool // see [reading.skipsWrites]
+	lateAlarms bool // that request has timed out
+	write      writeFate
 
 	agreement Agreement
 }
@@ -80,8 +80,8 @@ func read(ctx context.Context, source Source, timeout time.Duration) reading {
 		r.readRest(second)
 	}
 	asked.Wait()
-	if r.passed && r.unanswered {
-		r.skips = r.skipsWrites(ctx)
+	if r.passed && r.lateAlarms {
+		r.write = r.writeAgain(ctx)
 	}
 	return r
 }
@@ -97,7 +97,7 @@ func (r *reading) readRest(ctx context.Context) {
 		r.proxy = errors.Is(err, ErrProxy)
 	})
 	if r.status.Leader != 0 {
-		asked.Go(func() { r.unanswered = r.readAlarms(ctx) })
+		asked.Go(func() { r.lateAlarms = r.readAlarms(ctx) })
 		if reader, ok := r.source.Reader.(HealthReader); ok {
 			asked.Go(func() {
 				r.health = deadlineError(ctx, reader.Health(ctx))
@@ -186,7 +186,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
 		v.Lag = &lag
 		v.passed, v.failed, v.untried = r.reading.passed, r.reading.failed(), r.reading.untried()
-		v.skips = r.reading.skips
+		v.write = r.reading.write
 		v.Healthy = r.reading.health == nil && v.Member != nil && !v.unstarted() &&
 			v.Status.Leader != 0 && !v.has("CORRUPT")
 	}

@@ -73,7 +73,7 @@ type MemberView struct {
 	// none was tried or it timed out, which says nothing about etcd.
 	passed, failed bool
 	untried        bool // etcdctl could not be run for that read
-	skips          bool // see [reading.skipsWrites]
+	write          writeFate
 
 	waited time.Duration // how long its status was waited for, if that time ran out
 }

@@ -11,56 +11,71 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// skipper is a member whose first writes get no answer. A slow one then holds its reads up too.
+// skipper is a member whose first writes get no answer.
 type skipper struct {
 	id      etcd.ID
 	list    []etcd.Member
+	began   time.Time
 	ignored int
-	slow    bool
-
-	reads int
+	sync    time.Duration // later reads wait for the end of one that takes so long
+	stuck   bool          // nothing is committed
 }
 
 func (s *skipper) Status(context.Context) (etcd.Status, error) {
-	return etcd.Status{ClusterID: 9, MemberID: s.id, Leader: 1, Revision: 50}, nil
+	index := uint64(time.Since(s.began) / time.Second)
+	if s.stuck {
+		index = 0
+	}
+	return etcd.Status{ClusterID: 9, MemberID: s.id, Leader: 1, Revision: 50, RaftIndex: index, RaftApplied: index}, nil
 }
 
 func (s *skipper) Members(context.Context) ([]etcd.Member, error) { return s.list, nil }
 
 func (s *skipper) Alarms(ctx context.Context) ([]etcd.Alarm, error) {
-	if s.ignored--; s.ignored >= 0 && s.id == 3 { // its own limit comes before ours
+	if s.ignored--; s.ignored < 0 {
+		return nil, nil
+	}
+	if <-ctx.Done(); s.id == 3 { // its own limit comes just before ours
 		return nil, rpctypes.ErrTimeout
-	} else if s.ignored >= 0 {
-		<-ctx.Done()
 	}
 	return nil, ctx.Err()
 }
 
 func (s *skipper) Health(ctx context.Context) error {
-	if s.reads++; s.slow && s.reads > 1 {
-		<-ctx.Done()
+	if s.sync == 0 || time.Since(s.began) == 0 {
+		return nil
+	}
+	select { // the second write has the second sync
+	case <-ctx.Done():
+	case <-time.After(2*s.sync - time.Since(s.began)):
 	}
 	return ctx.Err()
 }
 
 func TestEtcdThatSkipsWritesIsNotHealthy(t *testing.T) {
 	list := []etcd.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}, {ID: 3, Name: "c"}}
+	all := []int{9, 9, 9}
 	for name, test := range map[string]struct {
-		ignored [3]int
-		slow    bool
-		down    bool
+		ignored []int // by each member that answers
+		like    skipper
+		want    etcd.State
 	}{
-		"all skip":          {[3]int{9, 9, 9}, false, true},
-		"one write is lost": {[3]int{1, 1, 1}, false, false},
-		"one answers":       {[3]int{9, 0, 9}, false, false},
-		"a disk is slow":    {[3]int{9, 9, 9}, true, false},
+		"all skip":            {all, skipper{}, etcd.Down},
+		"most skip":           {all[:2], skipper{}, etcd.Down},
+		"the others may work": {all[:1], skipper{}, etcd.AtRisk},
+		"one write is lost":   {[]int{1, 1, 1}, skipper{}, etcd.Healthy},
+		"one answers":         {[]int{9, 0, 9}, skipper{}, etcd.Healthy},
+		"disks are slow":      {all, skipper{sync: 5100 * time.Millisecond}, etcd.AtRisk},
+		"entries are lost":    {all, skipper{stuck: true}, etcd.AtRisk},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var sources []etcd.Source
-			for i, m := range list {
-				sources = append(sources, etcd.Source{Name: m.Name, Reader: &skipper{id: m.ID, list: list, ignored: test.ignored[i], slow: test.slow}})
+			for i, ignored := range test.ignored {
+				member := test.like
+				member.id, member.list, member.began, member.ignored = list[i].ID, list, time.Now(), ignored
+				sources = append(sources, etcd.Source{Name: list[i].Name, Reader: &member})
 			}
-			if v := etcd.Observe(t.Context(), sources, 5*time.Second).Verdict; v.State == etcd.Down != test.down {
+			if v := etcd.Observe(t.Context(), sources, 5*time.Second).Verdict; v.State != test.want {
 				t.Errorf("%s: got %s: %s", name, v.State, v.Summary)
 			}
 		})

@@ -151,10 +151,12 @@ func (w *world) repair(ctx context.Context) error {
 	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill, or is as before, deserves none.
 	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && len(w.judge.Last().Untidy) == 0
 	w.operator.Examine = w.examine
+	scripts := w.operator.Scripts
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine || w.wasUntidy && len(w.judge.Last().Untidy) > 0)
 	})
-	if w.generated.has(destroys) { // a repair is checked before it begins, and without one a new leader has sent all data
+	// A command is checked before it repairs. If nothing was run by hand either, a new leader has sent all data.
+	if w.generated.has(destroys) && len(w.generated.failures) == 1 && w.operator.Scripts == scripts {
 		return err
 	}
 	return cmp.Or(err, w.checkNamed("until the end"))

@@ -41,7 +41,7 @@ func roundTrip(t testing.TB, r Recording) (text string, read Recording) {
 }
 
 // unrecorded are the fields that no rule and no check reads.
-var unrecorded = strings.Fields(`MemberView.passed MemberView.failed MemberView.untried MemberView.skips
+var unrecorded = strings.Fields(`MemberView.passed MemberView.failed MemberView.untried MemberView.write
 	MemberView.waited Contents.groups Snapshot.object Snapshot.s3
 	APIServer.ca APIServer.cert APIServer.key Kubernetes.Again Vars.Argv`)
 

@@ -27,12 +27,12 @@ type Run struct {
 	Again      bool        // and so was the run before it, of the same pod
 	SlowSyncs  []SlowSync  // the last few, the latest last
 
-	Applied, LastEntry uint64 // how far its database and its log had got when it started; etcd 3.5 doesn't log Applied
+	Applied, LastEntry uint64 // how far its database and its log had got when it started; 0 if etcd's log doesn't say
 	Unready            bool   // its first write, which comes before it serves clients, gets no answer
 }
 
 // Skips reports whether etcd waits for a write that it drops itself, because its database claims to have that already.
-func (r Run) Skips() bool { return r.Unready && r.Applied > r.LastEntry }
+func (r Run) Skips() bool { return r.Unready && r.LastEntry > 0 && r.Applied > r.LastEntry }
 
 // raftStart matches the line with which raft starts.
 var raftStart = regexp.MustCompile(`^newRaft .* lastindex: (\d+)`)

@@ -43,6 +43,8 @@ func TestADatabaseAheadOfItsLog(t *testing.T) {
 		fmt.Sprintf(starts, 90):                 false,
 		fmt.Sprintf(starts, 90) + waits + ready: false, // the leader has sent the rest
 		fmt.Sprintf(starts, 40) + waits:         false, // it lacks a quorum
+
+		`{"msg":"restore consistentIndex","index":90}` + "\n" + waits: false, // the rest was in an earlier file
 	} {
 		s := State{Run: readRun([]byte(log)), Process: Process{PID: 7}, Data: Data{Dir: "/d", Written: time.Now()}}
 		if faults := s.DataFaults(); len(faults) > 0 != want {

@@ -67,7 +67,7 @@ func Rejection(root string, c discover.LocalCluster) string {
 	}
 	logs := lastLogs(root, c.Pods[0])
 	manifest, err := os.Stat(c.Manifest)
-	if err != nil || len(logs) == 0 || manifest.ModTime().After(logs[0].ModTime()) {
+	if err != nil || len(logs) == 0 || manifest.ModTime().After(logs[len(logs)-1].ModTime()) {
 		return ""
 	}
 	if exit, _ := readLogs(root, c.Pods[0]); exit != nil && exit.Kind == Flags {

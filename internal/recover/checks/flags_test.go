@@ -34,6 +34,7 @@ spec: {containers: [{name: etcd, command: [etcd, --name=n, "--listen-client-urls
 		"no log":               {nil, 0, 2381, ""},
 		"only the data":        {[]string{damaged}, 0, 2381, ""},
 		"corrected just now":   {[]string{unknown}, 2, 2381, ""},
+		"corrected, and quiet": {[]string{unknown, ""}, 2, 2381, ""},
 		"corrected, and runs":  {[]string{unknown, listens}, 0, 2381, ""},
 		"corrected, and fails": {[]string{unknown, damaged}, 0, 2381, ""},
 	} {

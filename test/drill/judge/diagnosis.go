@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,11 +104,14 @@ func CheckAgreement(status, health Command) error {
 const maxComparisons = 5
 
 // WhileSteady compares what status has said with other commands. The cluster may change between two commands, so an error
-// counts if it comes twice, and status says the same before and after the second one.
+// counts if it comes twice. For the rule [Agree], status must also say the same before and after the second one.
 func WhileSteady(said Command, status func() Command, compare func(said Command) error) (err error) {
 	for done := range maxComparisons {
 		if err = compare(said); err == nil {
 			return nil
+		}
+		if breach, ok := errors.AsType[*Breach](err); done > 0 && (!ok || breach.Rule != Agree) {
+			break
 		}
 		before := said
 		if said = status(); done > 0 && said.gist() == before.gist() {
