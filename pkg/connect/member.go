@@ -162,7 +162,8 @@ func (c *Cluster) PeerCertificates(ctx context.Context, m *Member) (certificates
 	}
 	urls := m.Peers
 	if len(urls) == 0 && m.Reader != nil {
-		if urls, err = peersOf(ctx, m.Reader); err != nil {
+		urls, err = peersOf(ctx, m.Reader)
+		if err != nil {
 			return nil, fmt.Errorf("its peer URLs are not known: %w", err)
 		}
 	}

@@ -83,6 +83,7 @@ func (o *opener) openFromNode(ctx context.Context, local *discover.Local, cluste
 		return c, nil
 	}
 	o.Logger.Info("members found", "as listed by", from)
+	members = n.withOwn(ctx, c.Members[0], members)
 	if err := c.Close(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,18 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
+// withOwn returns the list of the node's own member, if the one that came first is of another cluster. Otherwise it
+// would be left to chance whether those of its members that don't answer are shown.
+func (n *nodeSearch) withOwn(ctx context.Context, own *Member, first []etcd.Member) []etcd.Member {
+	if slices.ContainsFunc(first, func(m etcd.Member) bool { return n.isOwn(m, own) }) {
+		return first
+	}
+	if _, list, err := own.list(ctx, probeTime(n.timeout)); err == nil {
+		return list
+	}
+	return first
+}
+
 // strays returns the members of other clusters that answer where the node's manifest or data expect one of its own. A member
 // that was wiped, or restored alone, lists only itself.
 func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (strays []etcd.Member) {

@@ -1,0 +1,28 @@
+package connect
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+)
+
+func TestAnotherClusterHidesNoMember(t *testing.T) {
+	t.Parallel()
+	servers := etcdtest.Start(t, 2, etcdtest.Options{})
+	const home = "/var/lib/rancher/k3s/server/"
+	c := openDisk(t, servers, Files{home + "tls/etcd/server-ca.crt", home + "tls/etcd/client.crt", home + "tls/etcd/client.key"}, map[string]string{
+		home + "db/etcd/config": fmt.Sprintf("name: a\nlisten-client-urls: %s\n", servers.Members[0].ClientURL),
+	})
+	search := nodeSearch{cluster: *c.Node, timeout: time.Minute}
+	wiped := []etcd.Member{{Name: "c", PeerURLs: []string{"https://192.0.2.3:2380"}}}
+	if got := search.withOwn(t.Context(), c.Members[0], wiped); len(got) != 2 {
+		t.Errorf("got %v, want a and b", got)
+	}
+	servers.Members[0].Stop()
+	if got := search.withOwn(t.Context(), c.Members[0], wiped); len(got) != 1 {
+		t.Errorf("got %v, want the only list that there is", got)
+	}
+}
