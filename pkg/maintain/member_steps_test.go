@@ -237,3 +237,20 @@ func TestNodeStepsMoveALogInAnotherFolder(t *testing.T) {
 		t.Errorf("left: %v, %v", left, err)
 	}
 }
+
+func TestNodeStepsMoveTheDataThatTheManifestUses(t *testing.T) {
+	t.Parallel()
+	needs.Linux(t, "the commands for a node use its programs")
+	for volume, moves := range map[string]bool{"elsewhere": true, ".": false} { // the second has DataDir in it
+		dir := t.TempDir()
+		j, volume := joiningIn(dir), filepath.Join(dir, volume)
+		put(t, filepath.Join(dir, "manifests.held", "etcd.yaml"), "spec:\n  volumes:\n  - hostPath:\n      path: "+volume+"\n    name: etcd-data\n")
+		put(t, filepath.Join(volume, "member", "snap", "db"), "old")
+		for _, command := range j.NodeSteps()[1].Commands {
+			sh(t, command)
+		}
+		if _, err := os.Stat(filepath.Join(volume, "member.before-ab", "snap", "db")); err == nil != moves {
+			t.Errorf("%s: got %v", volume, err)
+		}
+	}
+}
