@@ -178,6 +178,7 @@ func TestRefusedCallerThatHasConnectedSince(t *testing.T) {
 func TestANameIsRefusedInBothDirections(t *testing.T) {
 	for message, want := range map[string]bool{
 		"prober detected unhealthy status": true, "rejected connection on peer endpoint": true, "rejected connection on client endpoint": false,
+		"failed to get cluster response": true,
 	} {
 		if run := readRun([]byte(`{"ts":"2027-01-02T15:28:49Z","msg":"` + message + `","error":"` + nameRefused + `"}`)); run.Unwelcome.IsZero() == want {
 			t.Errorf("%s: got %+v", message, run)

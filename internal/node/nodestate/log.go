@@ -157,6 +157,7 @@ func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
 			latest = run
 		} else if latest.Member == 0 { // it has only just started
 			latest.Member, latest.Stalled = run.Member, cmp.Or(latest.Stalled, run.Stalled)
+			latest.Unwelcome = cmp.Or(latest.Unwelcome, run.Unwelcome)
 		}
 		exit := ReadLog(bytes.NewReader(text))
 		if exit != nil && (i == 0 || !latest.Listens || run.Listens) {

@@ -134,7 +134,7 @@ func (r *Run) add(line []byte) {
 		if entry.Error == nameRefused { // etcd 3.5 also checks the peers that it calls
 			r.Unwelcome = at
 		}
-	case entry.Error == nameRefused && ofPeer:
+	case strings.HasSuffix(entry.Error, nameRefused) && (ofPeer || entry.Msg == "failed to get cluster response"):
 		r.Unwelcome = at
 	case entry.Msg == "restore consistentIndex":
 		r.Applied, _ = strconv.ParseUint(string(entry.Index), 10, 64) // 0 causes no finding

@@ -50,8 +50,9 @@ func (s *State) settingFaults(now time.Time) []Fault {
 				Cause: fmt.Sprintf("other machines can't reach this node's etcd at %s, because its %s are %s", advertised[0], flag, listens)})
 		}
 	}
+	refuses := now.Sub(s.Run.Unwelcome) < repeatsWithin || !s.Run.Unwelcome.IsZero() && s.Log.Unanswered() // a new member ends at once
 	for _, flag := range []string{"peer-cert-allowed-cn", "peer-cert-allowed-hostname"} {
-		if name := own.Settings[flag].Value; name != "" && now.Sub(s.Run.Unwelcome) < repeatsWithin {
+		if name := own.Settings[flag].Value; name != "" && refuses {
 			faults = append(faults, Fault{Kind: Flags, Level: etcd.LevelWarning, Stops: true, Fix: advice.CorrectFlag(flag, "this node"),
 				Cause: fmt.Sprintf("this node's etcd refuses peers, because its %s allows only %s", flag, name)})
 		}
