@@ -49,6 +49,7 @@ var (
 	MachinesGone   = Condition{"if those machines are gone"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 	NothingNewer   = Condition{"if no node and no backup has newer data"}
+	StaysDown      = Condition{"if etcd can't be brought back there"}
 	ThatWorks      = Condition{"if that works"}
 )
 

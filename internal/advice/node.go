@@ -84,6 +84,9 @@ func TestLargePackets(address string) Action {
 	return say("check the MTU between the nodes, with a packet of 1500 bytes: %s", command.Join([]string{"ping", "-c", "3", "-M", "do", "-s", payload, host}))
 }
 
+// AwaitResend is for a connection after an outage. TCP doubles its pause with each try, up to two minutes.
+func AwaitResend() Action { return say("wait two minutes") }
+
 // ResolvePeer is for a peer URL whose name can't be looked up.
 func ResolvePeer(url string) Action {
 	return say("make the name in %s resolve on this node, in DNS or in /etc/hosts", url)

@@ -52,6 +52,7 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		{"Fix: ", "is gone", []node{blank, {}, {}}, waits},
 		{"Fix: back it up, as root on node1", "member replace", []node{blank, {}, {}}, skips},
 		{"Fix: see whether the other members work, as root on node2", "member replace", []node{{}, {}, {clientPort: cluster.Dropped}}, skips},
+		{"if etcd can't be brought back there, recover", "or recover from", []node{{}, stopped, stopped}, func(*facts) {}},
 		{"disk hangs", "address is wrong", []node{{}, {hung: true}, off}, added},
 		{"Fix: start etcd on node1 and node2", "is gone", []node{blank, off, off}, ended},
 		{"if those machines are gone, recover", "member replace", []node{{}, off, off}, func(*facts) {}},

@@ -108,7 +108,7 @@ func (f facts) lostPackets() (cause, bool) {
 		if f.Node != nil && peer.Reach == cluster.Open && (down || fails(m)) && slices.Contains(f.Node.Kernel.Unacknowledged, host) {
 			return memberCause("this node can connect to "+f.machineOf(m)+", but sends data there again and again: "+
 				"either large packets are lost (MTU), or it was away a moment ago",
-				advice.TestLargePackets(peer.Address).Or(advice.LookOn(f.machineOf(m), "see its state"))), true
+				advice.TestLargePackets(peer.Address).Unless(advice.ThatWorks, advice.AwaitResend()).Or(advice.LookOn(f.machineOf(m), "see its state"))), true
 		}
 	}
 	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == cluster.Open && !f.linked(own, m) })

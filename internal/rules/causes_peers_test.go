@@ -41,6 +41,7 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		"its certificate, so the loss": func(f *facts) { f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"} },
 		"which a reboot may empty":     func(f *facts) { f.Pods["node1"].DataDir = "/tmp/etcd" },
 		"Fix: check the MTU":           func(f *facts) { f.Node.Kernel.Unacknowledged = []string{"node1"}; f.stop(1) },
+		"if that works, wait":          func(f *facts) { f.Node.Kernel.Unacknowledged = []string{"node1"}; f.stop(1) },
 		"the same cgroup driver":       func(f *facts) { f.Node.Run.Again, f.Node.Process.PID = true, 0; f.stop(0) },
 		"other members are connected to node1": func(f *facts) {
 			link(f, "node0", 3)

@@ -179,5 +179,6 @@ func (f facts) skippedWrites() (cause, bool) {
 	if unseen := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.visited(m) }); len(unseen) > 0 { // they may apply each write
 		fix = advice.LookOn(f.machinesOf(unseen), "see whether the other members work").Unless(advice.OthersDontWork, fix)
 	}
-	return memberCause("etcd skips writes while its database is ahead of its write-ahead log: either the logs were damaged, or a database was copied in", fix), true
+	const text = "etcd skips writes while its database is ahead of its write-ahead log: either the logs were damaged, or a database was copied in"
+	return memberCause(text, fix), true
 }

@@ -193,11 +193,13 @@ func (f facts) regainQuorum() advice.Action {
 	} else if f.Node == nil {
 		survivor = "a machine that still has its data"
 	}
-	last := f.guarded(advice.Recover(survivor))
+	when := advice.StaysDown                          // a recovery refuses for what only their nodes show, such as a wrong flag
 	if len(those(down, f.givesNoSign)) == len(down) { // behind a firewall, they may have the quorum
-		last = advice.Recover(survivor).If(advice.MachinesGone)
+		when = advice.MachinesGone
+	} else if f.mayHideQuorum() {
+		when = advice.NoOtherQuorum
 	}
-	return f.startOrLook(down...).Or(last)
+	return f.startOrLook(down...).Or(advice.Recover(survivor).If(when))
 }
 
 // startOrLook returns the first things to try for members on other nodes. It doesn't say to start one that runs.

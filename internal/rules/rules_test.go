@@ -220,7 +220,7 @@ func TestJudge(t *testing.T) {
 			critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
 		{"the only one is damaged", 1, func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, critical, "damaged", "recover FILE --on-node"},
 		{"the survivor", 3, func(f *facts) { f.onNode(); f.stop(1, 2) },
-			critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or recover without SSH, on this node"},
+			critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or if etcd can't be brought back there, recover without SSH"},
 		{"it waits for the others", 3, func(f *facts) { f.onNode().Process.PID = 7; f.stop(0, 1, 2) }, critical, "", "start etcd on node1 and node2"},
 		{"nothing answers, by endpoints", 3, func(f *facts) { f.Kubeadm, f.Kubernetes, f.Pods = false, false, nil; f.stop(0, 1, 2) },
 			critical, "", "gone or were reset, rebuild on a bare one: kubectl etcd recover --rebuild --ssh"},
