@@ -52,8 +52,8 @@ func (l *Lab) NewMachine(index int) (*Node, error) {
 			return nil, err
 		}
 	}
-	return n, errors.Join(
-		mount("tmpfs", n.Path("/var/lib"), "tmpfs", 0, "size=768m,mode=755"), n.mountSystem(), n.installSystem(),
+	return n, errors.Join( // k3s copies its data at each start, together with what the last recovery has kept
+		mount("tmpfs", n.Path("/var/lib"), "tmpfs", 0, "size=1280m,mode=755"), n.mountSystem(), n.installSystem(),
 		write(n.Path("/etc/hosts"), []byte("127.0.0.1 localhost\n"), 0o644),
 		write(n.Path("/etc/passwd"), []byte("root:x:0:0:root:/root:/bin/sh\n"), 0o644),
 		n.Install(),
