@@ -32,10 +32,12 @@ func (s *skipper) Status(context.Context) (etcd.Status, error) {
 func (s *skipper) Members(context.Context) ([]etcd.Member, error) { return s.list, nil }
 
 func (s *skipper) Alarms(ctx context.Context) ([]etcd.Alarm, error) {
-	if s.ignored--; s.ignored < 0 {
+	s.ignored--
+	if s.ignored < 0 {
 		return nil, nil
 	}
-	if <-ctx.Done(); s.id == 3 { // its own limit comes just before ours
+	<-ctx.Done()
+	if s.id == 3 { // its own limit comes just before ours
 		return nil, rpctypes.ErrTimeout
 	}
 	return nil, ctx.Err()

@@ -237,7 +237,7 @@ func readCases() []checkCase {
 	oneSlow := append(times(39, 2*time.Millisecond), 3*time.Second)
 	return []checkCase{
 		{id: "H33", name: "fast", change: resize(3), level: OK, says: "linearizable p50 2ms, p99 2ms; serializable p50 1ms"},
-		{id: "H33", name: "slow", change: reads(1, slow, fast), level: Warning, says: "takes 148ms on the slowest member, not counting the way from here (etcd-node1)"},
+		{id: "H33", name: "slow", change: reads(1, slow, fast), level: Warning, says: "148ms on the slowest member, not counting the way from here (etcd-node1)"},
 		{id: "H33", name: "far away", change: reads(1, slow, times(40, 149*time.Millisecond)), level: OK, says: "takes 1ms on the slowest member"},
 		{id: "H33", name: "one slow read is none", change: reads(1, oneSlow, fast), level: OK, says: "p99 3s"},
 		{id: "H33", name: "too few", change: reads(1, fast[:29], fast), level: Info, says: "etcd-node1: only 29 reads", fix: "a longer --timeout"},

@@ -107,14 +107,16 @@ const maxComparisons = 5
 // counts if it comes twice. For the rule [Agree], status must also say the same before and after the second one.
 func WhileSteady(said Command, status func() Command, compare func(said Command) error) (err error) {
 	for done := range maxComparisons {
-		if err = compare(said); err == nil {
+		err = compare(said)
+		if err == nil {
 			return nil
 		}
 		if breach, ok := errors.AsType[*Breach](err); done > 0 && (!ok || breach.Rule != Agree) {
 			break
 		}
 		before := said
-		if said = status(); done > 0 && said.gist() == before.gist() {
+		said = status()
+		if done > 0 && said.gist() == before.gist() {
 			break
 		}
 	}
