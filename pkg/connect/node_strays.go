@@ -12,16 +12,19 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// withOwn returns the list of the node's own member, if the one that came first is of another cluster. Otherwise it
-// would be left to chance whether those of its members that don't answer are shown.
+// withOwn adds the list of the node's own member, if the one that came first lacks that. Otherwise it would be left to
+// chance whether those of its members that don't answer are shown.
 func (n *nodeSearch) withOwn(ctx context.Context, own *Member, first []etcd.Member) []etcd.Member {
 	if slices.ContainsFunc(first, func(m etcd.Member) bool { return n.isOwn(m, own) }) {
 		return first
 	}
-	if _, list, err := own.list(ctx, probeTime(n.timeout)); err == nil {
-		return list
-	}
-	return first
+	_, list, _ := own.list(ctx, probeTime(n.timeout)) // it may be down
+	return slices.Concat(first, slices.DeleteFunc(list, func(m etcd.Member) bool { return among(first, m) }))
+}
+
+// among reports whether a list has a member at the client address of m.
+func among(list []etcd.Member, m etcd.Member) bool {
+	return slices.ContainsFunc(list, func(other etcd.Member) bool { return share(other.ClientURLs, m.ClientURLs) })
 }
 
 // strays returns the members of other clusters that answer where the node's manifest or data expect one of its own. A member
@@ -39,9 +42,6 @@ func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (
 	}
 	for _, peer := range peers {
 		known = append(slices.Clip(known), etcd.Member{Name: peer.Name, PeerURLs: peer.URLs, ClientURLs: n.guessClients(peer)})
-	}
-	among := func(list []etcd.Member, m etcd.Member) bool {
-		return slices.ContainsFunc(list, func(other etcd.Member) bool { return share(other.ClientURLs, m.ClientURLs) })
 	}
 	known = slices.DeleteFunc(slices.Clone(known), func(m etcd.Member) bool {
 		return among(members, m) || slices.ContainsFunc(members, func(listed etcd.Member) bool { return share(listed.PeerURLs, m.PeerURLs) })

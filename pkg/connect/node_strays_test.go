@@ -18,8 +18,8 @@ func TestAnotherClusterHidesNoMember(t *testing.T) {
 	})
 	search := nodeSearch{cluster: *c.Node, timeout: time.Minute}
 	wiped := []etcd.Member{{Name: "c", PeerURLs: []string{"https://192.0.2.3:2380"}}}
-	if got := search.withOwn(t.Context(), c.Members[0], wiped); len(got) != 2 {
-		t.Errorf("got %v, want a and b", got)
+	if got := search.withOwn(t.Context(), c.Members[0], wiped); len(got) != 3 {
+		t.Errorf("got %v, want c, a and b", got)
 	}
 	servers.Members[0].Stop()
 	if got := search.withOwn(t.Context(), c.Members[0], wiped); len(got) != 1 {

@@ -44,7 +44,7 @@ func (r *reading) writeAgain(ctx context.Context) writeFate {
 	defer cancel()
 	time.Sleep(limit / 6)
 	status, err := r.source.Reader.Status(early)
-	applied := err == nil && status.RaftApplied > r.status.RaftIndex && reader.Health(early) == nil
+	applied := err == nil && status.RaftApplied > r.status.RaftIndex && status.Revision == r.status.Revision && reader.Health(early) == nil
 	switch {
 	case !<-late:
 		return answered

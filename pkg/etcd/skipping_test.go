@@ -18,6 +18,7 @@ type skipper struct {
 	began   time.Time
 	ignored int
 	sync    time.Duration // later reads wait for the end of one that takes so long
+	stores  bool          // the writes of others arrive
 	stuck   bool          // nothing is committed
 }
 
@@ -26,7 +27,11 @@ func (s *skipper) Status(context.Context) (etcd.Status, error) {
 	if s.stuck {
 		index = 0
 	}
-	return etcd.Status{ClusterID: 9, MemberID: s.id, Leader: 1, Revision: 50, RaftIndex: index, RaftApplied: index}, nil
+	revision := int64(50)
+	if s.stores {
+		revision += int64(index)
+	}
+	return etcd.Status{ClusterID: 9, MemberID: s.id, Leader: 1, Revision: revision, RaftIndex: index, RaftApplied: index}, nil
 }
 
 func (s *skipper) Members(context.Context) ([]etcd.Member, error) { return s.list, nil }
@@ -68,6 +73,7 @@ func TestEtcdThatSkipsWritesIsNotHealthy(t *testing.T) {
 		"one write is lost":   {[]int{1, 1, 1}, skipper{}, etcd.Healthy},
 		"one answers":         {[]int{9, 0, 9}, skipper{}, etcd.Healthy},
 		"disks are slow":      {all, skipper{sync: 5100 * time.Millisecond}, etcd.AtRisk},
+		"others are stored":   {all, skipper{stores: true}, etcd.AtRisk},
 		"entries are lost":    {all, skipper{stuck: true}, etcd.AtRisk},
 	} {
 		synctest.Test(t, func(t *testing.T) {

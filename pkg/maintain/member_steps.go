@@ -110,7 +110,9 @@ func (w joinSteps) stop() runbook.Step {
 func (w joinSteps) moveData() runbook.Step {
 	member, old := command.Quote(w.DataDir+"/member"), command.Quote(w.old)
 	commands := []string{fmt.Sprintf("test -e %s || test -e %s || test ! -e %s || mv -T %s %s", command.Quote(w.before), old, member, member, old)}
-	commands = append(commands, w.moveFromVolume())
+	if w.Manifest == "etcd" { // a copy of that manifest may still mount the data of the main etcd, which runs
+		commands = append(commands, w.moveFromVolume())
+	}
 	if w.LogDir != "" { // etcd would start as the removed member
 		commands = append(commands, fmt.Sprintf("test -e %[1]s || test ! -e %[2]s || { mkdir -p %[3]s/wal && find %[2]s -maxdepth 1 -name '*.wal' -exec mv -t %[3]s/wal {} +; }",
 			command.Quote(w.before), command.Quote(w.LogDir+"/"), old))
@@ -125,7 +127,7 @@ func (w joinSteps) moveData() runbook.Step {
 func (w joinSteps) moveFromVolume() string {
 	const volume = `/^ *volumes:/ { on = 1 } $1 == "path:" { dir = $2 } on && $1 == "name:" && $2 == "etcd-data" { print dir }`
 	move := fmt.Sprintf(`test ! -e "$dir/member" || mv -T "$dir/member" "$dir/member.before-%s"`, w.Member.ID)
-	return fmt.Sprintf(`test -e %s || awk %s %s | while read -r dir; do case %s/ in "$dir"/*) ;; *) %s ;; esac; done`,
+	return fmt.Sprintf(`test -e %s || awk %s %s | while read -r dir; do case %s/ in "${dir%%/}"/*) ;; *) %s ;; esac; done`,
 		command.Quote(w.before), command.Quote(volume), command.Quote(w.away()), command.Quote(w.DataDir), move)
 }
 

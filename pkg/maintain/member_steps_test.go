@@ -241,9 +241,9 @@ func TestNodeStepsMoveALogInAnotherFolder(t *testing.T) {
 func TestNodeStepsMoveTheDataThatTheManifestUses(t *testing.T) {
 	t.Parallel()
 	needs.Linux(t, "the commands for a node use its programs")
-	for volume, moves := range map[string]bool{"elsewhere": true, ".": false} { // the second has DataDir in it
+	for volume, moves := range map[string]bool{"/elsewhere": true, "": false, "/": false} { // two have DataDir in them
 		dir := t.TempDir()
-		j, volume := joiningIn(dir), filepath.Join(dir, volume)
+		j, volume := joiningIn(dir), dir+volume
 		put(t, filepath.Join(dir, "manifests.held", "etcd.yaml"), "spec:\n  volumes:\n  - hostPath:\n      path: "+volume+"\n    name: etcd-data\n")
 		put(t, filepath.Join(volume, "member", "snap", "db"), "old")
 		for _, command := range j.NodeSteps()[1].Commands {
@@ -252,5 +252,9 @@ func TestNodeStepsMoveTheDataThatTheManifestUses(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(volume, "member.before-ab", "snap", "db")); err == nil != moves {
 			t.Errorf("%s: got %v", volume, err)
 		}
+	}
+	events := Joining{Layout: Layout{Manifest: "etcd-events"}}
+	if commands := events.NodeSteps()[1].Commands; len(commands) != 1 {
+		t.Errorf("got %q", commands)
 	}
 }
