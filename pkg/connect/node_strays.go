@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// withOwn adds the list of the node's own member, if the one that came first lacks that. Otherwise it would be left to
-// chance whether those of its members that don't answer are shown.
+// withOwn adds the list of the node's own member, if that member is not in the list that came first. Otherwise its
+// silent peers would be shown only if it happened to answer first.
 func (n *nodeSearch) withOwn(ctx context.Context, own *Member, first []etcd.Member) []etcd.Member {
 	if slices.ContainsFunc(first, func(m etcd.Member) bool { return n.isOwn(m, own) }) {
 		return first

@@ -43,7 +43,7 @@ type reading struct {
 	proxy   bool  // it is a gRPC proxy
 	quota   int64 // from its metrics; 0 if they were not read
 
-	lateAlarms bool // that request has timed out
+	lateAlarms bool // the request for the alarms has timed out
 	write      writeFate
 
 	agreement Agreement

@@ -47,7 +47,7 @@ func judge(o Overview) Verdict {
 }
 
 // CompletedBy fills in the members that were not asked from rows that other machines have read, and judges the result.
-// It returns o itself unless all members are healthy then.
+// It returns o itself unless all members are healthy then, and etcd answers writes.
 func (o Overview) CompletedBy(rows []MemberView) Overview {
 	if !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.NotAsked }) || o.Verdict.Topic == topic.Skipping {
 		return o

@@ -110,7 +110,7 @@ func (w joinSteps) stop() runbook.Step {
 func (w joinSteps) moveData() runbook.Step {
 	member, old := command.Quote(w.DataDir+"/member"), command.Quote(w.old)
 	commands := []string{fmt.Sprintf("test -e %s || test -e %s || test ! -e %s || mv -T %s %s", command.Quote(w.before), old, member, member, old)}
-	if w.Manifest == "etcd" { // a copy of that manifest may still mount the data of the main etcd, which runs
+	if w.Manifest == "etcd" { // in the manifest for events, that volume may have the main etcd's data
 		commands = append(commands, w.moveFromVolume())
 	}
 	if w.LogDir != "" { // etcd would start as the removed member
