@@ -143,7 +143,7 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 	case f.awaitsOthers(own):
 		return "", f.regainQuorum()
 	case own.Status != nil && own.Status.Leader != 0 && f.visited(own): // the verdict may be from a node that takes it for stopped
-		return "etcd on this node runs and knows a leader, but serves no read in time", advice.ReadLog()
+		return "etcd on this node runs and knows a leader, but its requests time out", advice.ReadLog()
 	case own.Status != nil && own.Status.Leader != 0: // its read was only slow
 		return "", advice.Action{}
 	case own.Status != nil && f.reachesPeers():

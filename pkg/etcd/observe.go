@@ -147,6 +147,7 @@ func compose(readings []reading, at time.Time) Overview {
 			}
 		}
 	}
+	markLateWrites(views)
 	unclaimed := unclaimedAlarms(alarms, views)
 	slices.SortStableFunc(views, func(a, b MemberView) int { return cmp.Compare(a.Name, b.Name) })
 	overview := Overview{At: at, Members: views, Alarms: unclaimed, Disagree: disagree}

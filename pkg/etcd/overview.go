@@ -53,7 +53,7 @@ type MemberView struct {
 	Lag    *uint64  `json:"lag,omitempty"` // raft entries behind the highest index; nil if it didn't answer
 	// Healthy means that the member answered, has started, is in the member list, knows a
 	// leader, has no CORRUPT alarm, and that a linearizable read through it did not fail.
-	// Learners can't do such reads.
+	// Learners can't do such reads. If another member answers writes, it does too.
 	Healthy bool `json:"healthy"`
 	// Agreement is empty unless its revision doesn't fit those of the others.
 	Agreement Agreement `json:"agreement,omitempty"`

@@ -54,6 +54,18 @@ func (r *reading) writeAgain(ctx context.Context) writeFate {
 	return unanswered
 }
 
+// markLateWrites takes the health from members that answer no write, while another one does. Their API servers can't write.
+func markLateWrites(members []MemberView) {
+	if !slices.ContainsFunc(members, func(m MemberView) bool { return m.passed && m.write == answered }) {
+		return
+	}
+	for i, m := range members {
+		if m.Healthy && m.write != answered {
+			members[i].Healthy, members[i].Error = false, "serves reads, but answers no write in time"
+		}
+	}
+}
+
 // judgeWrites finds that no member which serves reads answers a write. If they are too few, the others may work.
 func (j *judgement) judgeWrites(members []MemberView) {
 	var names []string

@@ -282,7 +282,7 @@ func (j *judgement) judgeQuorum(members []MemberView) {
 	case !*j.HasQuorum:
 		j.add(Down, LevelCritical, RegainQuorum(members), "quorum lost, %d of %d members left; nothing can be changed", j.answer, j.Voters)
 	}
-	if j.Voters > 0 && j.Voters%2 == 0 {
+	if j.Voters > 0 && j.Voters%2 == 0 && j.reached { // otherwise they are only those that were asked
 		j.add(Attention, LevelWarning, command.Textf("add one more member, with the name and IP address of a new machine: %s", command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380")),
 			"%d members are no safer than %d", j.Voters, j.Voters-1)
 	}
