@@ -212,12 +212,14 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-func sh(t *testing.T, command string) {
+func sh(t *testing.T, command string) string {
 	t.Helper()
 	command = strings.ReplaceAll(command, unseen, "0 seconds ago") // there is no kubelet to wait for
-	if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
+	out, err := exec.Command("sh", "-c", command).CombinedOutput()
+	if err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
+	return string(out)
 }
 
 func TestNodeStepsMoveALogInAnotherFolder(t *testing.T) {
@@ -246,11 +248,10 @@ func TestNodeStepsMoveTheDataThatTheManifestUses(t *testing.T) {
 		j, volume := joiningIn(dir), dir+volume
 		put(t, filepath.Join(dir, "manifests.held", "etcd.yaml"), "spec:\n  volumes:\n  - hostPath:\n      path: "+volume+"\n    name: etcd-data\n")
 		put(t, filepath.Join(volume, "member", "snap", "db"), "old")
-		for _, command := range j.NodeSteps()[1].Commands {
-			sh(t, command)
-		}
-		if _, err := os.Stat(filepath.Join(volume, "member.before-ab", "snap", "db")); err == nil != moves {
-			t.Errorf("%s: got %v", volume, err)
+		said := sh(t, "set -e\n"+strings.Join(j.NodeSteps()[1].Commands, "\n"))
+		_, err := os.Stat(filepath.Join(volume, "member.before-ab", "snap", "db"))
+		if err == nil != moves || strings.Contains(said, "delete "+volume+"/member.before-ab") != moves {
+			t.Errorf("%s: got %v, and %q", volume, err, said)
 		}
 	}
 	events := Joining{Layout: Layout{Manifest: "etcd-events"}}
