@@ -68,11 +68,21 @@ func (o *healthOptions) replayFile() (err error) {
 	if err := o.parseOptions(); err != nil {
 		return o.unreadable(fmt.Errorf("%w, or is from a newer program: %s", recording.ErrDamaged, err.Error()))
 	}
-	o.Noticef("note: this was recorded at %s; its fixes are for that cluster, at that time", render.Time(r.At))
+	o.Noticef("note: this was recorded at %s%s; its fixes are for that cluster, at that time", render.Time(r.At), placeOf(r))
 	if skipped != "" {
 		o.Noticef("warning: version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped)
 	}
 	return o.report(r)
+}
+
+// placeOf says which node the findings of a recording call "this node". With --ssh, each finding names its own.
+func placeOf(r recording.Recording) string {
+	for _, c := range r.Clusters {
+		if seen := c.Facts.Observation; seen != nil && seen.Node != nil && len(seen.Visits) == 0 {
+			return fmt.Sprintf(`, and "this node" is that of the member %.80q`, seen.Node.MemberName)
+		}
+	}
+	return ""
 }
 
 // adopt takes the flags of a recorded run, unless the user has given others.
