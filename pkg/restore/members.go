@@ -36,12 +36,12 @@ func (p *Plan) setMembers(options Options) error {
 	return checkMembers(p.Members)
 }
 
-// checkNamed refuses voters without a name if they may have been working: etcd 3.5.12 stores none for a member that joined
-// later. From 3.6 on, only a member that never started has none.
+// checkNamed refuses members without a name if they may have been working: etcd 3.5.12 stores neither the name nor the
+// promotion of one that joined later (server/v3 membership, unsafeSaveMemberToBackend). From 3.6 on, such a member never started.
 func (p *Plan) checkNamed() error {
 	var nameless []string
 	for _, m := range p.Snapshot.Members {
-		if m.Name == "" && !m.Learner {
+		if m.Name == "" {
 			nameless = append(nameless, strings.Join(m.PeerURLs, ","))
 		}
 	}

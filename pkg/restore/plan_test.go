@@ -70,6 +70,10 @@ func TestPlanMembers(t *testing.T) {
 			warning: "member c was a learner: it becomes a voter; nothing to do\nmember 2 (https://10.0.0.2:2380) is left out: it has no name, like one that was added but not started; if it runs, name all members with --initial-cluster",
 		},
 		{name: "a voter of 3.5 without a name", options: Options{OutDir: dir}, snapshot: func(s *snapshot.File) { s.Version, s.Members[1].Name = "3.5.0", "" }, err: ErrMembers, text: "no name for https://10.0.0.2:2380"},
+		{
+			name: "3.5 has stored no promotion either", options: Options{OutDir: dir}, err: ErrMembers, text: "no name for https://10.0.0.2:2380",
+			snapshot: func(s *snapshot.File) { s.Version, s.Members[1].Name, s.Members[1].Learner = "3.5.0", "", true },
+		},
 		{name: "unknown Only", options: Options{OutDir: dir, Only: "z"}, err: ErrMembers, text: `no "z" among a, b, c`},
 		{name: "one directory for three", options: Options{DataDir: dir}, err: ErrMembers, text: "choose one"},
 		{name: "no directory", options: Options{}, text: "no directory"},

@@ -191,20 +191,28 @@ func (w *world) rehearse(ctx context.Context) error {
 // restoreAndStart lets the program make data directories, and starts the nodes with them.
 func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 	const out = lab.Shared + "/rehearsal"
-	args := slices.Concat([]string{"restore"}, source, []string{"--out-dir", out})
-	plan := w.call(ctx, operator.Call{Args: append(slices.Clone(args), "--dry-run")})
-	if strings.Contains(plan.Output, "name all members with --initial-cluster") {
+	into := func(dir string) []string {
+		return slices.Concat([]string{"restore"}, source, []string{"--out-dir", dir})
+	}
+	args, trial := into(out), w.call(ctx, operator.Call{Args: into(out + "-trial")})
+	if trial.Exit != 0 && strings.Contains(trial.Output, "--initial-cluster") {
 		args = append(args, "--initial-cluster", w.memberAddresses())
 	}
 	if err := w.operator.Run(ctx, "", args...); err != nil {
 		return err
 	}
 	var members []*node
+	made := map[string]string{} // by node
 	for _, m := range w.judge.Last().Members {
-		members = append(members, w.node(m.Node))
-		if _, err := os.Stat(filepath.Join(out, m.Name)); err != nil {
+		name := m.Name
+		if w.Layout == judge.K3s { // a reset gives it another ending, which etcd 3.5.12 doesn't store
+			name = m.Node + "-*"
+		}
+		dirs, _ := filepath.Glob(filepath.Join(out, name)) // the pattern is valid
+		if len(dirs) != 1 {
 			return judge.Broken(judge.Restores, "restore has made no data directory for the member on %s", m.Node)
 		}
+		members, made[m.Node] = append(members, w.node(m.Node)), dirs[0]
 	}
 	w.say("person: start the nodes with these data directories")
 	if err := offline(ctx, members, func(n *node) error {
@@ -214,7 +222,7 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 			}
 		}
 		data := filepath.Join(n.lab.DataDir(), "member")
-		return errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(filepath.Join(out, n.lab.MemberName(), "member"))),
+		return errors.Join(os.RemoveAll(data), os.CopyFS(data, os.DirFS(filepath.Join(made[n.name], "member"))),
 			exec.CommandContext(ctx, "chown", "-R", "--reference", n.lab.DataDir(), data).Run()) // as the printed steps do
 	}); err != nil {
 		return err

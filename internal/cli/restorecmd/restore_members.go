@@ -47,14 +47,13 @@ func planForStored(file snapshot.File, seats []roster.Seat, options restore.Opti
 	return plan, nil
 }
 
-// askForNames adds the ways out to an error about voters without a name.
+// askForNames adds the ways out to an error about members without a name.
 func askForNames(err error, members []etcd.Member) error {
 	var all, named []restore.Target
 	for _, m := range members {
-		switch {
-		case m.Name != "":
+		if m.Name != "" {
 			named = append(named, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
-		case !m.Learner:
+		} else {
 			all = append(all, restore.Target{Name: standIn(m), PeerURLs: m.PeerURLs})
 		}
 	}
