@@ -42,8 +42,9 @@ func known(c *connect.Cluster, overview etcd.Overview) *cluster.Observation {
 		Overview: overview, Kubernetes: c.Kubernetes != nil, Managed: c.Owner.Managed, Pods: map[string]*discover.Pod{}, System: System(c),
 		Kubeadm: c.Distro == "kubeadm" && len(c.Pods) > 0 && c.Pods[0].Manifest == "etcd",
 	}
-	for _, m := range c.Members {
-		if m.Pod != nil {
+	for i, m := range c.Members {
+		// A node knows only its own pod. The rules don't get those of [AddStoredSettings], which status lacks.
+		if m.Pod != nil && (c.Node == nil || i == 0 && !c.Node.Remote) {
 			f.Pods[m.Name] = m.Pod
 		}
 	}

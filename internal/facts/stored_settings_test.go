@@ -26,6 +26,9 @@ func TestAddStoredSettings(t *testing.T) {
 	}
 	c.Members[0].Pod, c.Members[0].Client, c.Members[0].Reader = &own, client, client
 	AddStoredSettings(t.Context(), c, time.Minute)
+	if pods := known(c, etcd.Overview{}).Pods; len(pods) != 1 || pods["own"] == nil {
+		t.Errorf("the rules see other pods than for status: %v", pods)
+	}
 	for i, n := range nodes {
 		got := ""
 		if pod := c.Members[i].Pod; pod != nil {

@@ -195,6 +195,12 @@ func TestJudge(t *testing.T) {
 			f.Disagree, f.Members[2].Status.ClusterID = true, 8
 			f.Members = append(f.Members, etcd.MemberView{Name: "node2", Member: f.Members[2].Member})
 		}, critical, "2 separate clusters: node0+node1, node2", "member replace node2"},
+		{"a cluster of its own under another name", 3, func(f *facts) {
+			former := *f.Members[2].Member
+			former.ID, former.Name = 9, "node2-before"
+			f.Disagree, f.Members[2].Status.ClusterID, f.Pods["node2"] = true, 8, &discover.Pod{Node: "node2"}
+			f.Members = append(f.Members, etcd.MemberView{Name: former.Name, Member: &former})
+		}, critical, "2 separate clusters: node0+node1, node2", "member replace node2-before"},
 		{"a cluster of its own with the same ID", 3, func(f *facts) { f.Disagree, f.Members[2].Status.Leader = true, 3 },
 			critical, "node0+node1, node2", "stop etcd on node2"},
 		{"each restored alone", 3, func(f *facts) {

@@ -122,15 +122,24 @@ func nodesOf(members []etcd.MemberView) string {
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f facts) rejoin(stray, main etcd.MemberView) advice.Action {
-	listed := stray.Status.ClusterID == main.Status.ClusterID ||
-		slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Status == nil && m.Name == stray.Name })
+	name, peers := stray.Name, []string(nil)
+	if pod := f.Pods[stray.Source]; pod != nil && len(pod.PeerURLs) > 0 {
+		name, peers = nodeOf(stray), pod.PeerURLs
+	} else if stray.Member != nil {
+		peers = stray.Member.PeerURLs
+	}
+	silent := those(f.Members, func(m etcd.MemberView) bool { return m.Status == nil })
+	former := those(silent, func(m etcd.MemberView) bool { // k3s takes another name whenever it starts empty
+		return m.Member != nil && slices.ContainsFunc(m.Member.PeerURLs, func(url string) bool { return slices.Contains(peers, url) })
+	})
 	stopped := stray
 	stopped.Status = nil
-	next := advice.ReplaceMember(stopped)
-	if pod := f.Pods[stray.Source]; !listed && pod != nil {
-		next = advice.AddMember(nodeOf(stray), pod.PeerURLs)
-	} else if !listed && stray.Member != nil {
-		next = advice.AddMember(stray.Name, stray.Member.PeerURLs)
+	next := advice.AddMember(name, peers)
+	switch {
+	case len(former) > 0:
+		next = advice.ReplaceMember(former[0])
+	case stray.Status.ClusterID == main.Status.ClusterID, slices.ContainsFunc(silent, func(m etcd.MemberView) bool { return m.Name == stray.Name }):
+		next = advice.ReplaceMember(stopped)
 	}
 	return advice.Rejoin(f.machineOf(stray), f.machineOf(main), next)
 }
