@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -74,9 +75,38 @@ func (f facts) closedPeerPort() (cause, bool) {
 		return cause{}, false
 	}
 	peer := f.Ports[closed[0].Source].Peer
-	fix := advice.OpenPeerPort(f.machineOf(closed[0]), peer.Address, peer.Reach == cluster.Refused)
-	text := fmt.Sprintf("etcd runs on %s, but this node can't reach the peer port there (%s: %s)", f.machinesOf(closed), peer.Address, peer.Reach)
+	seen, fix := f.pastPeerPort(closed[0])
+	text := fmt.Sprintf("etcd runs on %s, but this node can't reach the peer port there (%s: %s%s)", f.machinesOf(closed), peer.Address, peer.Reach, seen)
 	return memberCause(text, fix), true
+}
+
+// pastPeerPort returns the fix for a member whose peer port can't be reached, and what speaks against a firewall. After a change
+// of address, etcd publishes its new client URLs by itself, but not its peer URLs.
+func (f facts) pastPeerPort(m etcd.MemberView) (seen string, fix advice.Action) {
+	peer := f.Ports[m.Source].Peer
+	fix = advice.OpenPeerPort(f.machineOf(m), peer.Address, peer.Reach == cluster.Refused)
+	own, _ := f.own()
+	if at := secondAddress(m); at.IsValid() && !secondAddress(own).IsValid() && !f.visited(m) { // otherwise peers have a network of their own
+		return "; it serves clients at " + at.String(), advice.LookOn(f.machineOf(m), "see whether its address has changed").Unless(advice.NothingThere, fix)
+	}
+	return "", fix
+}
+
+// secondAddress returns where a member serves the clients of other machines, if it does so at none of its peer URLs.
+func secondAddress(m etcd.MemberView) (other netip.Addr) {
+	if m.Member == nil || len(m.Member.PeerURLs) != 1 {
+		return other
+	}
+	listed, _ := addressOf(m.Member.PeerURLs[0])
+	for _, url := range m.Member.ClientURLs {
+		switch at, _ := addressOf(url); {
+		case !listed.IsValid() || at == listed:
+			return netip.Addr{}
+		case at.IsGlobalUnicast():
+			other = at
+		}
+	}
+	return other
 }
 
 // givesNoSign reports whether nothing shows that a member's machine is on.
@@ -151,7 +181,7 @@ func (f facts) stalled() (cause, bool) {
 		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
 	})
 	where := f.machinesOf(stuck)
-	text := "etcd on " + where + " has all its connections, but serves no read in time: either a disk hangs or is slow, or the machine is overloaded"
+	text := "etcd on " + where + " has all its connections, but its requests time out: either a disk hangs or is slow, or the machine is overloaded"
 	if slices.ContainsFunc(stuck, func(m etcd.MemberView) bool { return m.Lag != nil && *m.Lag > 0 }) { // TCP is slow to resume after a long outage
 		return memberCause(text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)), true
 	}

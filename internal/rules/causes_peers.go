@@ -178,8 +178,8 @@ func (f facts) brokenLinks() []Finding {
 	}
 	for _, m := range f.Working() {
 		if peer := f.Ports[m.Source].Peer; peer.Closed() && !f.linked(own, m) {
-			return found(fmt.Sprintf("this node can't reach the peer port of %s (%s: %s)", f.machineOf(m), peer.Address, peer.Reach),
-				advice.OpenPeerPort(f.machineOf(m), peer.Address, peer.Reach == cluster.Refused))
+			seen, fix := f.pastPeerPort(m)
+			return found(fmt.Sprintf("this node can't reach the peer port of %s (%s: %s%s)", f.machineOf(m), peer.Address, peer.Reach, seen), fix)
 		}
 		if c, ok := f.complaintAbout(m); ok {
 			return found(c.text, c.fix)

@@ -19,6 +19,13 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		link(f, "node0", 3)
 		f.Node.Run.Complaints = []nodestate.Complaint{{Peer: 2, At: f.At, Text: text}}
 	}
+	servesElsewhere := func(f *facts, members ...int) {
+		link(f, "node0", 3)
+		f.Ports["node1"] = cluster.Ports{Peer: cluster.Port{Address: "10.0.0.2:2380", Reach: cluster.Dropped}}
+		for _, i := range members {
+			f.Members[i].Member.ClientURLs = []string{"https://127.0.0.1:2379", "https://10.7.0." + f.Members[i].ID().String() + ":2379"}
+		}
+	}
 	for want, change := range map[string]func(*facts){
 		"3 of 3 members":                        func(f *facts) { complain(f, "x509: it was so"); link(f, "node0", 2, 3) },
 		"node1 and node2 have no connection":    func(f *facts) { link(f, "node1", 1); link(f, "node2", 1) },
@@ -34,6 +41,8 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 			link(f, "node0", 2, 3)
 			f.Ports["node1"] = cluster.Ports{Peer: cluster.Port{Address: "node1:2380", Reach: cluster.Dropped}}
 		},
+		"Fix: see whether its address has changed, as root on node1": func(f *facts) { servesElsewhere(f, 1) },
+		"Fix: open port 2380":          func(f *facts) { servesElsewhere(f, 0, 1, 2) },
 		"NO_PROXY":                     func(f *facts) { complain(f, "Forbidden"); f.Node.Kernel.Proxied = true },
 		"logs: never seen":             func(f *facts) { complain(f, "never seen"); f.stop(1) },
 		"calls from 10.1.1.1":          func(f *facts) { f.Node.Run.Misnamed = nodestate.Complaint{At: f.At, Text: "10.1.1.1"}; f.stop(0, 1, 2) },
