@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -133,7 +134,8 @@ func (r *run) stopWatching() {
 	r.watches = nil
 }
 
-// rejected returns an error if other members can't accept the certificate with which this node's etcd answers.
+// rejected returns an error if other members can't accept the certificate with which this node's etcd answers, or it
+// refuses theirs.
 func (r *run) rejected(ctx context.Context, plan *Plan) error {
 	if len(plan.Members) == 1 {
 		return nil
@@ -142,6 +144,10 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 		if answer.Rejected != "" {
 			return incurablef("the other members can't accept etcd's peer certificate: %s", answer.Rejected)
 		}
+	}
+	// It doesn't see the others' certificates, so etcd gets its time first.
+	if found := checks.PeerNames(r.host(), plan.Members); len(found) > 0 && passed(&r.since.started) > r.limits.start {
+		return incurablef("%s; %s", found[0].Problem, found[0].Fix)
 	}
 	return nil
 }

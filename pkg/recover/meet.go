@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -67,7 +69,11 @@ const meetEvery = time.Second / 10
 
 // reach asks a node until it answers. The obstacle is on that node.
 func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstacle {
-	var rejected error
+	var (
+		rejected  error
+		connected atomic.Bool
+	)
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) }})
 	for ; ctx.Err() == nil; _ = wait.Sleep(ctx, meetEvery) {
 		_, err := p.tell(ctx, m, own)
 		if err == nil {
@@ -77,6 +83,13 @@ func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstac
 		if failed, ok := errors.AsType[*net.OpError](err); (!ok || failed.Op != "dial") && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 			rejected = err
 		}
+	}
+	if rejected == nil && connected.Load() { // a handshake has the first large packet
+		return []Obstacle{{
+			Kind: ClosedPort, Member: m.Name,
+			Problem: "other nodes connect to it, but get no answer: either large packets are lost (MTU), or a machine is overloaded",
+			Fix:     "check the MTU between the nodes: ping another one with a packet of 1500 bytes that must not be fragmented",
+		}}
 	}
 	if rejected == nil {
 		return []Obstacle{closed(ClosedPort, m, strconv.Itoa(p.port))}

@@ -71,6 +71,7 @@ func (n *Node) mismatches(ctx context.Context, o checks.Origin) []Obstacle {
 	other, older := n.versions(ctx, o).Other()
 	found := append(n.obstacles(checks.CAKind, identity), n.obstacles(checks.VersionKind, other)...)
 	found = append(found, n.obstacles(checks.K3sKind, checks.Bootstrap(n.service, o))...)
+	found = append(found, n.obstacles(checks.FlagsKind, checks.OtherPrefix(n.host(), o, n.prefix().of(usualPrefix)))...)
 	if nodes, f := n.versions(ctx, o).NewerKubelets(); older && nodes != "" {
 		found = append(found, Obstacle{Kind: checks.VersionKind, Member: nodes, Problem: f.Problem, Fix: f.Fix})
 	}

@@ -25,3 +25,23 @@ func TestAnotherPrefix(t *testing.T) {
 		t.Errorf("silent: %v, %v", silent, err)
 	}
 }
+
+// An API server with another prefix would start an empty cluster in the restored data, whichever node has read that.
+func TestAnotherPrefixThanThatOfTheDataIsAnObstacle(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
+	write(t, client, "/registry/namespaces/kube-system")
+	file, nodes := takeSnapshot(t, client), map[string]*Node{}
+	for _, prefix := range []string{"/registry", "registry/", "/kubernetes"} {
+		nodes[prefix] = &Node{Kubernetes: t.TempDir()}
+		put(t, nodes[prefix].Kubernetes, map[string]string{"manifests/kube-apiserver.yaml": manifest(t, apiServerPod, "--etcd-prefix="+prefix)})
+	}
+	for source, reader := range nodes {
+		origin := reader.originOf(t.Context(), file, false)
+		for prefix, n := range nodes {
+			if found := n.mismatches(t.Context(), origin); len(found) > 0 != (prefix == "/kubernetes") {
+				t.Errorf("%s, read with %s: got %+v", prefix, source, found)
+			}
+		}
+	}
+}

@@ -71,11 +71,37 @@ func PeerCertificates(host node.Host) []Finding {
 
 func check(host node.Host, uses ...use) (found []Finding) {
 	for _, u := range uses {
-		if problem := u.problem(host); problem != "" {
-			found = append(found, Finding{problem, u.fix(host)})
+		problem := u.problem(host)
+		if problem == "" {
+			continue
 		}
+		fix := u.fix(host)
+		if authority := u.outvotedBy(host); authority != "" {
+			problem += ", which " + u.from.flag + " names; it is from " + authority
+			fix = "correct " + u.from.flag + " in " + host.Config(u.from.part) + ", or the file that it names"
+		}
+		found = append(found, Finding{problem, fix})
 	}
 	return found
+}
+
+// outvotedBy returns the CA of a certificate that only one of the three flags for etcd's CA refuses, or "". A new certificate
+// would be from that CA again. k3s has one CA for peers, and another for clients.
+func (u use) outvotedBy(host node.Host) (authority string) {
+	pair, err := tls.LoadX509KeyPair(u.certificate.on(host), u.key.on(host))
+	if err != nil || u.from == (file{}) || host.System().Rancher() || signed(pair, u.from.on(host)) {
+		return ""
+	}
+	for _, other := range []file{{node.APIServer, "etcd-cafile"}, {node.Etcd, "peer-trusted-ca-file"}, {node.Etcd, "trusted-ca-file"}} {
+		if other == u.from {
+			continue
+		}
+		authority = other.on(host)
+		if _, err := os.Stat(authority); err != nil || !signed(pair, authority) {
+			return ""
+		}
+	}
+	return authority
 }
 
 func (u use) fix(host node.Host) string {

@@ -6,20 +6,28 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // pairFor returns a certificate with these usages, followed by its key.
 func pairFor(t *testing.T, usages ...x509.ExtKeyUsage) string {
 	t.Helper()
+	return pairNamed(t, "", usages...)
+}
+
+func pairNamed(t *testing.T, name string, usages ...x509.ExtKeyUsage) string {
+	t.Helper()
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{ExtKeyUsage: usages}
+	template.Subject.CommonName = name
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	private, failed := x509.MarshalPKCS8PrivateKey(key)
 	if err := errors.Join(err, failed); err != nil {
@@ -54,6 +62,36 @@ func TestEachCertificateIsForItsSide(t *testing.T) {
 			if found := slices.Concat(Certificates(host), PeerCertificates(host)); len(found) > 0 != refused || len(found) > 1 {
 				t.Errorf("%s with %v: %v", c.flags, has, found)
 			}
+		}
+	}
+}
+
+// A new certificate would be from the same CA, so that advice would never end.
+func TestTheOneFlagWithAnotherCAIsBlamed(t *testing.T) {
+	needs.Linux(t, "the paths of a node")
+	own, other := etcdtest.NewAuthority(t, "etcd"), etcdtest.NewAuthority(t, "kubernetes")
+	for _, wrong := range []string{"etcd-cafile", "trusted-ca-file", "peer-trusted-ca-file", "cert-file", "etcd-certfile", "peer-cert-file"} {
+		host := node.StaticPods{Kubernetes: t.TempDir()}
+		flags := func(ca, certificate, key string) string {
+			authority, issuer := map[bool]*etcdtest.Authority{false: own, true: other}[wrong == ca], own
+			if wrong == certificate {
+				issuer = other
+			}
+			pair, caFile, pairFile := issuer.Issue(etcdtest.Leaf{}), filepath.Join(host.Kubernetes, ca), filepath.Join(host.Kubernetes, certificate)
+			writeFile(t, caFile, string(authority.PEM))
+			writeFile(t, pairFile, string(slices.Concat(pair.CertPEM, pair.KeyPEM)))
+			return fmt.Sprintf(", --%s=%s, --%s=%s, --%s=%[4]s", ca, caFile, certificate, pairFile, key)
+		}
+		const pod = "kind: Pod\nspec:\n  containers:\n  - command: ["
+		writeFile(t, host.Config(node.APIServer), pod+"kube-apiserver"+flags("etcd-cafile", "etcd-certfile", "etcd-keyfile")+"]")
+		writeFile(t, host.Config(node.Etcd),
+			pod+"etcd"+flags("trusted-ca-file", "cert-file", "key-file")+flags("peer-trusted-ca-file", "peer-cert-file", "peer-key-file")+"]")
+		want := "correct " + wrong + " in "
+		if strings.Contains(wrong, "cert") {
+			want = "make a new certificate"
+		}
+		if found := slices.Concat(Certificates(host), PeerCertificates(host)); len(found) != 1 || !strings.HasPrefix(found[0].Fix, want) {
+			t.Errorf("%s: got %q", wrong, found)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package checks
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -8,6 +11,18 @@ import (
 
 // FlagsKind is the kind of obstacle for [Flags].
 const FlagsKind = "flags"
+
+// OtherPrefix finds an API server that would not see the objects in some data, and so would start an empty cluster. own is its prefix.
+func OtherPrefix(host node.Host, o Origin, own string) []Finding {
+	if o.Prefix == "" || o.Prefix == own {
+		return nil
+	}
+	stored := strings.TrimSuffix(o.Prefix, "/")
+	return []Finding{{
+		fmt.Sprintf("%s has its objects under %q, but the API server's etcd-prefix is %q", o.name(), stored, strings.TrimSuffix(own, "/")),
+		"correct etcd-prefix in " + host.Config(node.APIServer),
+	}}
+}
 
 // Flags finds that etcd rejects the flags in its manifest. New data would not start it. root is the node's disk.
 func Flags(root string, host node.Host) (found []Finding) {

@@ -25,6 +25,7 @@ type Origin struct {
 	Version string            `json:",omitempty"` // in kubeadm-config, or else that of the newest API server, such as v1.33.4
 	Images  map[string]string `json:",omitempty"` // of the control plane's pods, by their names
 	CA      string            `json:",omitempty"` // the certificates that clients trusted
+	Prefix  string            `json:",omitempty"` // of its keys, with the last slash
 	// Signers has the ID of each key that has signed a token in a Secret. Time is when the data was written, if it has any.
 	Signers []string  `json:",omitempty"`
 	Time    time.Time `json:",omitzero"`
@@ -83,10 +84,11 @@ func (s Objects) entry(ctx context.Context, configMap, name string) (text string
 	return text
 }
 
+const systemKey = "namespaces/kube-system"
+
 // Created returns when the namespace kube-system was created, or zero.
 func (s Objects) Created(ctx context.Context) (at time.Time) {
-	const key = "namespaces/kube-system"
-	s.each(ctx, key, key+"\x00", func(value []byte) { at = decode[corev1.Namespace](value).CreationTimestamp.Time })
+	s.each(ctx, systemKey, systemKey+"\x00", func(value []byte) { at = decode[corev1.Namespace](value).CreationTimestamp.Time })
 	return at
 }
 
@@ -95,6 +97,10 @@ func (s Objects) Origin(ctx context.Context, own bool) Origin {
 	o := Origin{Own: own, Images: map[string]string{}, CA: s.entry(ctx, "kube-root-ca.crt", "ca.crt")}
 	if o.CA == "" { // no controller manager has run yet
 		o.CA = s.entry(ctx, "extension-apiserver-authentication", "client-ca-file")
+	}
+	s.each(ctx, systemKey, systemKey+"\x00", func([]byte) { o.Prefix = s.Prefix })
+	if o.Prefix == "" && ctx.Err() == nil {
+		o.Prefix, _ = past.FindPrefix(ctx, s.Data) // none or several are not compared
 	}
 	if s.K3s {
 		o.Bootstrap = s.bootstrap(ctx)

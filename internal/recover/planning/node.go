@@ -17,7 +17,7 @@ import (
 func ExamineNode(ctx context.Context, n *recover.Node, r Request, overruled []recover.ObstacleKind) error {
 	found := n.Obstacles()
 	if r.Snapshot == "" && !r.namesBackup() && !r.Survivor && !r.Back { // it takes part in another node's recovery
-		found = append(found, peerObstacles(n)...)
+		found = slices.Concat(found, peerObstacles(n), obstaclesOf(n, checks.FlagsKind, checks.Servers(ctx, n.Runner())))
 	}
 	if r.DryRun { // a real run begins with both
 		found = append(found, n.Meet(ctx, nil, r.Port)...)
@@ -86,12 +86,17 @@ func PlanOnNode(ctx context.Context, left recover.Look, backup *recover.Review, 
 	if len(p.Members) > 1 {
 		found = append(found, peerObstacles(&left.Node)...)
 	}
+	found = append(found, obstaclesOf(&left.Node, checks.FlagsKind, checks.Servers(ctx, host), checks.Peers(ctx, host, members.Targets(p.Members)))...)
 	return p, Refuse(found, overruled)
 }
 
-func peerObstacles(n *recover.Node) (found []recover.Obstacle) {
-	for _, f := range checks.PeerCertificates(n.Runner()) {
-		found = append(found, recover.Obstacle{Kind: recover.BadCertificate, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
+func peerObstacles(n *recover.Node) []recover.Obstacle {
+	return obstaclesOf(n, recover.BadCertificate, checks.PeerCertificates(n.Runner()))
+}
+
+func obstaclesOf(n *recover.Node, kind recover.ObstacleKind, findings ...[]checks.Finding) (found []recover.Obstacle) {
+	for _, f := range slices.Concat(findings...) {
+		found = append(found, recover.Obstacle{Kind: kind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
 	}
 	return found
 }

@@ -141,7 +141,12 @@ func examine(ctx context.Context, n *recover.Node, job *Job, in io.Reader) ([]re
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, meetLimit))
 	defer cancel()
-	return append(found, n.Meet(ctx, job.Members, job.Port)...), nil
+	found = append(found, n.Meet(ctx, job.Members, job.Port)...)
+	ctx = context.WithoutCancel(ctx) // the meeting may have used up the time, and each of these has its own limit
+	for _, f := range append(checks.Servers(ctx, n.Runner()), checks.Peers(ctx, n.Runner(), job.Members)...) {
+		found = append(found, recover.Obstacle{Kind: checks.FlagsKind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
+	}
+	return found, nil
 }
 
 // Loss returns what the jobs change in the data of the first one's node, by resource.

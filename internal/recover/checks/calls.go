@@ -1,0 +1,110 @@
+package checks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// These checks follow the calls that a node will make. While etcd is down, nothing else shows that they would fail.
+
+// knockLimit is how long a machine may take to answer. The kernel tries three times to connect in that time.
+const knockLimit = 4 * time.Second
+
+// knock connects to the address in a URL, and sends nothing.
+func knock(ctx context.Context, u *url.URL) error {
+	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443", "socks5": "1080"}[u.Scheme])
+	conn, err := (&net.Dialer{Timeout: deadline.Scale(ctx, knockLimit)}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// Servers finds an API server whose etcd-servers all lead to no etcd, even once that runs.
+func Servers(ctx context.Context, host node.Host) []Finding {
+	servers, listens := host.Setting(node.APIServer, "etcd-servers"), host.Setting(node.Etcd, "listen-client-urls")
+	if !host.Pod(node.APIServer) || servers == "" || listens == "" || strings.Contains(servers+listens, "$") {
+		return nil
+	}
+	flaws := parallel.Map(strings.Split(servers, ","), func(server string) string { return serverFlaw(ctx, server, listens) })
+	if slices.Contains(flaws, "") || ctx.Err() != nil {
+		return nil
+	}
+	return []Finding{{
+		"the API server's etcd-servers are " + servers + ", but " + flaws[0], "correct etcd-servers in " + host.Config(node.APIServer),
+	}}
+}
+
+// serverFlaw returns why an address will have no etcd, or "". On another machine, a closed port may be that of a stopped one.
+func serverFlaw(ctx context.Context, server, listens string) string {
+	wanted, err := url.Parse(server)
+	if err != nil || !strings.HasPrefix(wanted.Scheme, "http") {
+		return ""
+	}
+	local, flaw := has(wanted.Hostname()), "this node's etcd listens at "+listens
+	var schemes []string // of the listeners on its port
+	for text := range strings.SplitSeq(listens, ",") {
+		if u, err := url.Parse(text); err == nil && local && u.Port() == wanted.Port() {
+			schemes = append(schemes, u.Scheme)
+		}
+	}
+	if slices.Contains(schemes, wanted.Scheme) {
+		return ""
+	}
+	if schemes != nil {
+		return flaw
+	}
+	switch err := knock(ctx, wanted); {
+	case err == nil: // such as a load balancer
+		return ""
+	case !errors.Is(err, syscall.ECONNREFUSED):
+		return "no machine answers at " + wanted.Host
+	case local:
+		return flaw
+	}
+	return ""
+}
+
+// Peers finds that this node's etcd would refuse the other planned members, or could not call them.
+func Peers(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
+	return append(PeerNames(host, planned), deadProxy(ctx, host, planned)...)
+}
+
+func deadProxy(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
+	pod, err := staticpod.Read(host.Config(node.Etcd))
+	if !host.Pod(node.Etcd) || err != nil {
+		return nil
+	}
+	env := map[string]string{}
+	for _, variable := range cmp.Or(discover.StaticContainer(pod), &pod.Spec.Containers[0]).Env {
+		env[variable.Name] = variable.Value
+	}
+	for _, m := range planned {
+		peer, err := url.Parse(cmp.Or(m.PeerURLs...))
+		if err != nil || has(peer.Hostname()) {
+			continue
+		}
+		if proxy := nodestate.ProxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
+			return []Finding{{
+				"etcd would call its peers through a proxy, " + proxy.Host + ", which doesn't answer",
+				"add the members' addresses to NO_PROXY in " + host.Config(node.Etcd),
+			}}
+		}
+	}
+	return nil
+}
