@@ -202,11 +202,15 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 // explainRefusal adds the next steps to an error of planning.Prepare.
 func (o *recoverOptions) explainRefusal(err error, nodes []*remote.Node) error {
 	missing, managed := new(remote.MissingError), new(recover.ManagedError)
+	oneMore := rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))
 	switch {
 	case errors.As(err, &missing):
 		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", cli.SameAgain),
-			command.Textf("if you did not name it, add it to the nodes: %s", rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))),
+			command.Textf("if you did not name it, add it to the nodes: %s", oneMore),
 			o.leaveOut(missing.Members))
+	case errors.Is(err, remote.ErrNoData): // without data, the nodes may not know all members
+		return cli.WithHints(err, command.Textf("if there is another control plane node, add it, because it may have its data: %s", oneMore),
+			command.Textf("otherwise name a backup: %s", rerun.Set("--from-file", rerun.File)))
 	case errors.As(err, &managed):
 		return ownersWay(err, cli.OverrideHint)
 	case errors.Is(err, planning.ErrGivenUp):

@@ -95,6 +95,16 @@ func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
 	}
 }
 
+// A node without data may know only some members, so the one that has the data may not have been named.
+func TestRecoverWithoutDataAsksForOtherNodes(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	s.HintFlags.Typed = command.Line{Command: []string{"recover"}}
+	hints := s.Explain((&recoverOptions{Session: s}).explainRefusal(remote.ErrNoData, nil), "kubectl etcd recover").Hints
+	if len(hints) != 2 || !strings.Contains(hints[0], "--ssh USER@NODE") || !strings.Contains(hints[1], "--from-file FILE") {
+		t.Errorf("got %q", hints)
+	}
+}
+
 // Wiped members may have formed a quorum. To replace the one that is left would lose the data.
 func TestRecoverWithAQuorumKeepsTheSurvivor(t *testing.T) {
 	for revision, want := range map[int64]string{50: "member replace node1", 900: "on node1: kubectl etcd recover --on-node --from-this-node"} {
