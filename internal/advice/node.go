@@ -77,11 +77,16 @@ func ReachClientPort(machine, address string) Action {
 // TestLargePackets tells a path that loses large packets from a peer that is slow.
 func TestLargePackets(address string) Action {
 	host, _, _ := net.SplitHostPort(address) // it was dialled
+	return say("check the MTU between the nodes, with a packet of 1500 bytes: %s", LargePing(host))
+}
+
+// LargePing returns the command that sends a host packets of 1500 bytes, which must not be split.
+func LargePing(host string) string {
 	payload := "1472"
 	if ip := net.ParseIP(host); ip != nil && ip.To4() == nil { // its header has 20 bytes more
 		payload = "1452"
 	}
-	return say("check the MTU between the nodes, with a packet of 1500 bytes: %s", command.Join([]string{"ping", "-c", "3", "-M", "do", "-s", payload, host}))
+	return command.Join([]string{"ping", "-c", "3", "-M", "do", "-s", payload, host})
 }
 
 // AwaitResend is for a connection after an outage. TCP doubles its pause with each try, up to two minutes.

@@ -54,13 +54,13 @@ func (r *reading) writeAgain(ctx context.Context) writeFate {
 	return unanswered
 }
 
-// markLateWrites takes the health from members that answer no write, while another one does. Their API servers can't write.
+// markLateWrites takes the health from members that answer no write, while another one of their cluster does.
+// Their API servers can't write.
 func markLateWrites(members []MemberView) {
-	if !slices.ContainsFunc(members, func(m MemberView) bool { return m.passed && m.write == answered }) {
-		return
-	}
 	for i, m := range members {
-		if m.Healthy && m.write != answered {
+		if m.Healthy && m.write != answered && slices.ContainsFunc(members, func(other MemberView) bool {
+			return other.passed && other.write == answered && other.Status.ClusterID == m.Status.ClusterID
+		}) {
 			members[i].Healthy, members[i].Error = false, "serves reads, but answers no write in time"
 		}
 	}

@@ -25,7 +25,7 @@ func shapeChecks() []Check {
 		},
 		{
 			ID: "H02", Title: "quorum margin", Category: Shape, judge: judgeMargin,
-			Measures: "the number of healthy voters minus the quorum; a voter is healthy if a linearizable read through it succeeds",
+			Measures: "the number of healthy voters minus the quorum; a voter is healthy if it answers a linearizable read and a write",
 			Source:   "etcdctl endpoint health; etcd mixin etcdInsufficientMembers",
 			Remedy:   command.Textf("start the member that is down; if it is lost, replace it: %s", command.New(command.Cluster, "member", "replace", "NAME")),
 		},

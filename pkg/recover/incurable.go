@@ -145,8 +145,9 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 			return incurablef("the other members can't accept etcd's peer certificate: %s", answer.Rejected)
 		}
 	}
-	// It doesn't see the others' certificates, so etcd gets its time first.
-	if found := checks.PeerNames(r.host(), plan.Members); len(found) > 0 && passed(&r.since.started) > r.limits.start {
+	// The check sees only this node's certificate, so it counts once etcd has had its time.
+	found := without(r.obstacles(checks.FlagsKind, checks.PeerNames(r.host(), plan.Members)), r.Overruled, plan.Overruled)
+	if len(found) > 0 && passed(&r.since.started) > r.limits.start {
 		return incurablef("%s; %s", found[0].Problem, found[0].Fix)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
@@ -88,7 +89,7 @@ func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstac
 		return []Obstacle{{
 			Kind: ClosedPort, Member: m.Name,
 			Problem: "other nodes connect to it, but get no answer: either large packets are lost (MTU), or a machine is overloaded",
-			Fix:     "check the MTU between the nodes: ping another one with a packet of 1500 bytes that must not be fragmented",
+			Fix:     "check the MTU; from another node, this sends it a packet of 1500 bytes: " + advice.LargePing(m.Host()),
 		}}
 	}
 	if rejected == nil {

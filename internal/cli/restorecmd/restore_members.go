@@ -61,7 +61,8 @@ func askForNames(err error, members []etcd.Member) error {
 		return err
 	}
 	with, without := joinInitialCluster(slices.Concat(named, all)), joinInitialCluster(named)
-	hints := []command.Text{command.Textf("restore all members; any name works, because etcd takes its --name when it starts: %s", rerun.Set("--initial-cluster", rerun.From(&with)))}
+	hints := []command.Text{command.Textf("if etcd will run at each address, restore all members; any name works, because etcd takes its --name: %s",
+		rerun.Set("--initial-cluster", rerun.From(&with)))}
 	if len(named) > 0 {
 		hints = append(hints, command.Textf("only if those without a name never started, leave them out: %s", rerun.Set("--initial-cluster", rerun.From(&without))))
 	}

@@ -35,10 +35,11 @@ func knock(ctx context.Context, u *url.URL) error {
 	return conn.Close()
 }
 
-// Servers finds an API server whose etcd-servers all lead to no etcd, even once that runs.
+// Servers finds an API server whose etcd-servers all lead to no etcd, even once that runs. It leaves out an etcd
+// outside pods: that may be behind a load balancer, which is silent while all members are down.
 func Servers(ctx context.Context, host node.Host) []Finding {
 	servers, listens := host.Setting(node.APIServer, "etcd-servers"), host.Setting(node.Etcd, "listen-client-urls")
-	if !host.Pod(node.APIServer) || servers == "" || listens == "" || strings.Contains(servers+listens, "$") {
+	if !host.Pod(node.Etcd) || servers == "" || listens == "" || strings.Contains(servers+listens, "$") {
 		return nil
 	}
 	flaws := parallel.Map(strings.Split(servers, ","), func(server string) string { return serverFlaw(ctx, server, listens) })
@@ -57,9 +58,9 @@ func serverFlaw(ctx context.Context, server, listens string) string {
 		return ""
 	}
 	local, flaw := has(wanted.Hostname()), "this node's etcd listens at "+listens
-	var schemes []string // of the listeners on its port
+	var schemes []string // of the listeners at its address
 	for text := range strings.SplitSeq(listens, ",") {
-		if u, err := url.Parse(text); err == nil && local && u.Port() == wanted.Port() {
+		if u, err := url.Parse(text); err == nil && local && mayServe(u, wanted) {
 			schemes = append(schemes, u.Scheme)
 		}
 	}
@@ -78,6 +79,12 @@ func serverFlaw(ctx context.Context, server, listens string) string {
 		return flaw
 	}
 	return ""
+}
+
+// mayServe reports whether a listener has the port of a URL, and no other IP address.
+func mayServe(listener, wanted *url.URL) bool {
+	at, to := net.ParseIP(listener.Hostname()), net.ParseIP(wanted.Hostname())
+	return listener.Port() == wanted.Port() && (at == nil || to == nil || at.IsUnspecified() || to.IsUnspecified() || at.Equal(to))
 }
 
 // Peers finds that this node's etcd would refuse the other planned members, or could not call them.

@@ -31,13 +31,15 @@ func loopbackPorts(t *testing.T) *strings.Replacer {
 func TestAnAPIServerThatLeadsToNoEtcdIsAnObstacle(t *testing.T) {
 	needs.Linux(t, "the paths of a node")
 	ports := loopbackPorts(t)
+	other := strings.Replace(ports.Replace("https://CLOSED"), "127.0.0.1", "192.0.2.1", 1) // etcd has that port only at another address
 	for servers, refused := range map[string]bool{
 		"https://127.0.0.1:2379": false, "https://localhost:2379": false, "https://OPEN": false, "unix:///run/etcd.sock": false, "$(SERVERS)": false,
 		"https://CLOSED,https://127.0.0.1:2379": false,
 		"http://127.0.0.1:2379":                 true, "https://CLOSED": true, "https://CLOSED,http://127.0.0.1:2379": true,
 	} {
 		host := node.StaticPods{Kubernetes: t.TempDir()}
-		writeFile(t, host.Config(node.Etcd), `{kind: Pod, spec: {containers: [{command: [etcd, "--listen-client-urls=https://0.0.0.0:2379"]}]}}`)
+		writeFile(t, host.Config(node.Etcd),
+			`{kind: Pod, spec: {containers: [{command: [etcd, "--listen-client-urls=https://0.0.0.0:2379,`+other+`"]}]}}`)
 		writeFile(t, host.Config(node.APIServer), ports.Replace(`{kind: Pod, spec: {containers: [{command: [kube-apiserver, "--etcd-servers=`+servers+`"]}]}}`))
 		if found := Servers(t.Context(), host); len(found) > 0 != refused {
 			t.Errorf("%s: got %q", servers, found)

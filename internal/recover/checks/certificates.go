@@ -97,7 +97,7 @@ func (u use) outvotedBy(host node.Host) (authority string) {
 			continue
 		}
 		authority = other.on(host)
-		if _, err := os.Stat(authority); err != nil || !signed(pair, authority) {
+		if text, err := os.ReadFile(authority); err != nil || !x509.NewCertPool().AppendCertsFromPEM(text) || !signed(pair, authority) {
 			return ""
 		}
 	}

@@ -2,7 +2,7 @@ package checks
 
 import (
 	"fmt"
-	"strings"
+	"path"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
@@ -14,12 +14,11 @@ const FlagsKind = "flags"
 
 // OtherPrefix finds an API server that would not see the objects in some data, and so would start an empty cluster. own is its prefix.
 func OtherPrefix(host node.Host, o Origin, own string) []Finding {
-	if o.Prefix == "" || o.Prefix == own {
+	if o.Prefix == "" || o.Prefix == own || !host.Pod(node.APIServer) { // a server of k3s may have no API server
 		return nil
 	}
-	stored := strings.TrimSuffix(o.Prefix, "/")
 	return []Finding{{
-		fmt.Sprintf("%s has its objects under %q, but the API server's etcd-prefix is %q", o.name(), stored, strings.TrimSuffix(own, "/")),
+		fmt.Sprintf("%s has its objects under %q, but the API server's etcd-prefix is %q", o.name(), path.Clean(o.Prefix), path.Clean(own)),
 		"correct etcd-prefix in " + host.Config(node.APIServer),
 	}}
 }
