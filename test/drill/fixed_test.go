@@ -25,6 +25,7 @@ func fixedDrills() []choice {
 		{Seed: 40003, Etcd: "3.6", Members: 1, Pasts: []string{"snapshot"}, Trouble: "alarm-only", Access: onNode, Layout: judge.K3s},
 		{Seed: 40004, Etcd: "3.5", Members: 1, Pasts: []string{"snapshot"}, Trouble: "stopped-most", Access: onNode, Layout: judge.Kubespray},
 		{Seed: 73042, Etcd: "3.5", Members: 3, Trouble: "log:wrong:all:restart", Access: onNode, Layout: judge.Kubeadm},
+		{Seed: 81004, Etcd: "3.6", Members: 3, Trouble: "database:wrong:most:restart+etcd-servers:dropped", Access: bySSH, Layout: judge.Kubeadm},
 	}
 }
 
