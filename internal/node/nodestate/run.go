@@ -165,11 +165,13 @@ func (s *State) clone() (source, meant etcd.Member, ok bool) {
 	for _, m := range s.Data.Database.Members {
 		if m.ID == s.Run.Member {
 			source = m
-		} else if m.Name == s.MemberName && slices.Equal(m.PeerURLs, s.Pods[0].PeerURLs) {
+		} else if (m.Name == s.MemberName || m.Name == "") && slices.Equal(m.PeerURLs, s.Pods[0].PeerURLs) {
 			meant = m
 		}
 	}
-	return source, meant, len(hostsOf(source.PeerURLs)) > 0 && meant.ID != 0
+	// etcd 3.5.12 stores no name for a member that has joined. But if the data has this node's name, the node has only moved.
+	moved := meant.Name == "" && source.Name == s.MemberName
+	return source, meant, len(hostsOf(source.PeerURLs)) > 0 && meant.ID != 0 && !moved
 }
 
 // clonedFaults names the source by its address, because the copy publishes this node's name for it.

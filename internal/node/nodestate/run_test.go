@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 func TestOnlyTheLastSlowSyncsCount(t *testing.T) {
@@ -49,6 +53,19 @@ func TestADatabaseAheadOfItsLog(t *testing.T) {
 		s := State{Run: readRun([]byte(log)), Process: Process{PID: 7}, Data: Data{Dir: "/d", Written: time.Now()}}
 		if faults := s.DataFaults(); len(faults) > 0 != want {
 			t.Errorf("got %q from\n%s", causesOf(faults), log)
+		}
+	}
+}
+
+// etcd 3.5.12 stores no name for a member that has joined.
+func TestACopyIsKnownWithoutNames(t *testing.T) {
+	own := []string{"https://10.0.0.1:2380"}
+	for source, copied := range map[string]bool{"b": true, "": true, "a": false} { // a has moved, and was added again
+		members := []etcd.Member{{ID: 1, PeerURLs: own}, {ID: 2, Name: source, PeerURLs: []string{"https://10.0.0.2:2380"}}}
+		s := &State{Run: Run{Member: 2}, Data: Data{Written: time.Now(), Database: &snapshot.DataDir{Revision: 9, Members: members}}}
+		s.MemberName, s.Pods = "a", []discover.Pod{{PeerURLs: own}}
+		if faults := s.clonedFaults(); len(faults) > 0 != copied {
+			t.Errorf("from %q: got %q", source, causesOf(faults))
 		}
 	}
 }
