@@ -127,7 +127,8 @@ func (w joinSteps) moveData() runbook.Step {
 // The last step doesn't know that folder, so the command names it.
 func (w joinSteps) moveFromVolume() string {
 	const volume = `/^ *volumes:/ { on = 1 } $1 == "path:" { dir = $2 } on && $1 == "name:" && $2 == "etcd-data" { print dir }`
-	move := fmt.Sprintf(`test ! -e "$dir/member" || { mv -T "$dir/member" "%[1]s" && echo "later, delete %[1]s too"; }`, "$dir/member.before-"+w.Member.ID.String())
+	old := "$dir/member.before-" + w.Member.ID.String()
+	move := fmt.Sprintf(`test ! -e "$dir/member" || { mv -T "$dir/member" "%[1]s" && echo "later, delete %[1]s too"; }`, old)
 	return fmt.Sprintf(`test -e %s || awk %s %s | while read -r dir; do case %s/ in "${dir%%/}"/*) ;; *) %s ;; esac; done`,
 		command.Quote(w.before), command.Quote(volume), command.Quote(w.away()), command.Quote(w.DataDir), move)
 }
