@@ -139,7 +139,11 @@ func TestProofOfOneCluster(t *testing.T) {
 		t.Errorf("an old member runs: %q", problems)
 	}
 	old.Members[0].Stop()
-	if problems := j.oldMembers(t.Context()); problems != nil {
+	problems := j.oldMembers(t.Context())
+	for end := time.Now().Add(time.Minute); problems != nil && time.Now().Before(end); problems = j.oldMembers(t.Context()) {
+		time.Sleep(100 * time.Millisecond) // another test, or a child that it forks, may have the port for a moment
+	}
+	if problems != nil {
 		t.Errorf("it is stopped: %q", problems)
 	}
 }
