@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -35,8 +36,8 @@ func knock(ctx context.Context, u *url.URL) error {
 	return conn.Close()
 }
 
-// Servers finds an API server whose etcd-servers all lead to no etcd, even once that runs. It leaves out an etcd
-// outside pods: that may be behind a load balancer, which is silent while all members are down.
+// Servers finds an API server that won't reach etcd at any of its etcd-servers. It checks only an etcd in a pod, because a
+// service may be behind a load balancer, which is silent while all members are down.
 func Servers(ctx context.Context, host node.Host) []Finding {
 	servers, listens := host.Setting(node.APIServer, "etcd-servers"), host.Setting(node.Etcd, "listen-client-urls")
 	if !host.Pod(node.Etcd) || servers == "" || listens == "" || strings.Contains(servers+listens, "$") {
@@ -57,7 +58,7 @@ func serverFlaw(ctx context.Context, server, listens string) string {
 	if err != nil || !strings.HasPrefix(wanted.Scheme, "http") {
 		return ""
 	}
-	local, flaw := has(wanted.Hostname()), "this node's etcd listens at "+listens
+	local, flaw := isOwn(wanted.Hostname()), "this node's etcd listens at "+listens
 	var schemes []string // of the listeners at its address
 	for text := range strings.SplitSeq(listens, ",") {
 		if u, err := url.Parse(text); err == nil && local && mayServe(u, wanted) {
@@ -79,6 +80,11 @@ func serverFlaw(ctx context.Context, server, listens string) string {
 		return flaw
 	}
 	return ""
+}
+
+// isOwn reports whether a host is sure to be this machine. [has] is true of every address with ip_nonlocal_bind, as is common with keepalived.
+func isOwn(host string) bool {
+	return host == "localhost" || net.ParseIP(host).IsLoopback() || slices.Contains(members.Addresses(), host)
 }
 
 // mayServe reports whether a listener has the port of a URL, and no other IP address.
@@ -103,7 +109,7 @@ func deadProxy(ctx context.Context, host node.Host, planned []restore.Target) []
 	}
 	for _, m := range planned {
 		peer, err := url.Parse(cmp.Or(m.PeerURLs...))
-		if err != nil || has(peer.Hostname()) {
+		if err != nil || isOwn(peer.Hostname()) {
 			continue
 		}
 		if proxy := nodestate.ProxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
