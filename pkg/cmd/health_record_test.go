@@ -27,8 +27,8 @@ func recordAndReplay(t *testing.T, want int, args ...string) (recorded, output s
 	if diff := cmp.Diff(planted.ReplaceAllString(stdout, "[hidden]"), replayed); again != code || diff != "" || !strings.HasSuffix(said, failed) {
 		t.Errorf("%q: the replay has code %d (-live +replayed):\n%s\n%s\n%s", args, again, diff, stderr, said)
 	}
-	if strings.Contains(string(text), `"MemberName"`) != strings.Contains(said, `"this node" is that of the member "`) {
-		t.Errorf("%q: only the replay of a node names that: %s", args, said)
+	if strings.Contains(string(text), `"MemberName"`) != strings.Contains(said, `" ("this node"); `) {
+		t.Errorf("%q: a replay must name the node if, and only if, it was recorded on one: %s", args, said)
 	}
 	if found := planted.FindAllString(string(text), -1); found != nil || strings.Contains(string(text), "PRIVATE KEY") {
 		t.Errorf("%q: the recording has a key or %q", args, found)

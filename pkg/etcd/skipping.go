@@ -54,7 +54,7 @@ func (r *reading) writeAgain(ctx context.Context) writeFate {
 	return unanswered
 }
 
-// markLateWrites takes the health from members that answer no write, while another one of their cluster does.
+// markLateWrites marks members as unhealthy that answer no write, while another one of their cluster does.
 // Their API servers can't write.
 func markLateWrites(members []MemberView) {
 	for i, m := range members {

@@ -79,7 +79,7 @@ func (o *healthOptions) replayFile() (err error) {
 func placeOf(r recording.Recording) string {
 	for _, c := range r.Clusters {
 		if seen := c.Facts.Observation; seen != nil && seen.Node != nil && len(seen.Visits) == 0 {
-			return fmt.Sprintf(`, and "this node" is that of the member %.80q`, cmp.Or(seen.Node.MemberName, seen.Own))
+			return fmt.Sprintf(`, on %.80q ("this node")`, cmp.Or(seen.Node.MemberName, seen.Own))
 		}
 	}
 	return ""
