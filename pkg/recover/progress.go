@@ -16,11 +16,13 @@ const (
 	sayReturn   = "putting the old data back"
 	sayReturned = "the old data is back in place"
 	sayDone     = "done; once you are sure, delete the old data: rm -rf %s"
+	sayKeep     = "the control plane does not work on %s; keep the old data until it does"
 )
 
 // IsStep reports whether a notice only says that a node has come to a step that all nodes take.
 func IsStep(notice string) bool {
-	return slices.ContainsFunc([]string{sayPrepare, sayStop, sayStart, sayQuorum, sayAPI, sayKubelets, sayReturn, sayReturned, sayDone}, func(format string) bool {
+	steps := []string{sayPrepare, sayStop, sayStart, sayQuorum, sayAPI, sayKubelets, sayReturn, sayReturned, sayDone, sayKeep}
+	return slices.ContainsFunc(steps, func(format string) bool {
 		before, after, varies := strings.Cut(format, "%s")
 		return notice == format || varies && strings.HasPrefix(notice, before) && strings.HasSuffix(notice, after)
 	})

@@ -826,6 +826,9 @@ func TestOneEtcdBroken(t *testing.T) {
 		if err := part.wait(t); (i == 2) != (err != nil) || err != nil && !strings.Contains(err.Error(), "etcd does not work on node2") {
 			t.Errorf("node%d ends with %v", i, err)
 		}
+		if said := part.said.String(); strings.Contains(said, "delete the old data") || !strings.Contains(said, "does not work on node2; keep the old data") {
+			t.Errorf("node%d doesn't say to keep the old data:\n%s", i, said)
+		}
 	}
 	if j, err := ReadJournal(p.nodes[0].Kubernetes); err != nil || !strings.Contains(j.absent["node2"], "etcd does not work on node2") {
 		t.Errorf("the proof would wait for node2: %+v, %v", j, err)

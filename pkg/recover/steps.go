@@ -274,10 +274,13 @@ func (r *run) sameData(own string) error {
 
 // sayWaiting names the nodes that this one waits for.
 func (r *run) sayWaiting(ctx context.Context, plan *Plan) {
-	var silent, slow []string
+	var silent, slow, broken []string
 	r.mu.Lock()
 	own := r.journal.State
 	for _, m := range plan.Members {
+		if r.seen[m.Name].Broken != "" {
+			broken = append(broken, m.Name)
+		}
 		switch s := r.seen[m.Name]; {
 		case m.Name == r.Member, s.finished():
 		case time.Since(r.heard[m.Name]) > deadline.Scale(ctx, 2*answerLimit):
@@ -304,6 +307,8 @@ func (r *run) sayWaiting(ctx context.Context, plan *Plan) {
 	case len(slow) > 0:
 		r.say("waiting for %s", strings.Join(slow, " and "))
 	case own.Bare: // there is no old data
+	case own.Phase == Done && len(broken) > 0:
+		r.say(sayKeep, strings.Join(broken, " and "))
 	case own.Phase == Done:
 		r.say(sayDone, command.Quote(r.data()))
 	case own.Phase == Returned:
