@@ -195,7 +195,9 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 		return slices.Concat([]string{"restore"}, source, []string{"--out-dir", dir})
 	}
 	args, trial := into(out), w.call(ctx, operator.Call{Args: into(out + "-trial")})
-	if trial.Exit != 0 && strings.Contains(trial.Output, "--initial-cluster") {
+	// An archive has the members of its last base, which may have been taken while one was being replaced.
+	lacksOne := w.operator.Archive != "" && strings.Contains(trial.Output, "has an etcd pod but no member")
+	if (trial.Exit != 0 || lacksOne) && strings.Contains(trial.Output, "--initial-cluster") {
 		args = append(args, "--initial-cluster", w.memberAddresses())
 	}
 	if err := w.operator.Run(ctx, "", args...); err != nil {
