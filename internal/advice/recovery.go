@@ -58,6 +58,11 @@ func Recover(survivor string) Action {
 	}))
 }
 
+// BeforeRecovery removes an obstacle on this node. Only the user knows whether it is one: a load balancer is silent while etcd is down.
+func BeforeRecovery(fix string, recovery Action) Action {
+	return say("%s on this node", fix).Or(recovery.If(Condition{"if that setting is right"}))
+}
+
 // RecoverOn starts again from the data of one machine.
 func RecoverOn(survivor string) Action {
 	return ifRecovers(say("recover from the data that is left, on %s: %s", survivor, fromThisNode))

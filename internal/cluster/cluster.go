@@ -35,6 +35,8 @@ type Observation struct {
 
 	Node *nodestate.State // of the node that this runs on
 	Own  string           // the source of that node's member
+	// Obstacles are read on that node while there is no quorum.
+	Obstacles []Obstacle
 
 	// Empty is whether API servers use it, but it has started anew, without the cluster's objects. Probed is the source
 	// that was read for that.
@@ -63,6 +65,9 @@ const (
 	Causes Needs = 1 << iota // logs, connections, what fills etcd, and the API servers
 	Hashes
 )
+
+// Obstacle is a setting for which recover would refuse, although it is not why etcd is down.
+type Obstacle struct{ Problem, Fix string }
 
 // Cache compares an API server with etcd. It is zero if no API server is known to use this etcd.
 type Cache struct {

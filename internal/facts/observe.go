@@ -122,6 +122,7 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 	case needs&cluster.Causes == 0:
 	case !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy }):
 		f.Node.ReadJournal(ctx, o.NodeRoot, o.Timeout)
+		f.Obstacles = obstacles(ctx, f)
 		if api := f.Node.APIServer; api != nil && f.Node.Live && len(f.Working()) > 0 && !slices.Contains(api.Servers, f.Node.URL) {
 			api.Connect(ctx, o.Timeout)
 		}

@@ -129,5 +129,18 @@ func (f facts) explained() []Finding {
 	if slices.ContainsFunc(those(f.Members, fails), func(m etcd.MemberView) bool { return unstarted(m) || m.Member != nil && m.Member.Learner }) {
 		found.explains = slices.Concat(found.explains, joinChecks)
 	}
-	return []Finding{found}
+	return []Finding{f.pastObstacles(found)}
+}
+
+// pastObstacles puts the repair of this node's settings before a recovery that would refuse for them. Without SSH, it would do
+// so only after another node has stopped its control plane.
+func (f facts) pastObstacles(found Finding) Finding {
+	if len(f.Obstacles) == 0 || !replacesData(found.action.Text(SiteOf(f.Observation))) {
+		return found
+	}
+	for _, o := range f.Obstacles {
+		found.Causes = append(found.Causes, "a recovery would refuse: "+o.Problem)
+	}
+	found.action = advice.BeforeRecovery(f.Obstacles[0].Fix, found.action)
+	return found
 }

@@ -224,6 +224,14 @@ func TestJudge(t *testing.T) {
 		{"wiped, with a quorum", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) }, warning, "is gone", "member replace node0"},
 		{"wiped, with a survivor", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0, 1) },
 			critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
+		{"damaged, with a setting that recover refuses", 1, func(f *facts) {
+			f.onNode().Data.Damaged, f.Obstacles = true, []cluster.Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
+			f.stop(0)
+		}, critical, "a recovery would refuse: no etcd", "correct etcd-servers on this node; or if that setting is right, "},
+		{"frozen, with a setting that recover refuses", 1, func(f *facts) {
+			f.onNode().Process, f.Obstacles = nodestate.Process{PID: 7, Stopped: true}, []cluster.Obstacle{{Fix: "correct etcd-servers"}}
+			f.stop(0)
+		}, critical, "is frozen", "kill -CONT 7"},
 		{"the only one is damaged", 1, func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, critical, "damaged", "recover FILE --on-node"},
 		{"the survivor", 3, func(f *facts) { f.onNode(); f.stop(1, 2) },
 			critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3; or if etcd can't be brought back there, recover without SSH"},

@@ -51,15 +51,20 @@ func lockHolder(locks, file string, own int) (holder int) {
 	return max(holder, 0)
 }
 
-// peerURLs returns those of the other members, as this node's data has them, or else its settings.
-func (s *State) peerURLs() (urls []*url.URL) {
-	var members []etcd.Member
+// KnownMembers returns the members as this node's data has them, or else its settings.
+func (s *State) KnownMembers() (members []etcd.Member) {
+	if db := s.Data.Database; db != nil && len(db.Members) > 0 {
+		return db.Members
+	}
 	for _, peer := range s.Peers {
 		members = append(members, etcd.Member{Name: peer.Name, PeerURLs: peer.URLs})
 	}
-	if db := s.Data.Database; db != nil && len(db.Members) > 0 {
-		members = db.Members
-	}
+	return members
+}
+
+// peerURLs returns those of the other members.
+func (s *State) peerURLs() (urls []*url.URL) {
+	members := s.KnownMembers()
 	for _, m := range members {
 		if u, err := url.Parse(cmp.Or(m.PeerURLs...)); err == nil && m.Name != s.MemberName && len(members) > 1 {
 			urls = append(urls, u)

@@ -1,0 +1,36 @@
+package facts
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// obstacles runs recover's checks of the calls that this node will make. While etcd is down, nothing else shows that they would fail.
+func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obstacle) {
+	if !f.Kubeadm || !f.Node.Live || f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum {
+		return nil
+	}
+	members := slices.Clone(f.Node.KnownMembers())
+	for _, row := range f.Members {
+		if row.Member != nil {
+			members = append(members, *row.Member)
+		}
+	}
+	var planned []restore.Target
+	for _, m := range members {
+		if m.Name != "" {
+			planned = append(planned, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+		}
+	}
+	host := node.StaticPods{Kubernetes: filepath.Dir(filepath.Dir(f.Node.Manifest))}
+	for _, finding := range append(checks.Servers(ctx, host), checks.Peers(ctx, host, planned)...) {
+		found = append(found, cluster.Obstacle(finding))
+	}
+	return found
+}

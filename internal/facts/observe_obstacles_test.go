@@ -1,0 +1,35 @@
+package facts
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
+)
+
+func TestObstaclesAreReadOnlyWithoutAQuorum(t *testing.T) {
+	needs.Linux(t, "the paths of a node")
+	dir := filepath.Join(t.TempDir(), "manifests")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, flag := range map[string]string{"etcd": "listen-client-urls=https", "kube-apiserver": "etcd-servers=http"} {
+		pod := `{kind: Pod, spec: {containers: [{command: [` + name + `, "--` + flag + `://127.0.0.1:2379"]}]}}`
+		if err := os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(pod), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, quorum := range []*bool{nil, new(false), new(true)} {
+		f := &cluster.Observation{Kubeadm: true, Node: &nodestate.State{Live: true}}
+		f.Node.Manifest, f.Verdict.HasQuorum = filepath.Join(dir, "etcd.yaml"), quorum
+		found := obstacles(t.Context(), f)
+		named := len(found) == 1 && strings.Contains(found[0].Fix, "correct etcd-servers in "+dir)
+		if works := quorum != nil && *quorum; named == works {
+			t.Errorf("with a quorum: %t; got %q", works, found)
+		}
+	}
+}
