@@ -34,7 +34,7 @@ func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []membe
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
-	own, nodes := members.Of(members.Data, true, data.Members), n.nodesIn(ctx, members.Nodes, data.Database)
+	own, nodes := members.Stored(members.Data, true, data.Members, data.Version), n.nodesIn(ctx, members.Nodes, data.Database)
 	if n.host().Pod(node.Etcd) {
 		return append(lists, own, nodes, members.OfManifest(n.host()))
 	}
@@ -67,7 +67,7 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []O
 
 // listsOf returns the members according to a backup.
 func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []members.List {
-	own, nodes := members.Of(members.Backup, false, file.Members), n.nodesIn(ctx, members.BackupNodes, file.Path)
+	own, nodes := members.Stored(members.Backup, false, file.Members, file.Version), n.nodesIn(ctx, members.BackupNodes, file.Path)
 	if !n.host().Pod(node.Etcd) {
 		nodes = members.Hosting(nodes, own)
 	}

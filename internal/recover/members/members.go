@@ -80,6 +80,16 @@ func Of(source Source, binding bool, listed []etcd.Member) List {
 	return l
 }
 
+// Stored is [Of] for a database of some version. etcd 3.5.12 stores neither the name nor the promotion of a member that has
+// joined, so a learner without a name may have been a voter for years.
+func Stored(source Source, binding bool, listed []etcd.Member, version string) List {
+	l := Of(source, binding, listed)
+	for i, m := range l.Members {
+		l.Members[i].Learner = m.Learner && (m.Name != "" || !strings.HasPrefix(version, "3.5."))
+	}
+	return l
+}
+
 // Named returns a list of members whose addresses are not known.
 func Named(source Source, binding bool, names []string) List {
 	l := List{Source: source, Binding: binding}

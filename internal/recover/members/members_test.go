@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -69,6 +70,17 @@ func TestCompare(t *testing.T) {
 		}
 		if missing := strings.Join(Missing(others), " "); missing != test.missing || strings.Join(leftOut, ", ") != test.leftOut {
 			t.Errorf("%s: missing %q, left out %q", name, missing, leftOut)
+		}
+	}
+}
+
+// etcd 3.5.12 stores a voter that has joined as it was added: as a learner without a name.
+func TestANamelessLearnerOf35MayBeAVoter(t *testing.T) {
+	stored := []etcd.Member{{Name: "a", PeerURLs: []string{peer("1")}}, {PeerURLs: []string{peer("2")}, Learner: true}}
+	for _, test := range []struct{ version, nodes, missing string }{{"3.5.0", "a=1 b=2", "b"}, {"3.5.0", "a=1", ""}, {"3.6.0", "a=1 b=2", ""}} {
+		lists := []List{Stored(Data, true, stored, test.version), list(Nodes, false, test.nodes)}
+		if missing := strings.Join(Missing(Compare(lists, list(Data, false, "a=1").Members, nil, nil)), " "); missing != test.missing {
+			t.Errorf("%+v: missing %q", test, missing)
 		}
 	}
 }
