@@ -77,12 +77,21 @@ var (
 	stopping = regexp.MustCompile(`(?m)^Stopping .*\.\.\.$`)
 )
 
+// etcd's first line, and those that show how its start has ended.
+var (
+	running = regexp.MustCompile(`(?m)^.*"msg":"Running: ".*$`)
+	settled = regexp.MustCompile(`ready to serve client requests|failed to publish local member`)
+)
+
 // lastExit returns the error that ended a unit's last run. While that is starting, the one before counts. What a
 // program says after it was told to stop is no reason.
 func lastExit(journal []byte) *Exit {
-	runs := starting.Split(string(journal), -1)
+	runs, over := starting.Split(string(journal), -1), started
+	if len(runs) == 1 { // systemd doesn't wait for a unit of Type=simple, and so logs no such line
+		runs, over = running.Split(string(journal), -1), settled
+	}
 	for _, run := range slices.Backward(runs[max(len(runs)-2, 0):]) {
-		if exit := ReadLog(bytes.NewBufferString(stopping.Split(run, 2)[0])); exit != nil || started.MatchString(run) {
+		if exit := ReadLog(bytes.NewBufferString(stopping.Split(run, 2)[0])); exit != nil || over.MatchString(run) {
 			return exit
 		}
 	}

@@ -40,6 +40,20 @@ func TestLastExit(t *testing.T) {
 	}
 }
 
+// A unit of Type=simple that crashes again and again is often seen just after a start.
+func TestLastExitWithoutSystemdsLines(t *testing.T) {
+	const start, crash = "Started etcd.service.\n" + `{"level":"info","msg":"Running: ","args":["etcd"]}` + "\n", "panic: broken\n"
+	for last, blamed := range map[string]bool{
+		"": true, crash: true, start: false,
+		`{"msg":"ready to serve client requests"}`:                         false,
+		`{"msg":"failed to publish local member to cluster through raft"}`: false,
+	} {
+		if exit := lastExit([]byte(start + crash + start + last)); exit != nil != blamed {
+			t.Errorf("after %q: got %v", last, exit)
+		}
+	}
+}
+
 func TestReadService(t *testing.T) {
 	proc := t.TempDir()
 	for name, text := range map[string]string{
