@@ -58,9 +58,9 @@ func Recover(survivor string) Action {
 	}))
 }
 
-// BeforeRecovery removes an obstacle on this node. Only the user knows whether it is one: a load balancer is silent while etcd is down.
-func BeforeRecovery(fix string, recovery Action) Action {
-	return say("%s on this node", fix).Or(recovery.If(Condition{"if that setting is right"}))
+// BeforeNewData removes an obstacle on this node. Only the user knows whether it is one: a load balancer is silent while etcd is down.
+func BeforeNewData(fix string, next Action) Action {
+	return say("%s on this node", fix).Or(next.If(Condition{"if that setting is right"}))
 }
 
 // RecoverOn starts again from the data of one machine.
@@ -135,6 +135,20 @@ func RestoreOrAccept(annotation string) Action {
 		}
 		return say("if your objects are missing, restore a backup from before that: %s", restore).
 			Unless(Condition{"if they aren't"}, say("end this warning: kubectl annotate namespace kube-system %s=true", command.Quote(annotation)))
+	})
+}
+
+// KeepOneOf is [KeepOne], except on k3s. There, recover leaves out the servers that the data doesn't list, so each has to join.
+// rejoin brings one to this node, and is zero elsewhere.
+func KeepOneOf(rejoin Action) Action {
+	return bySite(func(s Site) Action {
+		switch {
+		case s.System.ID != distro.K3s, s.Access == OnNode && rejoin.IsZero():
+			return KeepOne()
+		case rejoin.IsZero():
+			return LookOn("the server whose data you want to keep", "see how the others join it")
+		}
+		return rejoin.If(Condition{"if this node has the data that you want to keep"})
 	})
 }
 

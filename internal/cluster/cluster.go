@@ -35,7 +35,7 @@ type Observation struct {
 
 	Node *nodestate.State // of the node that this runs on
 	Own  string           // the source of that node's member
-	// Obstacles are read on that node while there is no quorum.
+	// Obstacles are read on that node while its member is down.
 	Obstacles []Obstacle
 
 	// Empty is whether API servers use it, but it has started anew, without the cluster's objects. Probed is the source
@@ -66,7 +66,7 @@ const (
 	Hashes
 )
 
-// Obstacle is a setting for which recover would refuse, although it is not why etcd is down.
+// Obstacle is a setting with which a node would not work, even if its member had good data.
 type Obstacle struct{ Problem, Fix string }
 
 // Cache compares an API server with etcd. It is zero if no API server is known to use this etcd.

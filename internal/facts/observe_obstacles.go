@@ -13,7 +13,7 @@ import (
 
 // obstacles runs recover's checks of the calls that this node will make. While etcd is down, nothing else shows that they would fail.
 func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obstacle) {
-	if !f.Kubeadm || !f.Node.Live || f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum {
+	if !f.Kubeadm || !f.Node.Live {
 		return nil
 	}
 	members := slices.Clone(f.Node.KnownMembers())
@@ -29,7 +29,11 @@ func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obs
 		}
 	}
 	host := node.StaticPods{Kubernetes: filepath.Dir(filepath.Dir(f.Node.Manifest))}
-	for _, finding := range append(checks.Servers(ctx, host), checks.Peers(ctx, host, planned)...) {
+	findings := checks.Peers(ctx, host, planned)
+	if f.Verdict.HasQuorum == nil || !*f.Verdict.HasQuorum { // otherwise the API server's connection is tried
+		findings = append(findings, checks.Servers(ctx, host)...)
+	}
+	for _, finding := range findings {
 		found = append(found, cluster.Obstacle(finding))
 	}
 	return found

@@ -11,7 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
-func TestObstaclesAreReadOnlyWithoutAQuorum(t *testing.T) {
+func TestWrongServersAreAnObstacleWithoutAQuorum(t *testing.T) {
 	needs.Linux(t, "the paths of a node")
 	dir := filepath.Join(t.TempDir(), "manifests")
 	if err := os.Mkdir(dir, 0o700); err != nil {

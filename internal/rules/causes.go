@@ -7,6 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -132,15 +133,26 @@ func (f facts) explained() []Finding {
 	return []Finding{f.pastObstacles(found)}
 }
 
-// pastObstacles puts the repair of this node's settings before a recovery that would refuse for them. Without SSH, it would do
-// so only after another node has stopped its control plane.
+// pastObstacles puts the repair of this node before new data that would not be enough. Without SSH, recover would refuse only
+// after another node has stopped its control plane, and a new member would never start.
 func (f facts) pastObstacles(found Finding) Finding {
-	if len(f.Obstacles) == 0 || !replacesData(found.action.Text(SiteOf(f.Observation))) {
+	if f.Node == nil || !replacesData(found.action.Text(SiteOf(f.Observation))) {
 		return found
 	}
-	for _, o := range f.Obstacles {
-		found.Causes = append(found.Causes, "a recovery would refuse: "+o.Problem)
+	for _, fault := range f.Node.Faults(f.At) {
+		if !f.hasQuorum() && (fault.Kind == nodestate.Certificates && fault.Level == etcd.LevelCritical || fault.Kind == nodestate.Flags && fault.Level != "") {
+			if !slices.Contains(found.Causes, fault.Cause) {
+				found.Causes = append(found.Causes, fault.Cause)
+			}
+			found.action = fault.Fix
+			return found
+		}
 	}
-	found.action = advice.BeforeRecovery(f.Obstacles[0].Fix, found.action)
+	for _, o := range f.Obstacles {
+		found.Causes = append(found.Causes, "new data would not be enough: "+o.Problem)
+	}
+	if len(f.Obstacles) > 0 {
+		found.action = advice.BeforeNewData(f.Obstacles[0].Fix, found.action)
+	}
 	return found
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -45,8 +46,13 @@ func (f facts) entryOf(m etcd.MemberView) etcd.Member {
 	if m.Member != nil {
 		return *m.Member
 	}
+	return f.storedEntry(m.Name)
+}
+
+// storedEntry returns the member of a row as this node's data has it, or the zero value.
+func (f facts) storedEntry(name string) etcd.Member {
 	if db := f.Node.Data.Database; db != nil {
-		if at := slices.IndexFunc(db.Members, func(stored etcd.Member) bool { return stored.Name == m.Name }); at >= 0 {
+		if at := slices.IndexFunc(db.Members, func(stored etcd.Member) bool { return nodestate.Label(stored, f.Node.Peers) == name }); at >= 0 {
 			return db.Members[at]
 		}
 	}

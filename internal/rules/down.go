@@ -156,12 +156,8 @@ func (f facts) sshHosts() string {
 
 // storedPeer returns a member's peer URL as this node's data or manifest has it, or "".
 func (f facts) storedPeer(name string) string {
-	if db := f.Node.Data.Database; db != nil {
-		for _, m := range db.Members {
-			if m.Name == name && len(m.PeerURLs) > 0 {
-				return m.PeerURLs[0]
-			}
-		}
+	if urls := f.storedEntry(name).PeerURLs; len(urls) > 0 {
+		return urls[0]
 	}
 	for _, peer := range f.Node.Peers {
 		if peer.Name == name {

@@ -3,6 +3,7 @@ package rules
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"strings"
 	"testing"
@@ -99,7 +100,7 @@ func (f *facts) learner(running time.Duration, lag uint64) {
 	m.Status.Learner, m.Lag, f.Verdict.Voters, f.Running = true, &lag, 3, of(m.Source, running)
 }
 
-var elsewhere = regexp.MustCompile(`on (node1|node2|each other)`)
+var elsewhere = regexp.MustCompile(`on (node1|node2|10\.0\.0\.2|each other)`)
 
 func TestJudge(t *testing.T) {
 	const ok, warning, critical = etcd.LevelOK, etcd.LevelWarning, etcd.LevelCritical
@@ -206,6 +207,31 @@ func TestJudge(t *testing.T) {
 		{"each restored alone", 3, func(f *facts) {
 			f.Disagree, f.Members[1].Status.MemberID, f.Members[2].Status.MemberID = true, 1, 1
 		}, critical, "3 separate clusters", "recover FILE"},
+		{"each reset alone on k3s", 3, func(f *facts) {
+			f.Disagree, f.Members[1].Status.ClusterID, f.Members[2].Status.ClusterID, f.System.ID = true, 80, 81, "k3s"
+		}, critical, "3 separate clusters", "on the server whose data you want to keep: kubectl etcd status --on-node"},
+		{"each reset alone on k3s, seen from one", 3, func(f *facts) {
+			f.onNode()
+			f.Disagree, f.Members[1].Status.ClusterID, f.Members[2].Status.ClusterID, f.System.ID = true, 80, 81, "k3s"
+		}, critical, "3 separate clusters", "you want to keep, stop etcd on node1"},
+		{"damaged, and the API server has no certificate", 1, func(f *facts) {
+			f.onNode().Data.Damaged = true
+			f.Node.Certificates = []nodestate.Certificate{{Role: nodestate.APIClient, File: "client.crt", Err: fs.ErrNotExist}}
+			f.stop(0)
+		}, critical, "client.crt can't be loaded", "kubeadm init phase certs apiserver-etcd-client"},
+		{"all are down, and the data has no names", 3, func(f *facts) {
+			db := f.onNode().Data.Database
+			f.stop(0, 1, 2)
+			for i := range f.Members {
+				stored := etcd.Member{ID: f.Members[i].Member.ID, PeerURLs: f.Members[i].Member.PeerURLs}
+				db.Members, f.Members[i].Member = append(db.Members, stored), nil
+				if i > 0 {
+					delete(f.Pods, f.Members[i].Source)
+					f.Members[i] = etcd.MemberView{Name: nodestate.Label(stored, nil), Source: nodestate.Label(stored, nil)}
+				}
+			}
+			f.Node.Process.PID = 7
+		}, critical, "", "recover --ssh root@10.0.0.1,root@10.0.0.2,root@10.0.0.3"},
 
 		{"history", 3, func(f *facts) { f.fill(fullness.Contents{HasHistory: true}) }, critical, "history fills it", "defrag --compact"},
 		{"live data", 3, func(f *facts) { f.fill(fullness.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --ssh 'root@{node}'"},
@@ -227,7 +253,7 @@ func TestJudge(t *testing.T) {
 		{"damaged, with a setting that recover refuses", 1, func(f *facts) {
 			f.onNode().Data.Damaged, f.Obstacles = true, []cluster.Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
 			f.stop(0)
-		}, critical, "a recovery would refuse: no etcd", "correct etcd-servers on this node; or if that setting is right, "},
+		}, critical, "new data would not be enough: no etcd", "correct etcd-servers on this node; or if that setting is right, "},
 		{"frozen, with a setting that recover refuses", 1, func(f *facts) {
 			f.onNode().Process, f.Obstacles = nodestate.Process{PID: 7, Stopped: true}, []cluster.Obstacle{{Fix: "correct etcd-servers"}}
 			f.stop(0)

@@ -106,9 +106,21 @@ func (f facts) split() (Finding, bool) {
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty.Value:
 		found.action = f.Node.Moved().Fix
 	default:
-		found.action = advice.KeepOne()
+		found.action = advice.KeepOneOf(f.rejoinHere(groups))
 	}
 	return found, true
+}
+
+// rejoinHere returns how another cluster joins that of this node, or nothing if that has no working member.
+func (f facts) rejoinHere(groups [][]etcd.MemberView) advice.Action {
+	own, ok := f.own()
+	other := slices.IndexFunc(groups, func(group []etcd.MemberView) bool {
+		return !slices.ContainsFunc(group, func(m etcd.MemberView) bool { return m.Source == f.Own })
+	})
+	if !ok || own.Status == nil || own.Status.Leader == 0 || other < 0 {
+		return advice.Action{}
+	}
+	return f.rejoin(groups[other][0], own)
 }
 
 // nodesOf names a cluster by its members' nodes.

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -88,7 +89,10 @@ func (f facts) isOwn(m etcd.MemberView) bool {
 
 // visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
 func (f facts) visited(m etcd.MemberView) bool {
-	return slices.ContainsFunc(f.Visits, func(v cluster.Visit) bool { return v.Seen.Known() && v.Seen.Value.Own == m.Name })
+	return slices.ContainsFunc(f.Visits, func(v cluster.Visit) bool {
+		seen := v.Seen.Value
+		return v.Seen.Known() && (seen.Own == m.Name || seen.Node != nil && nodestate.Label(etcd.Member{PeerURLs: seen.Node.Pods[0].PeerURLs}, nil) == m.Name)
+	})
 }
 
 // advisesRecovery reports whether the node's own fault leads to a recovery, which starting another member may spare.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -245,7 +246,7 @@ func (n *nodeSearch) others(members []etcd.Member, own *Member) (opened []*Membe
 			continue
 		}
 		m := &Member{Source: etcd.Source{
-			Name: cmp.Or(listed.Name, listed.ID.String()), Node: n.system().NodeOf(listed.Name), Peers: listed.PeerURLs, Clients: listed.ClientURLs,
+			Name: nodestate.Label(listed, n.cluster.Peers), Node: n.system().NodeOf(listed.Name), Peers: listed.PeerURLs, Clients: listed.ClientURLs,
 		}}
 		if n.cluster.Distro == "kubeadm" { // kubeadm names a member after its node
 			m.Node = listed.Name

@@ -56,6 +56,18 @@ func TestNamelessMembersAreAsked(t *testing.T) {
 	}
 }
 
+// A fix sends the user to the machine of such a member, which its ID would not name.
+func TestNamelessMembersAreCalledAfterTheirMachines(t *testing.T) {
+	var n nodeSearch
+	n.cluster.Peers = []discover.Peer{{Name: "b", URLs: []string{"https://10.0.0.2:2380"}}}
+	for peer, want := range map[string]string{"https://10.0.0.2:2380": "b", "https://10.0.0.3:2380": "10.0.0.3", "https://10.0.0.3:2390": "10.0.0.3:2390"} {
+		opened := &Cluster{Members: n.others([]etcd.Member{{ID: 2, PeerURLs: []string{peer}, ClientURLs: []string{"http://127.0.0.1:1"}}}, nil)}
+		if err := opened.Close(); err != nil || opened.Members[0].Name != want {
+			t.Errorf("%s is called %s, want %s (%v)", peer, opened.Members[0].Name, want, err)
+		}
+	}
+}
+
 // A wiped member that may not start leaves a database without buckets. There is nothing in it to warn about, or to keep.
 func TestNoNoteAboutDataThatIsGone(t *testing.T) {
 	var n nodeSearch
