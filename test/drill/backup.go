@@ -32,6 +32,7 @@ const (
 type backup struct {
 	follower *exec.Cmd // nil unless it runs
 	members  string    // their addresses when the last backup began
+	restored bool      // a recovery has succeeded
 }
 
 func (w *world) memberAddresses() string {
@@ -58,7 +59,10 @@ func (w *world) saveSnapshot(ctx context.Context, file string) error {
 
 // takeSnapshot is the nightly backup.
 func (w *world) takeSnapshot(ctx context.Context) error {
-	w.operator.Snapshot, w.backup.members = snapshotFile, w.memberAddresses()
+	w.operator.Snapshot = snapshotFile
+	if w.operator.Archive == "" { // otherwise that is the backup which is restored
+		w.backup.members = w.memberAddresses()
+	}
 	err := w.operator.Run(ctx, "", append([]string{"backup", "-f", snapshotFile, "--overwrite"}, w.endpoints()...)...)
 	if w.operator.Archive == "" {
 		w.judge.BackedUp()
@@ -80,7 +84,7 @@ func (w *world) startArchive(ctx context.Context) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	w.operator.Archive, w.backup = archiveDir, backup{cmd, w.memberAddresses()}
+	w.operator.Archive, w.backup = archiveDir, backup{follower: cmd, members: w.memberAddresses()}
 	if !w.awaitArchive(ctx) {
 		return errors.New("the archive stays empty")
 	}
@@ -172,15 +176,19 @@ func (w *world) rehearse(ctx context.Context) error {
 		w.stopArchive()
 	}
 	var err error
+	w.backup.restored = false
 	switch {
 	case w.random.IntN(2) == 0 && w.backup.members == w.memberAddresses():
-		err = w.restoreAndStart(ctx, source)
+		w.backup.restored, err = true, w.restoreAndStart(ctx, source)
 	case !w.operator.SSH:
 		err = w.operator.Run(ctx, w.judge.Last().Members[0].Node, slices.Concat([]string{"recover"}, source, []string{"--on-node"})...)
-	case w.operator.Archive == "" && w.Layout == judge.Kubeadm: // elsewhere, members are not named like their hosts
+	case w.operator.Archive == "" && w.Layout == judge.Kubeadm && w.backup.members == w.memberAddresses(): // elsewhere, members are not named like their hosts
 		err = w.operator.Run(ctx, "", "recover", source[0], "--ssh", "root@{node}")
 	default:
 		err = w.operator.Run(ctx, "", slices.Concat([]string{"recover"}, source, []string{"--ssh", w.logins()})...)
+	}
+	if err == nil && !w.backup.restored { // the cluster is well only because nothing has happened
+		return judge.Broken(judge.Restores, "the backup can't be restored: no recovery has ended with exit code 0")
 	}
 	if err == nil {
 		w.judge.Await(ctx, 2*settleLimit+w.election(), judge.State.Well)
@@ -195,9 +203,11 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 		return slices.Concat([]string{"restore"}, source, []string{"--out-dir", dir})
 	}
 	args, trial := into(out), w.call(ctx, operator.Call{Args: into(out + "-trial")})
-	// An archive has the members of its last base, which may have been taken while one was being replaced.
-	lacksOne := w.operator.Archive != "" && strings.Contains(trial.Output, "has an etcd pod but no member")
-	if (trial.Exit != 0 || lacksOne) && strings.Contains(trial.Output, "--initial-cluster") {
+	// An archive has the members of its last base. One that follows a restore may have been taken while members were joining.
+	timelines, _ := filepath.Glob(archiveDir + "/*/*/2*") // the patterns are valid
+	written, _ := filepath.Glob(out + "-trial/*")
+	lacksOne := trial.Exit == 0 && len(timelines) > 1 && len(written) < len(w.judge.Last().Members)
+	if lacksOne || trial.Exit != 0 && strings.Contains(trial.Output, "--initial-cluster") {
 		args = append(args, "--initial-cluster", w.memberAddresses())
 	}
 	if err := w.operator.Run(ctx, "", args...); err != nil {
@@ -209,6 +219,9 @@ func (w *world) restoreAndStart(ctx context.Context, source []string) error {
 		name := m.Name
 		if w.Layout == judge.K3s { // a reset gives it another ending, which etcd 3.5.12 doesn't store
 			name = m.Node + "-*"
+		}
+		if w.Members == 1 && slices.Contains(w.Pasts, "by-hand") { // nor does it store that etcdutl's "default" has taken its name
+			name = "*"
 		}
 		dirs, _ := filepath.Glob(filepath.Join(out, name)) // the pattern is valid
 		if len(dirs) != 1 {

@@ -18,6 +18,7 @@ func (w *world) examine(ctx context.Context, c judge.Command, node string) error
 	if slices.Contains(c.Args, "--dry-run") { // the operator is about to change the cluster
 		return w.checkNamed("before " + c.Name())
 	}
+	w.backup.restored = w.backup.restored || c.Name() == "recover" && c.Exit == 0
 	if c.Name() != "status" && c.Name() != "health" {
 		return nil
 	}

@@ -197,12 +197,19 @@ func (w *world) inflict(ctx context.Context, f failure, hit []*node, when moment
 // damaged returns a sentence for each damage that is left.
 func (w *world) damaged() (left []string) {
 	for _, d := range w.damages {
-		if d.lasts == nil || d.lasts() {
+		if d.isLeft() {
 			left = append(left, d.node.name+" still has the failure "+d.failure.name)
 		}
 	}
 	return left
 }
+
+// hasMended reports whether the trouble had damage in an area, of which nothing is left.
+func (w *world) hasMended(area judge.Area) bool {
+	return w.generated.breaks(area) && !slices.ContainsFunc(w.damages, func(d damage) bool { return d.failure.area == area && d.isLeft() })
+}
+
+func (d damage) isLeft() bool { return d.lasts == nil || d.lasts() }
 
 // mends reports whether some words ask for the end of a damage.
 func (w *world) mends(words string) bool {
@@ -210,7 +217,7 @@ func (w *world) mends(words string) bool {
 }
 
 func (d damage) curedBy(words string) bool {
-	return d.failure.cure != "" && (d.lasts == nil || d.lasts()) && regexp.MustCompile(d.failure.cure).MatchString(words)
+	return d.failure.cure != "" && d.isLeft() && regexp.MustCompile(d.failure.cure).MatchString(words)
 }
 
 // mend undoes a failure if the advice names its cure, and leads to a node that has it. The person then looks at the others too.
@@ -227,12 +234,16 @@ func (w *world) undoLike(ctx context.Context, wanted func(damage) bool) (done []
 		return nil, nil
 	}
 	name := w.damages[at].failure.name
-	for _, d := range w.damages {
-		if d.failure.name == name && (d.lasts == nil || d.lasts()) {
-			done, err = append(done, name+" on "+d.node.name), errors.Join(err, d.undo(ctx))
+	w.damages = slices.DeleteFunc(w.damages, func(d damage) bool {
+		if d.failure.name != name {
+			return false
 		}
-	}
-	w.damages = slices.DeleteFunc(w.damages, func(d damage) bool { return d.failure.name == name })
+		if d.isLeft() {
+			done, err = append(done, name+" on "+d.node.name), errors.Join(err, d.undo(ctx))
+			return true
+		}
+		return contentOf(d.node.Path(heldManifest)) == nil // otherwise it may come back with that manifest
+	})
 	return done, err
 }
 

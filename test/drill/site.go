@@ -42,7 +42,7 @@ func (w *world) Machines() (machines []operator.Machine) {
 			}
 		}
 		if m.Address != "" {
-			m.Aliases = []string{"on " + m.Address}
+			m.Aliases = []string{"on " + m.Address, "and " + m.Address, ", " + m.Address}
 		}
 		if w.Layout != judge.Kubeadm { // where members are not named like their machines
 			m.Aliases = slices.DeleteFunc([]string{m.Member, m.Address, n.oldAddress}, func(alias string) bool { return alias == "" })
@@ -201,7 +201,7 @@ func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool
 		}
 		return true, errors.Join(n.lab.Configure(n.version, w.flags(deed.Flags...)...), n.SwitchOn(ctx))
 	case n.gone:
-	case action == operator.Start && n.etcdPID() != 0 && len(w.damaged()) == 0 && w.generated.breaks(judge.Certificates): // etcd reads its CA only once
+	case action == operator.Start && n.etcdPID() != 0 && w.hasMended(judge.Certificates): // etcd reads its CA only once
 		return true, n.signalEtcd(ctx, "KILL")
 	case action == operator.Start:
 		return n.start(ctx)
