@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/keyusage"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -74,6 +75,9 @@ func readCertificates(root string, s *State) (all []Certificate) {
 	if a := s.APIServer; a != nil {
 		wanted[0].Authority = s.readTrust(FileFlag{"etcd-cafile", a.ca, a.Manifest}, Server)
 		wanted = append(wanted, Certificate{Role: APIClient, File: a.cert, KeyFile: a.key, Authority: clients})
+	} else if cert := filepath.Join(filepath.Dir(wanted[0].File), "client.crt"); s.system().ID == distro.K3s && len(newest(cert)) > 0 {
+		// Its API server has no manifest.
+		wanted = append(wanted, Certificate{Role: APIClient, File: cert, KeyFile: strings.TrimSuffix(cert, ".crt") + ".key", Authority: clients})
 	}
 	if known := s.LocalCluster.Certificates; len(known) > 0 && strings.HasSuffix(known[0].Cert, "healthcheck-client.crt") {
 		wanted = append(wanted, Certificate{Role: OwnClient, File: known[0].Cert, KeyFile: known[0].Key, Authority: clients})

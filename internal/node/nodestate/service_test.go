@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -51,6 +52,22 @@ func TestLastExitWithoutSystemdsLines(t *testing.T) {
 		if exit := lastExit([]byte(start + crash + start + last)); exit != nil != blamed {
 			t.Errorf("after %q: got %v", last, exit)
 		}
+	}
+}
+
+func TestTheCertificateOfK3ssAPIServerIsChecked(t *testing.T) {
+	dir, end := t.TempDir(), time.Now().Add(time.Hour)
+	client := etcdtest.NewAuthority(t, "ca").Issue(etcdtest.Leaf{CommonName: "etcd-client", NotAfter: end})
+	for name, content := range map[string][]byte{"client.crt": client.CertPEM, "client.key": client.KeyPEM} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := &State{}
+	s.Distro, s.Pods = "k3s", []discover.Pod{{Settings: discover.Settings{"cert-file": {Value: "/server-client.crt"}}}}
+	s.Certificates = readCertificates(dir, s)
+	if before, after := s.certificateFault(end.Add(-time.Minute)), s.certificateFault(end.Add(time.Minute)); len(before) > 0 || len(after) != 1 {
+		t.Errorf("before its end: %q; after it: %q", causesOf(before), causesOf(after))
 	}
 }
 
