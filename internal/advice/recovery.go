@@ -59,9 +59,12 @@ func Recover(survivor string) Action {
 }
 
 // BeforeNewData removes an obstacle on this node. Only the user knows whether it is one: a load balancer is silent while etcd is down.
-func BeforeNewData(fix string, next Action) Action {
-	return say("%s on this node", fix).Or(next.If(Condition{"if that setting is right"}))
+func BeforeNewData(fix, next Action) Action {
+	return fix.Or(next.If(Condition{"if that setting is right"}))
 }
+
+// OnThisNode is the fix that one of recover's checks has worded.
+func OnThisNode(fix string) Action { return say("%s on this node", fix) }
 
 // RecoverOn starts again from the data of one machine.
 func RecoverOn(survivor string) Action {
@@ -142,13 +145,14 @@ func RestoreOrAccept(annotation string) Action {
 // rejoin brings one to this node, and is zero elsewhere.
 func KeepOneOf(rejoin Action) Action {
 	return bySite(func(s Site) Action {
+		look := LookOn("the server whose data you want to keep", "see how the others join it")
 		switch {
-		case s.System.ID != distro.K3s, s.Access == OnNode && rejoin.IsZero():
+		case s.System.ID != distro.K3s:
 			return KeepOne()
 		case rejoin.IsZero():
-			return LookOn("the server whose data you want to keep", "see how the others join it")
+			return look
 		}
-		return rejoin.If(Condition{"if this node has the data that you want to keep"})
+		return rejoin.If(Condition{"if this node has the data that you want to keep"}).Or(look)
 	})
 }
 

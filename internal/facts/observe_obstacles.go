@@ -3,11 +3,11 @@ package facts
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -16,11 +16,14 @@ func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obs
 	if !f.Kubeadm || !f.Node.Live {
 		return nil
 	}
-	members := slices.Clone(f.Node.KnownMembers())
+	var members []etcd.Member
 	for _, row := range f.Members {
 		if row.Member != nil {
 			members = append(members, *row.Member)
 		}
+	}
+	if members == nil { // the disk may still have some that were removed
+		members = f.Node.KnownMembers()
 	}
 	var planned []restore.Target
 	for _, m := range members {

@@ -139,20 +139,28 @@ func (f facts) pastObstacles(found Finding) Finding {
 	if f.Node == nil || !replacesData(found.action.Text(SiteOf(f.Observation))) {
 		return found
 	}
+	found.needsData = true
 	for _, fault := range f.Node.Faults(f.At) {
-		if !f.hasQuorum() && (fault.Kind == nodestate.Certificates && fault.Level == etcd.LevelCritical || fault.Kind == nodestate.Flags && fault.Level != "") {
-			if !slices.Contains(found.Causes, fault.Cause) {
-				found.Causes = append(found.Causes, fault.Cause)
-			}
+		switch {
+		case f.hasQuorum():
+			continue
+		case fault.Kind == nodestate.Certificates && fault.Level == etcd.LevelCritical: // recover refuses for it
 			found.action = fault.Fix
-			return found
+		case fault.Kind == nodestate.Flags && fault.Level != "":
+			found.action = advice.BeforeNewData(fault.Fix, found.action)
+		default:
+			continue
 		}
+		if !slices.Contains(found.Causes, fault.Cause) {
+			found.Causes = append(found.Causes, fault.Cause)
+		}
+		return found
 	}
 	for _, o := range f.Obstacles {
 		found.Causes = append(found.Causes, "new data would not be enough: "+o.Problem)
 	}
 	if len(f.Obstacles) > 0 {
-		found.action = advice.BeforeNewData(f.Obstacles[0].Fix, found.action)
+		found.action = advice.BeforeNewData(advice.OnThisNode(f.Obstacles[0].Fix), found.action)
 	}
 	return found
 }

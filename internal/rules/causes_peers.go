@@ -98,7 +98,7 @@ func (f facts) otherComplaint() (cause, bool) {
 		if f.Node == nil || refused || misnamed || f.Ports[m.Source].Peer.Reach != cluster.Open || !down && !fails(m) || f.linked(own, m) {
 			continue
 		}
-		if words := f.Node.Run.ComplaintAbout(f.entryOf(m).ID, f.At); words != "" {
+		if words := f.Node.Run.ComplaintAbout(f.entryOf(m).ID, f.At); words != "" && !strings.Contains(words, "connection refused") { // that is over
 			return cause{text: fmt.Sprintf("the peer port of %s is open, but etcd on this node logs: %s", f.machineOf(m), words)}, true
 		}
 	}

@@ -25,6 +25,7 @@ type Finding struct {
 	warns     Operation     // these are risky, but may go on
 	waits     bool          // another finding has to be fixed first
 	diagnosed bool          // its fix is for a cause, and not only for etcd's state
+	needsData bool          // it leads to new data, perhaps after a repair of the node
 	rule      rule
 }
 

@@ -100,7 +100,7 @@ func (f *facts) learner(running time.Duration, lag uint64) {
 	m.Status.Learner, m.Lag, f.Verdict.Voters, f.Running = true, &lag, 3, of(m.Source, running)
 }
 
-var elsewhere = regexp.MustCompile(`on (node1|node2|10\.0\.0\.2|each other)`)
+var elsewhere = regexp.MustCompile(`on (node1|node2|10\.0\.0\.2|each other|the server whose)`)
 
 func TestJudge(t *testing.T) {
 	const ok, warning, critical = etcd.LevelOK, etcd.LevelWarning, etcd.LevelCritical

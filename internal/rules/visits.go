@@ -97,7 +97,7 @@ func (f facts) visited(m etcd.MemberView) bool {
 
 // advisesRecovery reports whether the node's own fault leads to a recovery, which starting another member may spare.
 func (v view) advisesRecovery() bool {
-	return v.hasCause() && !v.hasQuorum() && replacesData(v.main.Fix)
+	return v.hasCause() && !v.hasQuorum() && (v.main.needsData || replacesData(v.main.Fix))
 }
 
 func (v view) isDown() bool {
