@@ -119,8 +119,9 @@ func (w *world) churn(ctx context.Context) error {
 
 func (w *world) overwrite(ctx context.Context) error {
 	for range 3 {
+		i := 0 // a second try goes on from here, because twice as much would not fit
 		if err := w.writer().at(ctx, "churn", func(ctx context.Context, client *clientv3.Client) error {
-			for i := range smallQuota / 2 / largeObject {
+			for ; i < smallQuota/2/largeObject; i++ {
 				key, value := w.configMap("shop", fmt.Sprint("cache-", i%2), largeObject)
 				if _, err := w.judge.Put(ctx, client, key, value); err != nil {
 					return err
@@ -131,11 +132,27 @@ func (w *world) overwrite(ctx context.Context) error {
 			return err
 		}
 		w.awaitArchive(ctx) // a real cluster takes minutes for this
-		if err := inOrder(ctx, w.compact, w.defragment); err != nil {
+		if err := inOrder(ctx, w.compact, w.shrink); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// shrink defragments each member until it has room for the next writes. Its compaction may still be running.
+func (w *world) shrink(ctx context.Context) error {
+	return each(w.nodes, func(n *node) error {
+		return n.at(ctx, "shrink", func(ctx context.Context, client *clientv3.Client) error {
+			if _, err := client.Defragment(ctx, client.Endpoints()[0]); err != nil {
+				return err
+			}
+			status, err := client.Status(ctx, client.Endpoints()[0])
+			if err == nil && status.DbSize > smallQuota/4 {
+				return fmt.Errorf("the database still has %d bytes", status.DbSize)
+			}
+			return err
+		})
+	})
 }
 
 // compact deletes all history, and waits until every member has.

@@ -201,7 +201,8 @@ func (w *world) doOn(ctx context.Context, n *node, deed operator.Deed) (did bool
 		}
 		return true, errors.Join(n.lab.Configure(n.version, w.flags(deed.Flags...)...), n.SwitchOn(ctx))
 	case n.gone:
-	case action == operator.Start && n.etcdPID() != 0 && w.hasMended(judge.Certificates): // etcd reads its CA only once
+	case action == operator.Start && n.etcdPID() != 0 && w.hasMended(judge.Certificates) && (!n.reread || len(w.damaged()) == 0):
+		n.reread = true // etcd reads its CA only once
 		return true, n.signalEtcd(ctx, "KILL")
 	case action == operator.Start:
 		return n.start(ctx)

@@ -47,6 +47,7 @@ type node struct {
 	version    string // of its etcd
 	gone       bool
 	frozen     bool
+	reread     bool // its etcd was restarted to read a CA
 	oldAddress string
 	mend       func() error // undoes a wrong edit of etcd's settings
 	free       func() error // deletes what fills its disk

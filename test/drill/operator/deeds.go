@@ -27,6 +27,7 @@ const (
 	DeleteNode   Action = "delete the Node"
 	RemoveHost   Action = "remove the host with kubespray"
 	RunPlaybook  Action = "install the inventory's hosts with kubespray"
+	UpdateHosts  Action = "update the remaining hosts with kubespray"
 	StartEmpty   Action = "start etcd on a new machine, with the printed settings"
 	Wait         Action = "wait"
 	Mend         Action = "undo what the advice names"
@@ -52,7 +53,8 @@ var phrases = []phrase{
 	{Join, regexp.MustCompile(`kubeadm (token create|join)|\bjoin\b.*\bkubeadm\b`)},
 	{DeleteUnused, regexp.MustCompile(`kubectl delete |\bdelete\b.*\b(what|objects|configmaps|them|those|some)\b`)},
 	{AddVolume, regexp.MustCompile(`\b(mount|add) an? (hostpath )?volume\b`)},
-	{MendDataDir, regexp.MustCompile(`\b(correct|change|set|point|put)\b.*(--data-dir|\bvolume|hostpath)|(--data-dir|\bvolume|hostpath).*\bback\b`)},
+	{MendDataDir, regexp.MustCompile(`\b(correct|change|set|point|put)\b.*(--data-dir|data directory|\bvolume|hostpath)|` +
+		`(--data-dir|\bvolume|hostpath).*\bback\b`)},
 	{SetFlag, regexp.MustCompile(`\b(set|add|write|restart)\b.*--[a-z-]+=\S|\bset [a-z_-]+=\S`)},
 	{FreeDisk, regexp.MustCompile(`\b(free|make room|enlarge)\b.*\b(disk|space|volume)\b`)},
 	{OldAddress, regexp.MustCompile(`\b(old|previous|former|that) address\b.*\b(back|again)\b|\bgive\b.*\b(address|\d+\.\d+\.\d+\.\d+)\b`)},
@@ -70,7 +72,8 @@ var tools = []phrase{
 	{DeleteNode, regexp.MustCompile(`^kubectl delete node `)},
 	{RemoveHost, regexp.MustCompile(`^ansible-playbook .*\bremove-node\.yml`)},
 	{Renew, regexp.MustCompile(`^ansible-playbook .*\bforce_etcd_cert_refresh=true`)},
-	{RunPlaybook, regexp.MustCompile(`^ansible-playbook .*\bcluster\.yml`)},
+	{RunPlaybook, regexp.MustCompile(`^ansible-playbook .*\bcluster\.yml.*--limit`)},
+	{UpdateHosts, regexp.MustCompile(`^ansible-playbook .*\bcluster\.yml`)},
 }
 
 // flagValue matches a flag, a variable of etcd, or an etcd-arg of k3s.

@@ -406,6 +406,9 @@ func (o *Operator) takeSteps(ctx context.Context, c judge.Command, here string) 
 	}
 	for _, t := range tasks {
 		if t.deed != nil {
+			if named := o.named(strings.Join(c.Args, " ")); t.deed.Action == RemoveHost && len(named) == 1 { // HOST is the one that was asked for
+				t.deed.Nodes = named
+			}
 			changed, err := o.Site.Do(ctx, *t.deed) // the next command waits for it
 			if err != nil {
 				return err
