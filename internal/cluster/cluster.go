@@ -35,7 +35,7 @@ type Observation struct {
 
 	Node *nodestate.State // of the node that this runs on
 	Own  string           // the source of that node's member
-	// Obstacles are read on that node while its member is down.
+	// Obstacles are those of that node. While its member works, only a dead proxy is one.
 	Obstacles []Obstacle
 
 	// Empty is whether API servers use it, but it has started anew, without the cluster's objects. Probed is the source

@@ -118,11 +118,14 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cluster.Needs) {
 	f.Node = nodestate.Read(ctx, o.NodeRoot, *o.Cluster.Node, o.Timeout)
 	o.probeFromNode(ctx, f)
+	if needs&cluster.Causes == 0 {
+		return
+	}
+	works := slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy })
+	f.Obstacles = obstacles(ctx, f, works)
 	switch {
-	case needs&cluster.Causes == 0:
-	case !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy }):
+	case !works:
 		f.Node.ReadJournal(ctx, o.NodeRoot, o.Timeout)
-		f.Obstacles = obstacles(ctx, f)
 		if api := f.Node.APIServer; api != nil && f.Node.Live && len(f.Working()) > 0 && !slices.Contains(api.Servers, f.Node.URL) {
 			api.Connect(ctx, o.Timeout)
 		}
@@ -131,7 +134,7 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 	case f.Node.APIServer != nil && f.Node.Live: // a learner serves no objects
 		f.Node.APIServer.Connect(ctx, o.Timeout)
 	}
-	if needs&cluster.Causes != 0 && f.System.Rancher() && len(f.Working()) == len(f.Members) {
+	if f.System.Rancher() && len(f.Working()) == len(f.Members) {
 		readStoredNodes(ctx, o.Cluster, f, o.Timeout)
 		keepOtherServers(f)
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // obstacles runs recover's checks of the calls that this node will make. While etcd is down, nothing else shows that they would fail.
-func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obstacle) {
+// works is whether this node's member is healthy.
+func obstacles(ctx context.Context, f *cluster.Observation, works bool) (found []cluster.Obstacle) {
 	if !f.Kubeadm || !f.Node.Live {
 		return nil
 	}
@@ -32,9 +33,15 @@ func obstacles(ctx context.Context, f *cluster.Observation) (found []cluster.Obs
 		}
 	}
 	host := node.StaticPods{Kubernetes: filepath.Dir(filepath.Dir(f.Node.Manifest))}
-	findings := checks.Peers(ctx, host, planned)
-	if f.Verdict.HasQuorum == nil || !*f.Verdict.HasQuorum { // otherwise the API server's connection is tried
-		findings = append(findings, checks.Servers(ctx, host)...)
+	var findings []checks.Finding
+	switch {
+	case works && f.Node.Kernel.Proxied: // it works through the connections that its peers open, and complains only later
+		findings = checks.DeadProxy(ctx, host, planned)
+	case works:
+	case f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum: // the API server's connection is tried
+		findings = checks.Peers(ctx, host, planned)
+	default:
+		findings = append(checks.Peers(ctx, host, planned), checks.Servers(ctx, host)...)
 	}
 	for _, finding := range findings {
 		found = append(found, cluster.Obstacle(finding))

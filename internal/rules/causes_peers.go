@@ -182,6 +182,9 @@ func (f facts) brokenLinks() []Finding {
 		one.explains = memberChecks
 		return []Finding{one}
 	}
+	if own.Healthy && len(f.Obstacles) > 0 {
+		return found(f.Obstacles[0].Problem, advice.BypassProxy())
+	}
 	for _, m := range f.Working() {
 		if peer := f.Ports[m.Source].Peer; peer.Closed() && !f.linked(own, m) {
 			seen, fix := f.pastPeerPort(m)

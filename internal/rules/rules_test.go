@@ -254,6 +254,10 @@ func TestJudge(t *testing.T) {
 			f.onNode().Data.Damaged, f.Obstacles = true, []cluster.Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
 			f.stop(0)
 		}, critical, "new data would not be enough: no etcd", "correct etcd-servers on this node; or if that setting is right, "},
+		{"a dead proxy that etcd has not logged yet", 3, func(f *facts) {
+			f.onNode()
+			f.Obstacles = []cluster.Obstacle{{Problem: "etcd calls its peers through a proxy"}}
+		}, warning, "through a proxy, so the loss of one member", "NO_PROXY"},
 		{"frozen, with a setting that recover refuses", 1, func(f *facts) {
 			f.onNode().Process, f.Obstacles = nodestate.Process{PID: 7, Stopped: true}, []cluster.Obstacle{{Fix: "correct etcd-servers"}}
 			f.stop(0)

@@ -95,10 +95,11 @@ func mayServe(listener, wanted *url.URL) bool {
 
 // Peers finds that this node's etcd would refuse the other planned members, or could not call them.
 func Peers(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
-	return append(PeerNames(host, planned), deadProxy(ctx, host, planned)...)
+	return append(PeerNames(host, planned), DeadProxy(ctx, host, planned)...)
 }
 
-func deadProxy(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
+// DeadProxy finds that this node's etcd calls a planned member through a proxy that takes no connection.
+func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
 	pod, err := staticpod.Read(host.Config(node.Etcd))
 	if !host.Pod(node.Etcd) || err != nil {
 		return nil
@@ -114,7 +115,7 @@ func deadProxy(ctx context.Context, host node.Host, planned []restore.Target) []
 		}
 		if proxy := nodestate.ProxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
 			return []Finding{{
-				"etcd would call its peers through a proxy, " + proxy.Host + ", which doesn't answer",
+				"etcd calls its peers through a proxy, " + proxy.Host + ", which doesn't answer",
 				"add the members' addresses to NO_PROXY in " + host.Config(node.Etcd),
 			}}
 		}
