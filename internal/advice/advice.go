@@ -50,6 +50,7 @@ var (
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 	NothingNewer   = Condition{"if no node and no backup has newer data"}
 	StaysDown      = Condition{"if etcd can't be brought back there"}
+	ItRuns         = Condition{"if it runs"}
 	ThatWorks      = Condition{"if that works"}
 )
 

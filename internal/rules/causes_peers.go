@@ -169,6 +169,13 @@ func (f facts) stillLinked() (cause, bool) {
 	return cause{}, false
 }
 
+// mayOnlyBeShut reports whether nothing tells a silent endpoint from one that [facts.stillLinked] fits. k3s shows no metrics there.
+func (f facts) mayOnlyBeShut(m etcd.MemberView) bool {
+	_, _, err := net.SplitHostPort(m.Source)
+	return err == nil && f.Node == nil && !f.Kubernetes && f.onNodes() && !badCertificate(m) && len(f.Links) > 0 &&
+		!slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool { return len(f.Links[other.Source].Value) > 0 })
+}
+
 // brokenLinks finds members that work, and can't reach each other. Raft needs only the connections to the leader, and those
 // only in one direction, so this shows when the leader changes or has to send a snapshot.
 func (f facts) brokenLinks() []Finding {

@@ -243,6 +243,8 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 		return "", fix
 	case m.Status != nil:
 		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfPossible(m))
+	case exit == nil && f.mayOnlyBeShut(m):
+		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachClientPort(f.machineOf(m), m.Source)).Or(f.replaceIfPossible(m))
 	case exit == nil:
 		return "", f.startOrLook(m).Or(f.replaceIfPossible(m))
 	}

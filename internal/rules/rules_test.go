@@ -207,6 +207,11 @@ func TestJudge(t *testing.T) {
 		{"each restored alone", 3, func(f *facts) {
 			f.Disagree, f.Members[1].Status.MemberID, f.Members[2].Status.MemberID = true, 1, 1
 		}, critical, "3 separate clusters", "recover FILE"},
+		{"a silent endpoint of k3s, which shows no links", 3, func(f *facts) {
+			f.stop(2)
+			f.Kubeadm, f.Kubernetes, f.Pods, f.System.ID, f.Members[2].Source = false, false, nil, "k3s", "10.0.0.3:2379"
+			f.Links = map[string]cluster.Fact[[]etcd.ID]{"node0": cluster.Unknown[[]etcd.ID]("no metrics")}
+		}, warning, "", "if it runs, open the client port of"},
 		{"each reset alone on k3s", 3, func(f *facts) {
 			f.Disagree, f.Members[1].Status.ClusterID, f.Members[2].Status.ClusterID, f.System.ID = true, 80, 81, "k3s"
 		}, critical, "3 separate clusters", "on the server whose data you want to keep: kubectl etcd status --on-node"},
