@@ -140,27 +140,29 @@ func (f facts) pastObstacles(found Finding) Finding {
 		return found
 	}
 	found.needsData = true
+	if own, _ := f.own(); own.Healthy {
+		return found
+	}
+	var repairs []advice.Action
 	for _, fault := range f.Node.Faults(f.At) {
-		switch {
-		case f.hasQuorum():
-			continue
-		case fault.Kind == nodestate.Certificates && fault.Level == etcd.LevelCritical: // recover refuses for it
-			found.action = fault.Fix
-		case fault.Kind == nodestate.Flags && fault.Level != "":
-			found.action = advice.BeforeNewData(fault.Fix, found.action)
-		default:
+		refused := fault.Kind == nodestate.Certificates && fault.Level == etcd.LevelCritical // by recover
+		if f.hasQuorum() || !refused && (fault.Kind != nodestate.Flags || fault.Level == "") {
 			continue
 		}
 		if !slices.Contains(found.Causes, fault.Cause) {
 			found.Causes = append(found.Causes, fault.Cause)
 		}
-		return found
+		if refused {
+			found.action = fault.Fix
+			return found
+		}
+		repairs = append(repairs, fault.Fix)
 	}
 	for _, o := range f.Obstacles {
-		found.Causes = append(found.Causes, "new data would not be enough: "+o.Problem)
+		found.Causes, repairs = append(found.Causes, "new data would not be enough: "+o.Problem), append(repairs, advice.OnThisNode(o.Fix))
 	}
-	if len(f.Obstacles) > 0 {
-		found.action = advice.BeforeNewData(advice.OnThisNode(f.Obstacles[0].Fix), found.action)
+	if len(repairs) > 0 {
+		found.action = advice.BeforeNewData(repairs[0], found.action)
 	}
 	return found
 }

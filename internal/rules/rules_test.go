@@ -310,3 +310,13 @@ func TestJudge(t *testing.T) {
 		})
 	}
 }
+
+func TestAWorkingNodeIsNoObstacleToAnotherOne(t *testing.T) {
+	f := kubeadm(3)
+	f.onNode()
+	f.stop(2)
+	f.Obstacles = []cluster.Obstacle{{Problem: "etcd calls its peers through a proxy", Fix: "correct NO_PROXY"}}
+	if fix := allWays(f.judge()); !strings.Contains(fix, "member replace node2") || strings.Contains(fix, "if that setting is right") {
+		t.Errorf("the fix for node2: %s", fix)
+	}
+}
