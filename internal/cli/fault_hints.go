@@ -26,6 +26,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -180,6 +181,7 @@ var dataRules = rules{
 	is(store.ErrLocation, "use a folder, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX: %s", rerun.Set("--archive", rerun.Location)),
 	is(snapshot.ErrDamaged, "restore another snapshot; list those in this folder: %s", seeSnapshots),
 	is(lock.ErrHeld, "wait until it has finished, or stop it; then run this again: %s", SameAgain),
+	is(checks.ErrNoData, "start on a node that has data; if none has, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")),
 	is(recover.ErrRefused, "remove the cause, then run this again: %s", SameAgain),
 	is(recover.ErrReturned, "Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node")),
 	forbiddenByKubernetes,

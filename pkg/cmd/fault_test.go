@@ -24,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
@@ -70,7 +71,7 @@ var sentinels = map[string]error{
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
-	"recover.ErrPartial": recover.ErrPartial, "remote.ErrNoData": remote.ErrNoData,
+	"recover.ErrPartial": recover.ErrPartial, "remote.ErrNoData": remote.ErrNoData, "checks.ErrNoData": checks.ErrNoData,
 	"recover.ErrNoOldData": recover.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrNoKeys": registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,
 	"relay.ErrForeign": relay.ErrForeign, "relay.ErrTarget": relay.ErrTarget, "relay.ErrMember": relay.ErrMember,

@@ -122,7 +122,7 @@ func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
 	needs, err := n.NeedsOf(ctx, database(n.DataDir))
 	switch found := without(n.Lacks(needs), o.Overruled); {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: this node has no data of etcd; start on one that has, or from a backup: %w", ErrRefused, err)
+		return fmt.Errorf("%w: %w: %w", ErrRefused, checks.ErrNoData, err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case needs.Owner != nil && !o.OverrideOwner:

@@ -352,6 +352,10 @@ func TestCheckSurvivor(t *testing.T) {
 	if found, ok := errors.AsType[*ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != checks.QuotaKind {
 		t.Errorf("over the quota: %v", found)
 	}
+	full.DataDir = t.TempDir()
+	if err := full.CheckSurvivor(t.Context(), Options{}); !errors.Is(err, checks.ErrNoData) {
+		t.Errorf("without data: %v", err)
+	}
 	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
 	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*ManagedError)) {
 		t.Errorf("a node of Cluster API: %v", err)

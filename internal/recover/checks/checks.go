@@ -30,6 +30,9 @@ const (
 	VersionKind = "version"
 )
 
+// ErrNoData is for a recovery from the data of a node that has none.
+var ErrNoData = errors.New("this node has no data of etcd")
+
 // Finding is a problem of a node, and what to do there. A command in Fix is at its end.
 type Finding struct{ Problem, Fix string }
 
