@@ -387,6 +387,7 @@ func (o *Operator) takeSteps(ctx context.Context, c judge.Command, here string) 
 		return err
 	}
 	flags, then := settings(c.Output)
+	words, _, _ := strings.Cut(strings.Join(c.Args, " "), " --endpoints") // which name all machines
 	var tasks []task
 	for _, s := range steps(c.Output) {
 		tasks = append(tasks, o.stepTasks(s, here, len(flags) == 0 && !asksToJoin.MatchString(c.Output))...)
@@ -406,7 +407,7 @@ func (o *Operator) takeSteps(ctx context.Context, c judge.Command, here string) 
 	}
 	for _, t := range tasks {
 		if t.deed != nil {
-			if named := o.named(strings.Join(c.Args, " ")); t.deed.Action == RemoveHost && len(named) == 1 { // HOST is the one that was asked for
+			if named := o.named(words); t.deed.Action == RemoveHost && len(named) == 1 { // HOST is the one that was asked for
 				t.deed.Nodes = named
 			}
 			changed, err := o.Site.Do(ctx, *t.deed) // the next command waits for it
