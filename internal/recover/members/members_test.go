@@ -85,6 +85,16 @@ func TestANamelessLearnerOf35MayBeAVoter(t *testing.T) {
 	}
 }
 
+// etcd 3.5.12 stores no name for it, and its Node lacks the ending that k3s adds.
+func TestAServerOfK3sThatHasMovedIsNotMissing(t *testing.T) {
+	lists := Bind([]List{list(Backup, false, "a-0123abcd=1 =2"), list(BackupNodes, false, "a=1 b=2")})
+	for planned, want := range map[string]string{"a-0123abcd=1 b-4567cdef=7": "", "a-0123abcd=1 c-4567cdef=7": "b"} {
+		if missing := strings.Join(Missing(Compare(lists, list(Data, false, planned).Members, nil, nil)), " "); missing != want {
+			t.Errorf("%s: missing %q", planned, missing)
+		}
+	}
+}
+
 func TestChoose(t *testing.T) {
 	own := list(Data, false, "a=1").Members[0]
 	lists := []List{list(Data, true, "a=localhost =2 c=3 d=4"), list(Manifest, false, "b=2 c=7 old=5"), list(Nodes, false, "a b c d e")}
