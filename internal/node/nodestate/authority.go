@@ -88,16 +88,25 @@ func (s *State) certificateFaults(now time.Time) (faults []Fault) {
 		cause, fix := s.flawOf(t, now)
 		add(t.FileFlag, cause, fix)
 	}
-	if len(faults) > 0 {
+	switch {
+	case len(faults) == 0:
+		return s.certificateFault(s.Certificates, now)
+	case slices.ContainsFunc(faults, func(f Fault) bool { return f.Stops }):
 		return faults
 	}
-	return s.certificateFault(now)
+	// No flag of the API server concerns the peer certificate.
+	return append(faults, s.certificateFault(slices.DeleteFunc(slices.Clone(s.Certificates), func(c Certificate) bool { return c.Role != Peer }), now)...)
 }
 
 // flawOf returns what is wrong with a CA file, or "".
 func (s *State) flawOf(t Trust, now time.Time) (cause string, fix advice.Action) {
-	at := slices.IndexFunc(s.Certificates, func(c Certificate) bool { return c.Role == t.Checks && c.Err == nil && !c.signedBy(t.CAs) })
-	signer := slices.IndexFunc(s.Trusts, func(other Trust) bool { return at >= 0 && s.Certificates[at].signedBy(other.CAs) })
+	rejected := func(by Trust) int {
+		return slices.IndexFunc(s.Certificates, func(c Certificate) bool { return c.Role == by.Checks && c.Err == nil && !c.signedBy(by.CAs) })
+	}
+	at := rejected(t)
+	signer := slices.IndexFunc(s.Trusts, func(other Trust) bool {
+		return at >= 0 && rejected(other) < 0 && s.Certificates[at].signedBy(other.CAs)
+	})
 	switch {
 	case signer >= 0 && s.Distro == "kubeadm": // which has one CA for all of etcd
 		right := s.Trusts[signer].File

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -89,6 +91,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"etcd waits for a write": func(s *State) {
 			s.Process.PID, s.Run.SlowSyncs = 7, slices.Repeat([]SlowSync{{now.Add(time.Second), 2 * time.Second}}, slowSyncs)
 		},
+		"fails its own health check":        func(s *State) { s.KubeletFails = true },
 		"two manifests":                     func(s *State) { s.Rival = "etcd.bak" },
 		"in no volume":                      func(s *State) { s.Unmounted = []FileFlag{{Name: "cert-file"}} },
 		"not for servers":                   usage(x509.ExtKeyUsageClientAuth),
@@ -137,6 +140,50 @@ func TestEachCauseIsNamed(t *testing.T) {
 	}
 }
 
+// The API server's CA file may even be the one that has signed the wrong certificate.
+func TestAWrongFlagOfTheAPIServerHidesNoPeerCertificate(t *testing.T) {
+	right, wrong := etcdtest.NewAuthority(t, "etcd"), etcdtest.NewAuthority(t, "kubernetes")
+	s, cas := &State{}, parsed(t, right.PEM)
+	s.Distro = "kubeadm"
+	s.Certificates = []Certificate{
+		{Role: Server, File: "server.crt", Chain: parsed(t, right.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM), Authority: parsed(t, wrong.PEM)},
+		{Role: Peer, File: "peer.crt", Chain: parsed(t, wrong.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM), Authority: cas},
+	}
+	s.Trusts = []Trust{
+		{FileFlag: FileFlag{Name: "trusted-ca-file", File: "etcd/ca.crt"}, Checks: APIClient, CAs: cas},
+		{FileFlag: FileFlag{Name: "peer-trusted-ca-file", File: "etcd/ca.crt"}, Checks: Peer, CAs: cas},
+		{FileFlag: FileFlag{Name: "etcd-cafile", File: "ca.crt"}, Checks: Server, CAs: parsed(t, wrong.PEM)},
+	}
+	got := causesOf(s.certificateFaults(time.Now()))
+	if len(got) != 2 || !strings.HasPrefix(got[0], "--etcd-cafile") || !strings.Contains(got[1], "peer.crt is not signed") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestOnlyABadAnswerFailsTheKubeletsCheck(t *testing.T) {
+	for name, c := range map[string]struct {
+		serve http.HandlerFunc
+		fails bool
+	}{
+		"ok":       {func(http.ResponseWriter, *http.Request) {}, false},
+		"slow":     {func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, false},
+		"off":      {nil, false},
+		"an error": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }, true},
+		"hangs up": {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, true},
+	} {
+		server, limit := httptest.NewServer(c.serve), time.Minute
+		if c.serve == nil {
+			server.Close()
+		} else if name == "slow" {
+			limit = time.Millisecond
+		}
+		if got := failsCheck(t.Context(), server.URL, limit); got != c.fails {
+			t.Errorf("%s: got %v", name, got)
+		}
+		server.Close()
+	}
+}
+
 func TestWhatTheLogNoLongerSays(t *testing.T) {
 	const (
 		listens = `{"level":"info","msg":"now serving peer/client/metrics","local-member-id":"a1"}` + "\n"
@@ -144,7 +191,7 @@ func TestWhatTheLogNoLongerSays(t *testing.T) {
 		probe   = `{"level":"warn","ts":"2026-01-02T04:04:05.678+0100","msg":"prober detected unhealthy status","remote-peer-id":"b2","error":"EOF"}`
 	)
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for runs, counts := range map[[2]string]bool{{listens + fatal, ""}: true, {fatal, listens}: false, {listens + fatal, listens}: true} {
+	for runs, counts := range map[[2]string]bool{{listens + fatal, ""}: true, {fatal, listens}: false, {listens + fatal, listens}: true, {}: false} {
 		root := t.TempDir()
 		dir := filepath.Join(root, "var/log/pods/kube-system_etcd-a_1/etcd")
 		for i, text := range runs {
@@ -155,7 +202,7 @@ func TestWhatTheLogNoLongerSays(t *testing.T) {
 			}
 		}
 		exit, run := readLogs(root, discover.Pod{Namespace: "kube-system", Name: "etcd-a", Container: "etcd"})
-		if (exit != nil) != counts || run.Member != 0xa1 {
+		if blank := runs == [2]string{}; (exit != nil) != counts || run.Blank != blank || !blank && run.Member != 0xa1 {
 			t.Errorf("%q: got %v, %+v", runs, exit, run)
 		}
 	}

@@ -194,12 +194,12 @@ func (c Certificate) sides() (sides keyusage.Side) {
 }
 
 // certificateFault returns one fault for all certificates, because they are usually copied, and expire, together.
-func (s *State) certificateFault(now time.Time) (faults []Fault) {
+func (s *State) certificateFault(among []Certificate, now time.Time) (faults []Fault) {
 	var first Certificate
 	var broken []Certificate
 	var worst flaw
 	f := Fault{Kind: Certificates}
-	for _, c := range s.Certificates {
+	for _, c := range among {
 		found := c.flaw(now)
 		if found.text == "" || found.misnamed && s.isOfPeer(c.Hosts[0]) { // then the flag is wrong
 			continue

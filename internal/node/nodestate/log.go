@@ -164,6 +164,7 @@ func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
 			return exit, latest
 		}
 	}
+	latest.Blank = len(logs) > 1 && logs[0].Size() == 0 && logs[1].Size() == 0
 	return nil, latest
 }
 

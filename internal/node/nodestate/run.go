@@ -25,6 +25,7 @@ type Run struct {
 	Misnamed   Complaint   // the last peer that it refused for calling from an address which is not in its certificate; Text is that address
 	Signalled  bool        // it was told to stop
 	Again      bool        // and so was the run before it, of the same pod
+	Blank      bool        // neither it nor the run before it has logged a line, so etcd itself was not started
 	SlowSyncs  []SlowSync  // the last few, the latest last
 
 	Applied, LastEntry uint64 // how far its database and its log had got when it started; 0 if etcd's log doesn't say
