@@ -74,6 +74,11 @@ func ReachClientPort(machine, address string) Action {
 		machine, command.Join([]string{"nc", "-zv", host, port})).Or(LookOn(machine, "see whether it hangs"))
 }
 
+// ReachBothPorts is for a member that its peers may not reach either. After a start, it serves no client until they do.
+func ReachBothPorts(machine string) Action {
+	return say("open the client port of %s for this machine, and its peer port for the other members", machine)
+}
+
 // TestLargePackets tells a path that loses large packets from a peer that is slow.
 func TestLargePackets(address string) Action {
 	host, _, _ := net.SplitHostPort(address) // it was dialled
@@ -91,6 +96,9 @@ func LargePing(host string) string {
 
 // AwaitResend is for a connection after an outage. TCP doubles its pause with each try, up to two minutes.
 func AwaitResend() Action { return say("wait two minutes") }
+
+// AwaitRestart is for a member that has only just stopped.
+func AwaitRestart() Action { return say("wait a minute, in case it is being restarted") }
 
 // ResolvePeer is for a peer URL whose name can't be looked up.
 func ResolvePeer(url string) Action {

@@ -134,6 +134,9 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 	case f.Node.APIServer != nil && f.Node.Live: // a learner serves no objects
 		f.Node.APIServer.Connect(ctx, o.Timeout)
 	}
+	if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own }); works && f.Node.Run.Member == 0 {
+		f.Node.Run.Member = f.Members[at].Status.MemberID // the journal of a member that works is not read
+	}
 	if f.System.Rancher() && len(f.Working()) == len(f.Members) {
 		readStoredNodes(ctx, o.Cluster, f, o.Timeout)
 		keepOtherServers(f)

@@ -43,6 +43,7 @@ type suspect struct {
 func suspects() []suspect {
 	return []suspect{
 		{"unlisted", membership, facts.unlisted},
+		{"identity", membership, facts.mistakenIdentity},
 		{"address", membership, facts.askedElsewhere},
 		{"deleted node", membership, facts.deletedNode},
 		{"loopback", membership, facts.loopbackSponsor},

@@ -90,7 +90,7 @@ func TestNoSecondLearnerIsAdvised(t *testing.T) {
 // One member that is only stopped gives the survivor a quorum, without any loss.
 func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
 	blank, stopped, off := node{wiped: true}, node{stopped: true}, node{off: true}
-	const recovery = "Fix: recover from the data that is left"
+	const recovery = "between the nodes; if those machines are gone, recover from the data that is left"
 	for _, c := range []struct {
 		want    string
 		nodes   []node

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -23,6 +24,38 @@ func (f facts) notStored(m etcd.MemberView) bool {
 		slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool {
 			return other.Status.Leader == m.ID() || (other.Leads() || !leaderAnswers) && f.linked(other, m)
 		})
+}
+
+// listedAt reports whether a member is listed at some peer URLs.
+func listedAt(urls []string) func(etcd.MemberView) bool {
+	return func(m etcd.MemberView) bool {
+		return m.Member != nil && len(urls) > 0 && slices.Equal(m.Member.PeerURLs, urls)
+	}
+}
+
+// usurps returns the member at whose address another machine's etcd runs, with an ID that is not that member's.
+func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
+	advertised := strings.Split(f.Flags[m.Source].Value["initial-advertise-peer-urls"], ",")
+	if pod := f.Pods[m.Source]; pod != nil {
+		advertised = pod.PeerURLs
+	}
+	at := slices.IndexFunc(f.Members, listedAt(advertised))
+	if at < 0 || m.Status == nil || m.Member == nil || f.Members[at].Status != nil || f.Disagree || f.Node != nil && m.Source == f.Own {
+		return etcd.MemberView{}, false
+	}
+	return f.Members[at], true
+}
+
+// mistakenIdentity is a copied data directory, as other machines see it. Only that node can tell.
+func (f facts) mistakenIdentity() (cause, bool) {
+	for _, m := range f.Members {
+		if other, ok := f.usurps(m); ok {
+			text := fmt.Sprintf("etcd at %s runs with the ID of the member at %s: either its data is a copy of that member's, or it has taken another's address",
+				other.Member.PeerURLs[0], strings.Join(m.Member.PeerURLs, ","))
+			return memberCause(text, advice.LookOn(f.machineOf(other), "see whose data it has")), true
+		}
+	}
+	return cause{}, false
 }
 
 // outdatedNodes fits if Kubernetes has other machines than etcd. The member list is believed, because a quorum keeps it.

@@ -65,7 +65,8 @@ func (f facts) closedPeerPort() (cause, bool) {
 	own, down := f.ownDown()
 	candidates := f.failing()
 	if down {
-		candidates = those(f.Members, func(m etcd.MemberView) bool { return m.Leads() || !f.reachesPeers() })
+		needsAll := !f.reachesPeers() || own.Status == nil && !f.hasQuorum() // this node's member may have no vote to give
+		candidates = those(f.Members, func(m etcd.MemberView) bool { return m.Leads() || needsAll })
 	}
 	closed := those(candidates, func(m etcd.MemberView) bool {
 		ports := f.Ports[m.Source]
@@ -182,8 +183,13 @@ func (f facts) stalled() (cause, bool) {
 	})
 	where := f.machinesOf(stuck)
 	text := "etcd on " + where + " has all its connections, but its requests time out: either a disk hangs or is slow, or the machine is overloaded"
+	fix := advice.WatchLoad(where)
 	if slices.ContainsFunc(stuck, func(m etcd.MemberView) bool { return m.Lag != nil && *m.Lag > 0 }) { // TCP is slow to resume after a long outage
-		return memberCause(text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)), true
+		text, fix = text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)
 	}
-	return memberCause(text, advice.WatchLoad(where)), len(stuck) > 0
+	// One that doesn't answer at all comes first. If it runs on a copy of this one's data, it takes its connections away.
+	if mute := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.visited(m) }); len(mute) > 0 && f.onNodes() {
+		fix = f.startOrLook(mute...).Or(fix)
+	}
+	return memberCause(text, fix), len(stuck) > 0
 }

@@ -70,6 +70,9 @@ func (f facts) unlisted() (cause, bool) {
 	if own, down := f.ownDown(); !down || !f.hasQuorum() || own.Member != nil || own.Status != nil {
 		return cause{}, false
 	}
+	if slices.ContainsFunc(f.Members, listedAt(f.Node.Pods[0].PeerURLs)) { // another machine answers for it
+		return cause{}, false
+	}
 	return memberCause("this node's etcd is not in the member list", advice.AddMember(f.Node.MemberName, f.Node.Pods[0].PeerURLs)), true
 }
 
@@ -124,6 +127,11 @@ func (f facts) lostData() (cause, bool) {
 		return cause{}, false
 	case fault.Kind == nodestate.Other:
 		return memberCause(fault.Cause, advice.Correct("this node").Or(f.orReplace(own))), true
+	case f.Kubeadm && f.Node.Live && f.Node.Process.PID == 0 && f.Node.Log == nil && (f.Node.Run.Member != 0 || f.Node.Run.Blank):
+		// It would have failed on that data, and it would not be started on new data either.
+		c := memberCause(fault.Cause, advice.StartHere().Unless(advice.NothingThere, f.fixForLostData(own)))
+		c.more = []string{"no log shows that the kubelet has started etcd since then"}
+		return c, true
 	default:
 		return memberCause(fault.Cause, f.fixForLostData(own)), true
 	}

@@ -115,13 +115,19 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 // That loses no write, and a recovery would not start an etcd whose settings are wrong.
 func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Action {
 	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
+		ports := f.Ports[m.Source]
 		votes := len(f.Voters()) == 0 || m.Member != nil && !m.Member.Learner && !unstarted(m) // without a list, each counts
-		return votes && !f.visited(m) && (f.runs(m) || f.Ports[m.Source].Peer.Reach == cluster.Refused)
+		return votes && !f.visited(m) && (f.runs(m) || ports.Peer.Reach == cluster.Refused || ports.Client.Reach == cluster.Refused)
 	})
-	if len(unseen) == 0 || survivors+len(unseen) < f.Verdict.Quorum || f.mayHideQuorum() { // that has its own first step
-		return recovery
+	away := those(f.silentOthers(), f.givesNoSign)
+	switch {
+	case f.mayHideQuorum(): // that has its own first step
+	case len(unseen) > 0 && survivors+len(unseen) >= f.Verdict.Quorum:
+		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
+	case len(away) > 0: // a recovery would refuse to go on without them
+		return f.startOrLook(away...).Unless(advice.MachinesGone, recovery)
 	}
-	return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
+	return recovery
 }
 
 // peerURLs returns a peer URL of each member, from its settings or from a list. One that is not known may be "".
@@ -225,7 +231,14 @@ func badCertificate(m etcd.MemberView) bool {
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
 func (f facts) bringBack() (cause string, fix advice.Action) {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked && !f.onlyStored(m) && !f.notStored(m) })
-	if at < 0 || f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) {
+	if at < 0 {
+		return "", fix
+	}
+	if f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) { // some of the silent ones work
+		stopped := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.runs(m) && f.Ports[m.Source].Peer.Reach == cluster.Refused })
+		if len(stopped) > 0 && f.Node != nil {
+			fix = f.startOrLook(stopped...)
+		}
 		return "", fix
 	}
 	m := f.Members[at]
@@ -244,7 +257,7 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 	case m.Status != nil:
 		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfPossible(m))
 	case exit == nil && f.mayOnlyBeShut(m):
-		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachClientPort(f.machineOf(m), m.Source)).Or(f.replaceIfPossible(m))
+		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachBothPorts(f.machineOf(m))).Or(f.replaceIfPossible(m))
 	case exit == nil:
 		return "", f.startOrLook(m).Or(f.replaceIfPossible(m))
 	}

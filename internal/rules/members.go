@@ -2,6 +2,7 @@ package rules
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
@@ -39,11 +41,14 @@ func (f facts) nodeFindings() (all []Finding) {
 	}
 	// An API server that is given other addresses doesn't fail because this node's member does.
 	elsewhere := differ(api.Servers, append([]string{f.Node.URL}, f.Node.Pods[0].ClientURLs...))
-	if api.Refused != nil && (own.Healthy && !explained || !own.Healthy && elsewhere) {
+	switch {
+	case own.Healthy && errors.Is(api.Refused, syscall.ECONNREFUSED) && api.Servers[0] == f.Node.URL: // where it has just answered
+		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical, "etcd on this node has stopped while it was being checked", advice.AwaitRestart()))
+	case api.Refused != nil && (own.Healthy && !explained || !own.Healthy && elsewhere):
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical,
 			fmt.Sprintf("the API server on this node can't use etcd at %s: %s", api.Servers[0], etcd.Shorten(api.Refused)),
 			advice.PointAPIServer(api.Manifest, f.Node.URL)))
-	} else if api.Late && elsewhere {
+	case api.Late && elsewhere:
 		all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on this node uses "+api.Servers[0]+", where no etcd answers in time",
 			advice.PointAPIServer(api.Manifest, f.Node.URL)))
 	}
@@ -109,6 +114,9 @@ func (f facts) unsafeRestarts() (all []Finding) {
 // placement finds members that are not what, or where, their static pods say.
 func (f facts) placement() (all []Finding) {
 	for _, m := range f.Members {
+		if _, taken := f.usurps(m); taken { // etcd would not list it there
+			continue
+		}
 		pod := f.Pods[m.Source]
 		if pod == nil || pod.Manifest == "" {
 			if pod != nil && f.System.Known() && f.Node != nil && m.Source == f.Own && movedAway(m, pod) {

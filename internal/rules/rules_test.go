@@ -211,7 +211,7 @@ func TestJudge(t *testing.T) {
 			f.stop(2)
 			f.Kubeadm, f.Kubernetes, f.Pods, f.System.ID, f.Members[2].Source = false, false, nil, "k3s", "10.0.0.3:2379"
 			f.Links = map[string]cluster.Fact[[]etcd.ID]{"node0": cluster.Unknown[[]etcd.ID]("no metrics")}
-		}, warning, "", "if it runs, open the client port of"},
+		}, warning, "", "for this machine, and its peer port"},
 		{"each reset alone on k3s", 3, func(f *facts) {
 			f.Disagree, f.Members[1].Status.ClusterID, f.Members[2].Status.ClusterID, f.System.ID = true, 80, 81, "k3s"
 		}, critical, "3 separate clusters", "on the server whose data you want to keep: kubectl etcd status --on-node"},
