@@ -153,11 +153,15 @@ func (w *world) repair(ctx context.Context) error {
 	w.operator.Examine = w.examine
 	scripts := w.operator.Scripts
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
-		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || !fine || w.wasUntidy && len(w.judge.Last().Untidy) > 0)
+		mayWarn := !fine
+		if len(w.judge.Last().Untidy) > 0 { // the trouble's own doing has to be mended, where status can see it
+			mayWarn = w.wasUntidy || mayWarn && w.Access == byEndpoints
+		}
+		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || mayWarn)
 	})
 	// A command is checked before it repairs. If nothing was run by hand either, a new leader has sent all data.
 	if w.generated.has(destroys) && len(w.generated.failures) == 1 && w.operator.Scripts == scripts {
-		return err
+		w.unnamed = nil
 	}
 	return cmp.Or(err, w.checkNamed("until the end"))
 }

@@ -252,8 +252,10 @@ func (w *world) repeatOnOthers(ctx context.Context) {
 	if !w.generated.showsOnlyThere() {
 		return
 	}
-	if done, err := w.undoLike(ctx, func(d damage) bool { return d.lasts != nil && !d.lasts() }); len(done) > 0 {
-		w.say("person: the same for %s (error: %v)", strings.Join(done, ", "), err)
+	for range w.generated.failures {
+		if done, err := w.undoLike(ctx, func(d damage) bool { return d.lasts != nil && !d.lasts() }); len(done) > 0 {
+			w.say("person: the same for %s (error: %v)", strings.Join(done, ", "), err)
+		}
 	}
 }
 

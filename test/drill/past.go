@@ -85,11 +85,15 @@ func (w *world) removeMember(ctx context.Context, n *node) error {
 // encrypt turns on encryption at rest, and stores a Secret.
 func (w *world) encrypt(ctx context.Context) error {
 	var nodes []*lab.Node
+	old := map[*node]int{}
 	for _, n := range w.nodes {
-		nodes = append(nodes, n.lab)
+		nodes, old[n] = append(nodes, n.lab), n.pidOf(lab.APIServer)
 	}
 	if err := w.lab.Encrypt(nodes); err != nil {
 		return err
+	}
+	for n, pid := range old { // a failure that is meant for the API server must hit the new one
+		within(settleLimit, func() bool { return pid == 0 || !slices.Contains([]int{0, pid}, n.pidOf(lab.APIServer)) })
 	}
 	secret := &corev1.Secret{ObjectMeta: lab.Meta("shop", "password"), Data: map[string][]byte{"password": []byte("swordfish")}}
 	return w.writer().at(ctx, "store a Secret", func(ctx context.Context, client *clientv3.Client) error {

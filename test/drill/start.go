@@ -52,7 +52,7 @@ func (w *world) startInLab(ctx context.Context) (err error) {
 	}
 	if err := each(w.nodes, func(n *node) error {
 		if slices.Contains(founders, n) {
-			return w.markControlPlane(ctx, n)
+			return w.markControlPlane(ctx, n, n)
 		}
 		return w.join(ctx, n)
 	}); err != nil || w.Layout != judge.Kubespray {
@@ -136,13 +136,13 @@ func (w *world) storeSystem(ctx context.Context, client *clientv3.Client) error 
 	return nil
 }
 
-func (w *world) markControlPlane(ctx context.Context, n *node) error {
+func (w *world) markControlPlane(ctx context.Context, n, through *node) error {
 	if w.Layout == judge.K3s { // which labels its own Node
 		return nil
 	}
 	object := lab.NodeObject(n.name, n.lab.Address)
 	object.Labels[lab.ControlPlaneLabel] = ""
-	return n.at(ctx, "label the Node", func(ctx context.Context, client *clientv3.Client) error {
+	return through.at(ctx, "label the Node", func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.Put(ctx, "/registry/minions/"+n.name, lab.Encode(object))
 		return err
 	})
@@ -220,7 +220,7 @@ func (w *world) join(ctx context.Context, n *node) error {
 	}); err != nil {
 		return err
 	}
-	return w.markControlPlane(ctx, n)
+	return w.markControlPlane(ctx, n, n)
 }
 
 // upgrade brings fewer than half of the members to the newer version, if the drill has two.

@@ -61,8 +61,12 @@ func (n *node) changeFiles(change func() error, paths ...string) (damage, error)
 	return damage{
 		lasts: func() bool { return bytes.Equal(contentOf(n.Path(paths[0])), after) },
 		undo: func(context.Context) (err error) {
+			old := n.etcdPID()
 			for path, content := range before {
 				err = errors.Join(err, setContent(n.Path(path), content))
+			}
+			if paths[0] == lab.Manifest(lab.Etcd) && old != 0 { // the old process would count as well
+				within(settleLimit, func() bool { return n.etcdPID() != old })
 			}
 			return err
 		},
@@ -136,7 +140,7 @@ func (w *world) freezeEtcd(ctx context.Context, n *node) (damage, error) {
 func (*world) freezeAPIServer(ctx context.Context, n *node) (damage, error) {
 	pid := n.pidOf(lab.APIServer)
 	if pid == 0 { // another failure keeps it from running
-		return damage{}, nil
+		return damage{lasts: func() bool { return false }, undo: func(context.Context) error { return nil }}, nil
 	}
 	return damage{
 		lasts: func() bool {

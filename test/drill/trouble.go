@@ -366,6 +366,9 @@ func (w *world) leaveRunningLearner(ctx context.Context, _ []*node) error {
 		return err
 	}
 	_, flags, err := w.addLearner(ctx, n)
+	if err == nil && w.Layout == judge.Kubespray { // which sets up etcd and the control plane apart
+		err = w.markControlPlane(ctx, n, w.sponsor(n))
+	}
 	if err != nil {
 		return err
 	}

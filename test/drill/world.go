@@ -133,6 +133,13 @@ func (n *node) signalEtcd(ctx context.Context, signal string) error {
 	return nil
 }
 
+// within waits for a condition that another failure may keep from coming true.
+func within(limit time.Duration, holds func() bool) {
+	for end := time.Now().Add(limit); !holds() && time.Now().Before(end); {
+		time.Sleep(time.Second / 10)
+	}
+}
+
 // retry calls try until it succeeds.
 func retry(ctx context.Context, what string, try func(context.Context) error) error {
 	for end := time.Now().Add(setUpLimit); ; time.Sleep(time.Second / 2) {

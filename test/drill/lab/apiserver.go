@@ -163,6 +163,11 @@ func (s *apiServer) register(ctx context.Context) (err error) {
 	if s.k3s != nil {
 		s.k3s.mark(node)
 		mark = s.k3s.name
+	} else if stored, err := s.etcd.Get(ctx, "/registry/minions/"+s.node); err == nil && len(stored.Kvs) > 0 {
+		mark = s.address // a kubelet reports a new one, and keeps the labels
+		if bytes.Contains(stored.Kvs[0].Value, []byte(ControlPlaneLabel)) {
+			node.Labels[ControlPlaneLabel] = ""
+		}
 	}
 	err = errors.Join(err, s.ensure(ctx, "/registry/minions/"+s.node, mark, node))
 	for _, name := range []string{Etcd, APIServer, controllerManager, scheduler} {

@@ -267,7 +267,7 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 			return true, o.follow(ctx, c, here)
 		case c.Exit != 0 && pointsAtSteps.MatchString(c.Output) && hasSteps(c.Output):
 			return true, o.takeSteps(ctx, c, here)
-		case c.Exit != 0 && (c.Changes() || c.Exit != findings || !more):
+		case c.Exit != 0 && (c.Changes() || c.Exit != findings || !more || o.repairsAtOnce(c, here)):
 			return true, o.follow(ctx, c, here)
 		case hasSteps(c.Output):
 			err = o.takeSteps(ctx, c, here)
@@ -279,6 +279,16 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 		}
 	}
 	return false, nil
+}
+
+// repairsAtOnce reports whether the first advice is a repair by hand. Whoever looks at several nodes does that one first.
+func (o *Operator) repairsAtOnce(c judge.Command, here string) bool {
+	offered := options(c.Output)
+	if len(offered) == 0 {
+		return false
+	}
+	tasks := o.plan(offered[0], here)
+	return len(tasks) > 0 && (tasks[0].script != "" || tasks[0].deed != nil && tasks[0].deed.Action == Mend)
 }
 
 // findings is the exit code of a command that has looked, and found something.
