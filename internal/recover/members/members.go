@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -177,8 +176,7 @@ func Compare(lists []List, planned []Member, lost []string, answers Answers) (ot
 				if l.Binding && (m.ByHand() || m.Name == "" && !m.Learner && !slices.ContainsFunc(planned, m.at) && !isLost(m, lost)) {
 					doubted[map[Source]Source{Data: Nodes, Etcd: Nodes, Backup: BackupNodes}[l.Source]] = true
 				}
-				ofNode := nodes || listed.Name == "" // then its name may be that of a Node, to which k3s adds an ending
-				moved := slices.ContainsFunc(planned, func(p Member) bool { return m.named(p) || ofNode && m.named(Member{Name: distro.NodeOfMember(p.Name)}) })
+				moved := slices.ContainsFunc(planned, func(p Member) bool { return withoutEnding(m, lists).named(withoutEnding(p, lists)) })
 				// A Node may have other addresses than its member.
 				if m.ByHand() || slices.ContainsFunc(planned, m.at) || moved && (nodes || len(m.PeerURLs) == 0) {
 					continue

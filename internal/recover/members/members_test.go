@@ -87,10 +87,15 @@ func TestANamelessLearnerOf35MayBeAVoter(t *testing.T) {
 
 // etcd 3.5.12 stores no name for it, and its Node lacks the ending that k3s adds.
 func TestAServerOfK3sThatHasMovedIsNotMissing(t *testing.T) {
-	lists := Bind([]List{list(Backup, false, "a-0123abcd=1 =2"), list(BackupNodes, false, "a=1 b=2")})
-	for planned, want := range map[string]string{"a-0123abcd=1 b-4567cdef=7": "", "a-0123abcd=1 c-4567cdef=7": "b"} {
-		if missing := strings.Join(Missing(Compare(lists, list(Data, false, planned).Members, nil, nil)), " "); missing != want {
-			t.Errorf("%s: missing %q", planned, missing)
+	for _, test := range []struct{ stored, nodes, planned, missing string }{
+		{"=2", "b=2", "b-4567cdef=7", ""},
+		{"b-0123abcd=2", "b=2", "b-4567cdef=7", ""},
+		{"=2", "b=2", "c-4567cdef=7", "b"},
+		{"=2 b-20240115=7", "b=2 b-20240115=7", "b-20240115=7", "b"},
+	} {
+		lists := Bind([]List{list(Backup, false, test.stored), list(BackupNodes, false, test.nodes)})
+		if missing := strings.Join(Missing(Compare(lists, list(Data, false, test.planned).Members, nil, nil)), " "); missing != test.missing {
+			t.Errorf("%+v: missing %q", test, missing)
 		}
 	}
 }

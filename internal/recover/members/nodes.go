@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 )
 
 // Outside kubeadm, a member doesn't have the name of its Node, and a control plane Node need not have a member.
@@ -45,6 +46,15 @@ func NodeName(m Member, lists []List) string {
 		return name
 	}
 	return m.Name
+}
+
+// withoutEnding calls a member after its Node, if k3s has added an ending to that name. It takes another at each reset.
+func withoutEnding(m Member, lists []List) Member {
+	lists = slices.DeleteFunc(slices.Clone(lists), func(l List) bool { return !l.Source.isNodes() })
+	if node := (Member{Name: distro.NodeOfMember(m.Name)}); listed(lists, node.named) && !listed(lists, m.named) {
+		return node
+	}
+	return m
 }
 
 // Outsiders returns the control plane Nodes without a member whose API server listens on a port. It returns none if
