@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,7 +89,6 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"etcd waits for a write": func(s *State) {
 			s.Process.PID, s.Run.SlowSyncs = 7, slices.Repeat([]SlowSync{{now.Add(time.Second), 2 * time.Second}}, slowSyncs)
 		},
-		"fails its own health check":        func(s *State) { s.KubeletFails = true },
 		"two manifests":                     func(s *State) { s.Rival = "etcd.bak" },
 		"in no volume":                      func(s *State) { s.Unmounted = []FileFlag{{Name: "cert-file"}} },
 		"not for servers":                   usage(x509.ExtKeyUsageClientAuth),
@@ -157,30 +154,6 @@ func TestAWrongFlagOfTheAPIServerHidesNoPeerCertificate(t *testing.T) {
 	got := causesOf(s.certificateFaults(time.Now()))
 	if len(got) != 2 || !strings.HasPrefix(got[0], "--etcd-cafile") || !strings.Contains(got[1], "peer.crt is not signed") {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestOnlyABadAnswerFailsTheKubeletsCheck(t *testing.T) {
-	for name, c := range map[string]struct {
-		serve http.HandlerFunc
-		fails bool
-	}{
-		"ok":       {func(http.ResponseWriter, *http.Request) {}, false},
-		"slow":     {func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, false},
-		"off":      {nil, false},
-		"an error": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }, true},
-		"hangs up": {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, true},
-	} {
-		server, limit := httptest.NewServer(c.serve), time.Minute
-		if c.serve == nil {
-			server.Close()
-		} else if name == "slow" {
-			limit = time.Millisecond
-		}
-		if got := failsCheck(t.Context(), server.URL, limit); got != c.fails {
-			t.Errorf("%s: got %v", name, got)
-		}
-		server.Close()
 	}
 }
 

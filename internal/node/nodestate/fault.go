@@ -76,8 +76,6 @@ func (s *State) processFaults(now time.Time) []Fault {
 	case s.Process.PID == 0 && s.NoKubelet && s.Distro == "kubeadm":
 		return []Fault{{Kind: NoKubelet, Stops: true, Cause: "the kubelet, which starts etcd, does not run on this node",
 			Fix: say("start it on this node: systemctl start kubelet; if it ends again, read its log: journalctl -u kubelet -n 50")}}
-	case s.KubeletFails && s.Distro == "kubeadm":
-		return []Fault{{Kind: NoKubelet, Stops: true, Cause: "the kubelet, which starts etcd, fails its own health check", Fix: advice.StartHere()}}
 	}
 	return nil
 }

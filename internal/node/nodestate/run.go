@@ -172,7 +172,8 @@ func (s *State) clone() (source, meant etcd.Member, ok bool) {
 	}
 	// etcd 3.5.12 stores no name for a member that has joined. But if the data has this node's name, the node has only moved.
 	moved := meant.Name == "" && source.Name == s.MemberName
-	return source, meant, len(hostsOf(source.PeerURLs)) > 0 && meant.ID != 0 && !moved
+	leftover := slices.Equal(source.PeerURLs, meant.PeerURLs) // a database may keep a member that was removed
+	return source, meant, len(hostsOf(source.PeerURLs)) > 0 && meant.ID != 0 && !moved && !leftover
 }
 
 // clonedFaults names the source by its address, because the copy publishes this node's name for it.

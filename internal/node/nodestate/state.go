@@ -6,10 +6,7 @@ package nodestate
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"os"
@@ -17,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -42,7 +38,6 @@ type State struct {
 	Kernel       Kernel
 	WaitsForDisk bool
 	NoKubelet    bool
-	KubeletFails bool     // its own health check; only asked while etcd doesn't run
 	NoService    bool     // the service that starts etcd does not run; never so for kubeadm
 	LostAddress  string   // an address that etcd has to listen on, and that the node doesn't have
 	Addresses    []string // those that the node has, without loopback
@@ -84,7 +79,6 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 	} else {
 		s.Process, runs = readProcesses(pod.Settings["data-dir"].Value)
 		s.NoKubelet = !runs && !listens(ctx, kubeletHealth, timeout)
-		s.KubeletFails = s.Process.PID == 0 && failsCheck(ctx, "http://"+kubeletHealth+"/healthz", timeout)
 	}
 	s.Addresses, s.LostAddress = readAddresses(pod.Settings)
 	s.WaitsForDisk, s.Rival = waitsForDisk(s.Process.PID), readRival(s.Manifest)
@@ -107,17 +101,6 @@ func defragments(pid int) bool {
 
 // kubeletHealth is the default address of the kubelet's /healthz.
 const kubeletHealth = "127.0.0.1:10248"
-
-// failsCheck reports whether a server is there, and has no good answer. It may be switched off, and the machine may be busy.
-func failsCheck(ctx context.Context, url string, timeout time.Duration) bool {
-	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil) // the URL is valid
-	response, err := (&http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
-	if err != nil {
-		return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-	}
-	_ = response.Body.Close() // it was not read
-	return response.StatusCode >= http.StatusInternalServerError
-}
 
 func listens(ctx context.Context, address string, timeout time.Duration) bool {
 	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)

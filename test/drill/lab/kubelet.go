@@ -78,7 +78,7 @@ func boot(root string, layout judge.Layout) (err error) {
 	_, _ = io.WriteString(os.Stdout, "booted\n")
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	for serves := layout == judge.K3s; ; { // k3s has a kubelet of its own
-		if !serves && !exists(judge.KubeletOff) {
+		if !serves && !lacksKubelet("/") {
 			// A node that has booted without its kubelet has no process of that name yet.
 			if err := errors.Join(os.WriteFile("/proc/self/comm", []byte("kubelet"), 0), serveHealth()); err != nil {
 				return err
@@ -99,6 +99,12 @@ func boot(root string, layout judge.Layout) (err error) {
 			return nil
 		}
 	}
+}
+
+// lacksKubelet reports whether the kubelet of a node is switched off, or ends at once. A bare machine's waits for kubeadm instead.
+func lacksKubelet(root string) bool {
+	has := func(path string) bool { return exists(filepath.Join(root, path)) }
+	return has(judge.KubeletOff) || has(Manifest(Etcd)) && !has(kubeletConfigFile)
 }
 
 func serveHealth() error {

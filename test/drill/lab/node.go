@@ -139,7 +139,7 @@ func (n *Node) SwitchOn(context.Context) error {
 		return nil
 	}
 	first := Bin + "/kubelet"
-	if n.lab.Layout == judge.K3s || exists(n.Path(judge.KubeletOff)) { // no process there is called kubelet
+	if n.lab.Layout == judge.K3s || lacksKubelet(n.Path("/")) { // no process there is called kubelet
 		first = Bin + "/systemd"
 	}
 	cmd := exec.Command(first, n.Path("/"), string(n.lab.Layout))
