@@ -134,7 +134,7 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 	case f.Node.APIServer != nil && f.Node.Live: // a learner serves no objects
 		f.Node.APIServer.Connect(ctx, o.Timeout)
 	}
-	if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own }); works && f.Node.Run.Member == 0 {
+	if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own }); works && f.Node.Live && f.Node.Run.Member == 0 {
 		f.Node.Run.Member = f.Members[at].Status.MemberID // the journal of a member that works is not read
 	}
 	if f.System.Rancher() && len(f.Working()) == len(f.Members) {

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,10 +41,11 @@ func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
 		advertised = pod.PeerURLs
 	}
 	at := slices.IndexFunc(f.Members, listedAt(advertised))
-	if at < 0 || m.Status == nil || m.Member == nil || f.Members[at].Status != nil || f.Disagree || f.Node != nil && m.Source == f.Own {
+	if at < 0 || m.Status == nil || m.Member == nil || f.Disagree {
 		return etcd.MemberView{}, false
 	}
-	return f.Members[at], true
+	other := f.Members[at]
+	return other, other.Status == nil && !other.NotAsked && (f.Node == nil || m.Source != f.Own && other.Source != f.Own)
 }
 
 // mistakenIdentity is a copied data directory, as other machines see it. Only that node can tell.
@@ -52,7 +54,7 @@ func (f facts) mistakenIdentity() (cause, bool) {
 		if other, ok := f.usurps(m); ok {
 			text := fmt.Sprintf("etcd at %s runs with the ID of the member at %s: either its data is a copy of that member's, or it has taken another's address",
 				other.Member.PeerURLs[0], strings.Join(m.Member.PeerURLs, ","))
-			return memberCause(text, advice.LookOn(f.machineOf(other), "see whose data it has")), true
+			return memberCause(text, advice.LookOn(cmp.Or(m.Node, f.machineOf(other)), "see whose data it has")), true
 		}
 	}
 	return cause{}, false

@@ -188,7 +188,10 @@ func (f facts) stalled() (cause, bool) {
 		text, fix = text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)
 	}
 	// One that doesn't answer at all comes first. If it runs on a copy of this one's data, it takes its connections away.
-	if mute := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.visited(m) }); len(mute) > 0 && f.onNodes() {
+	mute := those(f.silentOthers(), func(m etcd.MemberView) bool {
+		return !f.Kubernetes && m.Member != nil && !unstarted(m) && !f.visited(m) && !f.takesPart(m)
+	})
+	if len(mute) > 0 && f.onNodes() {
 		fix = f.startOrLook(mute...).Or(fix)
 	}
 	return memberCause(text, fix), len(stuck) > 0

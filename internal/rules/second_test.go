@@ -1,0 +1,68 @@
+package rules
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// In each case, the most obvious fix would fail or do harm.
+func TestASecondFactChangesTheFirstStep(t *testing.T) {
+	reach := func(f *facts, source string, client, peer cluster.Reach) {
+		f.Ports[source] = cluster.Ports{Client: cluster.Port{Reach: client}, Peer: cluster.Port{Address: source + ":2380", Reach: peer}}
+	}
+	damage := func(f *facts, stopped ...int) {
+		f.onNode().Data.Damaged = true
+		f.stop(stopped...)
+		reach(f, "node1", cluster.Open, cluster.Open)
+	}
+	for name, c := range map[string]struct {
+		change    func(*facts)
+		says, fix string // fix is how it begins
+	}{
+		"damaged, and a peer port is closed": {func(f *facts) {
+			damage(f, 0, 2)
+			reach(f, "node2", cluster.Open, cluster.Dropped)
+		}, "can't reach the peer port", "open"},
+		"damaged, and a machine gives no sign": {func(f *facts) {
+			damage(f, 0, 2)
+			reach(f, "node2", cluster.Dropped, cluster.Dropped)
+		}, "damaged", "start etcd on node2"},
+		"damaged, and another is stopped behind a firewall": {func(f *facts) {
+			damage(f, 0, 2)
+			reach(f, "node2", cluster.Refused, cluster.Dropped)
+		}, "damaged", "see why etcd doesn't answer, as root on node2"},
+		"damaged, and not started": {func(f *facts) { damage(f, 0); f.Node.Run.Blank = true }, "damaged", "read why the kubelet"},
+		"it stops between two looks": {func(f *facts) {
+			f.onNode().URL = "https://127.0.0.1:2379"
+			f.Node.APIServer = &nodestate.APIServer{Servers: []string{f.Node.URL}, Refused: syscall.ECONNREFUSED}
+		}, "has stopped while", "wait"},
+		"one is stopped, and one takes no clients": {func(f *facts) {
+			f.onNode()
+			f.stop(2)
+			f.Members[1].Status, f.Members[1].Healthy, f.Verdict.Healthy = nil, false, 1
+			reach(f, "node1", cluster.Refused, cluster.Open)
+			reach(f, "node2", cluster.Refused, cluster.Refused)
+		}, "", "see why etcd doesn't answer, as root on node2"},
+		"another machine runs on a copy of this one's data": {func(f *facts) {
+			f.onNode()
+			usurped := etcd.MemberView{Name: "node1", Member: f.Members[1].Member}
+			f.Members[1].Member, f.Members[0].Member = f.Members[0].Member, nil
+			f.stop(0)
+			f.Members = append(f.Members, usurped)
+		}, "is a copy of that member's", "see whose data it has, as root on node1"},
+	} {
+		f := kubeadm(3)
+		f.Ports = map[string]cluster.Ports{}
+		c.change(f)
+		v := f.judge()
+		says := strings.Join(append(v.Reasons, v.Summary), "\n")
+		if !strings.Contains(says, c.says) || !strings.HasPrefix(v.Fix.String(), c.fix) || strings.Contains(says, "but its flags say") {
+			t.Errorf("%s: %s\nFix: %s", name, says, allWays(v))
+		}
+	}
+}
