@@ -88,7 +88,11 @@ func (f facts) pastPeerPort(m etcd.MemberView) (seen string, fix advice.Action) 
 	fix = advice.OpenPeerPort(f.machineOf(m), peer.Address, peer.Reach == cluster.Refused)
 	own, _ := f.own()
 	if at := secondAddress(m); at.IsValid() && !secondAddress(own).IsValid() && !f.visited(m) { // otherwise peers have a network of their own
-		return "; it serves clients at " + at.String(), advice.LookOn(f.machineOf(m), "see whether its address has changed").Unless(advice.NothingThere, fix)
+		machine := f.machineOf(m)
+		if _, err := netip.ParseAddr(machine); err == nil { // nobody can log in there
+			machine = at.String()
+		}
+		return "; it serves clients at " + at.String(), advice.LookOn(machine, "see whether its address has changed").Unless(advice.NothingThere, fix)
 	}
 	return "", fix
 }
