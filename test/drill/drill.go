@@ -151,11 +151,13 @@ func (w *world) repair(ctx context.Context) error {
 	// A warning may stay after a repair, such as that two members are left. A cluster that was never ill, or is as before, deserves none.
 	fine := (w.Trouble == "none" || len(w.damages) > 0 && !w.generated.has(destroys)) && len(w.judge.Last().Untidy) == 0
 	w.operator.Examine = w.examine
+	w.operator.Tidies = !w.wasUntidy && w.Access != byEndpoints // the trouble's own doing, where status can see it
+	defer func() { w.operator.Tidies = false }()
 	scripts := w.operator.Scripts
 	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		mayWarn := !fine
-		if len(w.judge.Last().Untidy) > 0 { // the trouble's own doing has to be mended, where status can see it
-			mayWarn = w.wasUntidy || mayWarn && w.Access == byEndpoints
+		if len(w.judge.Last().Untidy) > 0 {
+			mayWarn = w.wasUntidy || mayWarn && !w.operator.Tidies
 		}
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || mayWarn)
 	})

@@ -58,6 +58,7 @@ type Operator struct {
 	Console bool   // it can log in to the nodes
 	SSH     bool   // the program can
 	Wide    bool   // it asks status and health for all ways out
+	Tidies  bool   // it also mends members that work, and differ from their manifests
 	Home    string // the node that it logs in to, if any will do
 
 	Snapshot, Archive string // the backups that it has, or ""
@@ -149,7 +150,7 @@ func (o *Operator) follow(ctx context.Context, c judge.Command, here string) err
 		err := o.carryOut(ctx, tasks)
 		end, ok := errors.AsType[*deadEnd](err)
 		switch {
-		case !ok && (err != nil || o.situation() != before || o.Referee.Last().Well()):
+		case !ok && (err != nil || o.situation() != before || o.well()):
 			return err
 		case !ok:
 			end = &deadEnd{cause: "changes nothing"}
@@ -165,6 +166,12 @@ func (o *Operator) follow(ctx context.Context, c judge.Command, here string) err
 		return &deadEnd{fmt.Sprintf("the advice of %s can't be carried out: %s", c.Name(), offered[0]), true}
 	}
 	return &deadEnd{furthest.cause, true}
+}
+
+// well reports whether nothing is left to repair.
+func (o *Operator) well() bool {
+	s := o.Referee.Last()
+	return s.Well() && (!o.Tidies || len(s.Untidy) == 0)
 }
 
 // situation is the same as long as nothing has changed.
@@ -261,7 +268,7 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 		switch {
 		case err != nil:
 			return false, err
-		case !c.Changes() && c.Exit == 0 && o.Referee.Last().Well():
+		case !c.Changes() && c.Exit == 0 && o.well():
 		case c.HandsOn(): // the same command on each node counts once
 			o.commands--
 			return true, o.follow(ctx, c, here)
@@ -271,7 +278,7 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 			return true, o.follow(ctx, c, here)
 		case hasSteps(c.Output):
 			err = o.takeSteps(ctx, c, here)
-		case !more && len(options(c.Output)) > 0 && !o.Referee.Last().Well():
+		case !more && len(options(c.Output)) > 0 && !o.well():
 			err = o.follow(ctx, c, here)
 		}
 		if err != nil {
