@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/process"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -124,8 +125,7 @@ func readProcesses(dataDir string) (etcd Process, kubelet bool) {
 				continue
 			}
 			etcd.PID, _ = strconv.Atoi(filepath.Base(filepath.Dir(file)))
-			status, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "status"))
-			etcd.Stopped = strings.Contains(string(status), "\nState:\tT")
+			etcd.Stopped = process.Stopped(filepath.Dir(file))
 		}
 	}
 	return etcd, kubelet

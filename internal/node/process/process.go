@@ -73,7 +73,15 @@ func (p Process) HasRoot(root string) bool {
 	return input.SameFile(filepath.Join(p.folder, "root"), root)
 }
 
-// Stopped reports whether a signal has stopped the process. A tracer stops it only for moments.
-func (p Process) Stopped() bool {
-	return strings.Contains(p.strings("status")[0], "\nState:\tT")
+// Stopped reports whether a signal or a debugger has stopped the process.
+func (p Process) Stopped() bool { return Stopped(p.folder) }
+
+// Stopped is [Process.Stopped] for a folder in /proc. A tracer stops single threads for moments, so it must hold them all.
+func Stopped(folder string) bool {
+	in := func(task, state string) bool {
+		status, _ := os.ReadFile(filepath.Join(task, "status")) // it may have ended
+		return strings.Contains(string(status), "\nState:\t"+state)
+	}
+	threads, _ := filepath.Glob(filepath.Join(folder, "task/*")) // the pattern is valid
+	return in(folder, "T") || len(threads) > 1 && !slices.ContainsFunc(threads, func(thread string) bool { return !in(thread, "t") })
 }

@@ -72,9 +72,14 @@ func (j *Judge) Look(ctx context.Context) State {
 
 // frozen counts the node's processes that a signal has stopped. Without a quorum, one that continues still doesn't answer.
 func (n Node) frozen() (count int) {
-	files, _ := filepath.Glob(n.path("/proc/[0-9]*/stat")) // the pattern is valid
+	runs := func(thread string) bool {
+		stat, _ := os.ReadFile(thread)                                                        // it may have ended
+		return !bytes.Contains(stat, []byte(") T ")) && !bytes.Contains(stat, []byte(") t ")) // the second is under strace
+	}
+	files, _ := filepath.Glob(n.path("/proc/[0-9]*/stat")) // the patterns are valid
 	for _, file := range files {
-		if stat, err := os.ReadFile(file); err == nil && bytes.Contains(stat, []byte(") T ")) {
+		threads, _ := filepath.Glob(filepath.Dir(file) + "/task/*/stat")
+		if len(threads) > 0 && !slices.ContainsFunc(threads, runs) {
 			count++
 		}
 	}
