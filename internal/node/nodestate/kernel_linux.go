@@ -14,8 +14,8 @@ import (
 // readKernel leaves out what it can't read. etcd may end at any moment.
 func (s *State) readKernel() (k Kernel) {
 	pid, peers := s.Process.PID, s.peerURLs()
-	if pid == 0 { // a new member ends at once if it can't call its peers
-		k.Proxied = isProxied(environmentIn(s.Manifest), peers)
+	k.Proxied = isProxied(environmentIn(s.Manifest), peers) // a new member ends at once if it can't call its peers
+	if pid == 0 {
 		return k
 	}
 	text := func(name string) string {
@@ -31,7 +31,9 @@ func (s *State) readKernel() (k Kernel) {
 		k.OpenFiles, k.MaxFiles = uint64(len(files)), limit.Cur
 	}
 	for _, p := range process.List("/proc", "etcd", "k3s") {
-		k.Proxied = k.Proxied || p.PID == pid && isProxied(p.Env(), peers)
+		if env := p.Env(); p.PID == pid && len(env) > 0 {
+			k.Proxied = isProxied(env, peers)
+		}
 	}
 	if len(peers) > 0 {
 		k.Unacknowledged = unacknowledged(text("/proc/net/tcp")+text("/proc/net/tcp6"), peers)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
 func TestWhoHasLockedTheDatabase(t *testing.T) {
@@ -45,6 +47,19 @@ func TestUnacknowledged(t *testing.T) {
 				t.Errorf("%q: got %q", line, got)
 			}
 		}
+	}
+}
+
+func TestAProxyIsSeenIfEtcdHasJustEnded(t *testing.T) {
+	var s State
+	s.Manifest, s.Process.PID = filepath.Join(t.TempDir(), "etcd.yaml"), 1<<30
+	s.Peers = []discover.Peer{{Name: "node1", URLs: []string{"https://10.9.0.11:2380"}}, {Name: "node2", URLs: []string{"https://10.9.0.12:2380"}}}
+	const manifest = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: etcd, env: [{name: HTTPS_PROXY, value: "http://proxy:3128"}]}]}}`
+	if err := os.WriteFile(s.Manifest, []byte(manifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if !s.readKernel().Proxied {
+		t.Error("the proxy in the manifest is not seen")
 	}
 }
 
