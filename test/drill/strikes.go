@@ -47,7 +47,7 @@ func setContent(file string, content []byte) error {
 	if content == nil {
 		return os.RemoveAll(file)
 	}
-	return os.WriteFile(file, content, 0o600)
+	return os.WriteFile(file, content, 0o644) //nolint:gosec // no key goes missing, and etcd may run as another user
 }
 
 // changeFiles returns the damage that change does to some files. It lasts while the first one stays so.

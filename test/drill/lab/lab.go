@@ -226,12 +226,14 @@ func bindReadOnly(source, target string) error {
 	return mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "")
 }
 
-// write replaces a file in one step, so that a kubelet never reads half of it. It creates the folder.
+// write replaces a file in one step, so that a kubelet never reads half of it. It creates the folder. The file goes to the
+// folder's owner, as whom etcd may run.
 func write(path string, content []byte, mode os.FileMode) error {
 	dir, name := filepath.Split(path)
 	hidden := filepath.Join(dir, "."+name)
-	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(hidden, content, mode)); err != nil {
+	var folder unix.Stat_t
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(hidden, content, mode), unix.Stat(dir, &folder)); err != nil {
 		return err
 	}
-	return os.Rename(hidden, path)
+	return errors.Join(os.Chown(hidden, int(folder.Uid), -1), os.Rename(hidden, path))
 }
