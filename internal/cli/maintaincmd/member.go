@@ -128,6 +128,9 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
 			return err
 		}
+		if sources, strangers := control.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 {
+			overview = etcd.Observe(ctx, sources, o.Timeout)
+		}
 		return o.asked(system, c.Cluster, overview)
 	}
 	blocked := o.guard.Refusals(ctx, &o.Target, c, overview)
