@@ -140,3 +140,18 @@ func TestAServiceAtAnotherAddress(t *testing.T) {
 		}
 	}
 }
+
+// k3s serves its metrics on loopback, and etcd 3.5 has the quota nowhere else.
+func TestAnUnknownQuotaIsLookedUpBeforeLittleIsFreed(t *testing.T) {
+	for stored, want := range map[int64]string{90 << 20: "on node0: kubectl etcd status --on-node", 10 << 20: "defrag --compact"} {
+		f := kubeadm(3)
+		f.Kubeadm, f.Kubernetes, f.System = false, false, distro.System{ID: distro.K3s}
+		f.fill(fullness.Contents{Stored: stored, HasHistory: true})
+		for i := range f.Members {
+			f.Members[i].Quota, f.Members[i].Status.DBSize = 0, 101<<20
+		}
+		if fix := f.judge().Fix.String(); !strings.Contains(fix, want) {
+			t.Errorf("%d bytes of live data: want %q in %q", stored, want, fix)
+		}
+	}
+}

@@ -78,6 +78,11 @@ func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Cause {
 	return LiveData
 }
 
+// MayBeLive reports whether a member's quota is not known, and a compaction would free too little to last.
+func MayBeLive(m etcd.MemberView, contents *Contents) bool {
+	return m.Status != nil && m.Quota == 0 && contents != nil && float64(contents.Stored) > mostlyLive*float64(m.Status.DBSize)
+}
+
 // Explain returns [Describe] and [Fix] for a cause. If live data takes most of the quota, it names that, even though a
 // defragmentation would end the alarm.
 func Explain(cause Cause, o etcd.Overview, contents *Contents, nodes ...string) (string, advice.Action) {
