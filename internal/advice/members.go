@@ -19,6 +19,11 @@ func ReplaceMember(m etcd.MemberView) Action {
 	})
 }
 
+// ReplaceFrom is [ReplaceMember], to be run on another machine.
+func ReplaceFrom(machine string, m etcd.MemberView) Action {
+	return ReplaceMember(m).after("as root on %s, ", machine)
+}
+
 func replaceMember(m etcd.MemberView) Action {
 	switch {
 	case m.Member == nil:

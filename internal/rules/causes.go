@@ -58,6 +58,7 @@ func suspects() []suspect {
 		{"moved", admission, facts.movedWithoutList},
 		{"skipping", admission, facts.skippedWrites},
 		{"data", data, facts.lostData},
+		{"outvoted", data, facts.outvoted},
 		{"leftover alarm", data, facts.leftoverAlarm},
 		{"changed machines", symptom, facts.outdatedNodes},
 		{"cut off", symptom, facts.cutOff},

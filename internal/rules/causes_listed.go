@@ -34,6 +34,15 @@ func listedAt(urls []string) func(etcd.MemberView) bool {
 	}
 }
 
+// onMachine reports whether a member is listed on the machine of a host:port.
+func onMachine(m etcd.MemberView, address string) bool {
+	machine, _ := addressOf("//" + address)
+	return m.Member != nil && machine.IsValid() && slices.ContainsFunc(m.Member.PeerURLs, func(url string) bool {
+		listed, _ := addressOf(url)
+		return listed == machine
+	})
+}
+
 // usurps returns the member at whose address another machine's etcd runs, with an ID that is not that member's.
 func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
 	advertised := strings.Split(f.Flags[m.Source].Value["initial-advertise-peer-urls"], ",")
@@ -41,11 +50,16 @@ func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
 		advertised = pod.PeerURLs
 	}
 	at := slices.IndexFunc(f.Members, listedAt(advertised))
+	if len(advertised) == 1 && advertised[0] == "" { // a service may have its settings in the environment
+		asked := cmp.Or(f.Ports[m.Source].Client.Address, m.Source)
+		at = slices.IndexFunc(f.Members, func(other etcd.MemberView) bool { return onMachine(other, asked) && !onMachine(m, asked) })
+	}
 	if at < 0 || m.Status == nil || m.Member == nil || f.Disagree {
 		return etcd.MemberView{}, false
 	}
 	other := f.Members[at]
-	return other, other.Status == nil && !other.NotAsked && (f.Node == nil || m.Source != f.Own && other.Source != f.Own)
+	published := len(m.Member.ClientURLs) > 0 && slices.Equal(m.Member.ClientURLs, other.Member.ClientURLs) // an endpoint may be a proxy
+	return other, other.Status == nil && (!other.NotAsked || published) && (f.Node == nil || m.Source != f.Own && other.Source != f.Own)
 }
 
 // mistakenIdentity is a copied data directory, as other machines see it. Only that node can tell.

@@ -154,6 +154,8 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "etcd on this node runs and knows a leader, but its requests time out", advice.ReadLog()
 	case own.Status != nil && own.Status.Leader != 0: // its read was only slow
 		return "", advice.Action{}
+	case own.Status != nil && f.reachesPeers() && len(f.silentOthers()) > 0:
+		return "", advice.LookPastPorts().Or(f.startOrLook(f.silentOthers()...)).Or(last)
 	case own.Status != nil && f.reachesPeers():
 		return "", advice.LookPastPorts().Or(last)
 	case own.Status != nil:

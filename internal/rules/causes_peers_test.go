@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -42,6 +43,10 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 			f.Ports["node1"] = cluster.Ports{Peer: cluster.Port{Address: "node1:2380", Reach: cluster.Dropped}}
 		},
 		"Fix: see whether its address has changed, as root on node1": func(f *facts) { servesElsewhere(f, 1) },
+		"has changed, as root on 10.7.0.2": func(f *facts) {
+			servesElsewhere(f, 1)
+			f.System.ID, f.Members[1].Node = distro.Kubespray, ""
+		},
 		"Fix: open port 2380":          func(f *facts) { servesElsewhere(f, 0, 1, 2) },
 		"NO_PROXY":                     func(f *facts) { complain(f, "Forbidden"); f.Node.Kernel.Proxied = true },
 		"logs: never seen":             func(f *facts) { complain(f, "never seen"); f.stop(1) },

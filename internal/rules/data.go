@@ -122,6 +122,15 @@ func (f facts) differentData() []Finding {
 	return []Finding{found}
 }
 
+// outvoted explains another member list by other data. A wiped founder comes back with its old ID, and a history of its own.
+func (f facts) outvoted() (cause, bool) {
+	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement == etcd.Outvoted })
+	if !f.Disagree || !f.hasQuorum() || len(odd) == 0 {
+		return cause{}, false
+	}
+	return cause{fix: advice.Worded(odd[0].Repair()), explains: append([]string{"H07"}, memberChecks...)}, true
+}
+
 // differentRevisions only blocks, because etcd's own verdict reports such a member. A defragmentation could make it the
 // leader, and a compaction deletes the history that shows which writes differ.
 func (f facts) differentRevisions() []Finding {

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"slices"
@@ -50,8 +51,10 @@ func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
 // replace returns how a member gets the data of the others, or what has to happen before that.
 func (f facts) replace(m etcd.MemberView) advice.Action {
 	others := f.failingBesides(m)
-	switch {
-	case len(others) == 0, m.Member != nil && f.mayReplace(m):
+	switch possible := len(others) == 0 || m.Member != nil && f.mayReplace(m); {
+	case possible && f.Node != nil && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
+		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m) // without its data, this server may not find the others again
+	case possible:
 		return advice.ReplaceMember(m)
 	case len(f.Working()) < f.Verdict.Quorum, f.runs(others[0]):
 		return advice.LookOn(f.machineOf(others[0]), "first see why another member fails")
@@ -100,7 +103,9 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 	case f.Node.OnlyLogIsLost() && len(db.Members) == 1: // no backup is newer
 		return advice.RecoverDatabase(db.Database, db.Revision).Or(advice.RestoreBackup())
 	case len(f.Members) == 1 && (f.Node.Data.Blank() || db == nil): // the manifest of kubeadm's first member names no others
-		return advice.ReplaceOrRestore(f.Node.MemberName)
+		return advice.ReplaceOrRestore(cmp.Or(f.System.NodeOf(f.Node.MemberName), f.Node.MemberName)) // k3s has given it a new name
+	case len(f.silentOthers()) == 0 && f.Node.Log != nil && f.Node.Log.Kind == nodestate.NoData: // only another member tells it that
+		return advice.LookOn("another control plane node", "see whether the other members work").Unless(advice.OthersDontWork, advice.RestoreBackup())
 	case len(f.silentOthers()) == 0:
 		return advice.RestoreBackup()
 	}

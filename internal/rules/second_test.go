@@ -4,8 +4,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -37,6 +39,26 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			reach(f, "node2", cluster.Refused, cluster.Dropped)
 		}, "damaged", "see why etcd doesn't answer, as root on node2"},
 		"damaged, and not started": {func(f *facts) { damage(f, 0); f.Node.Run.Blank = true }, "damaged", "read why the kubelet"},
+		"it knows no other member, but one has refused it": {func(f *facts) {
+			f.onNode().Log = &nodestate.Exit{Kind: nodestate.NoData, Text: "tocommit(87) is out of range"}
+			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
+			f.stop(0)
+		}, "older", "see whether the other members work"},
+		"k3s has renamed its member since the data was lost": {func(f *facts) {
+			f.onNode().Data = nodestate.Data{}
+			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
+			f.System.ID, f.Kubeadm, f.Node.Distro, f.Node.MemberName = distro.K3s, false, string(distro.K3s), "node0-000a084a"
+			f.Node.Log = &nodestate.Exit{Kind: nodestate.NoData}
+			f.stop(0)
+		}, "", "if there are other members, replace this one, as root on another control plane node: kubectl etcd member replace node0 --on"},
+		"a server of k3s has lost its data, and only just finds the others": {func(f *facts) {
+			f.onNode().Data.Written = time.Time{}
+			f.System.ID, f.Kubeadm, f.Node.Distro = distro.K3s, false, string(distro.K3s)
+			f.stop(0)
+		}, "is gone", "as root on node1, get the steps to replace it"},
+		"another member list, and other data": {func(f *facts) {
+			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
+		}, "", "back it up"},
 		"it stops between two looks": {func(f *facts) {
 			f.onNode().URL = "https://127.0.0.1:2379"
 			f.Node.APIServer = &nodestate.APIServer{Servers: []string{f.Node.URL}, Refused: syscall.ECONNREFUSED}
@@ -54,6 +76,21 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Members[1].Member, f.Members[0].Member = f.Members[0].Member, nil
 			f.stop(0)
 			f.Members = append(f.Members, usurped)
+		}, "is a copy of that member's", "see whose data it has, as root on node1"},
+		"an endpoint runs on a copy, and the original is down": {func(f *facts) {
+			f.Members[1].Member.ClientURLs, f.Members[0].Member.ClientURLs = []string{"https://10.0.0.2:2379"}, []string{"https://10.0.0.2:2379"}
+			usurped := etcd.MemberView{Name: "node1", Member: f.Members[1].Member, NotAsked: true}
+			f.Members[1].Member, f.Members[0].Member, f.Members[1].Source = f.Members[0].Member, nil, "10.0.0.2:2379"
+			f.stop(0)
+			f.Members, f.Kubernetes = append(f.Members, usurped), false
+		}, "is a copy of that member's", "see whose data it has, as root on node1"},
+		"a service runs on such a copy, and shows no flags": {func(f *facts) {
+			f.onNode()
+			usurped := etcd.MemberView{Name: "node1", Member: f.Members[1].Member}
+			f.Members[1].Member, f.Members[0].Healthy, f.Members[0].Status.Leader = f.Members[0].Member, false, 0
+			f.Members, f.Verdict.Level, f.Verdict.State = append(f.Members, usurped), etcd.LevelWarning, etcd.Degraded
+			f.Ports["node1"] = cluster.Ports{Client: cluster.Port{Address: "10.0.0.2:2379", Reach: cluster.Open}}
+			delete(f.Pods, "node1")
 		}, "is a copy of that member's", "see whose data it has, as root on node1"},
 	} {
 		f := kubeadm(3)
