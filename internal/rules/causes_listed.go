@@ -37,7 +37,7 @@ func listedAt(urls []string) func(etcd.MemberView) bool {
 // onMachine reports whether a member is listed on the machine of a host:port.
 func onMachine(m etcd.MemberView, address string) bool {
 	machine, _ := addressOf("//" + address)
-	return m.Member != nil && machine.IsValid() && slices.ContainsFunc(m.Member.PeerURLs, func(url string) bool {
+	return m.Member != nil && machine.IsGlobalUnicast() && slices.ContainsFunc(m.Member.PeerURLs, func(url string) bool {
 		listed, _ := addressOf(url)
 		return listed == machine
 	})
@@ -58,7 +58,8 @@ func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
 		return etcd.MemberView{}, false
 	}
 	other := f.Members[at]
-	published := len(m.Member.ClientURLs) > 0 && slices.Equal(m.Member.ClientURLs, other.Member.ClientURLs) // an endpoint may be a proxy
+	published := slices.Equal(m.Member.ClientURLs, other.Member.ClientURLs) && // an endpoint may be a proxy, and all may advertise it
+		slices.ContainsFunc(other.Member.ClientURLs, func(url string) bool { return onMachine(other, strings.TrimPrefix(url, "https://")) })
 	return other, other.Status == nil && (!other.NotAsked || published) && (f.Node == nil || m.Source != f.Own && other.Source != f.Own)
 }
 

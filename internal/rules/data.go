@@ -123,12 +123,14 @@ func (f facts) differentData() []Finding {
 }
 
 // outvoted explains another member list by other data. A wiped founder comes back with its old ID, and a history of its own.
+// It is stopped first, because no member is replaced while the lists differ.
 func (f facts) outvoted() (cause, bool) {
 	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement == etcd.Outvoted })
-	if !f.Disagree || !f.hasQuorum() || len(odd) == 0 {
+	sound := those(f.Working(), func(m etcd.MemberView) bool { return m.Agreement == etcd.Agrees && !m.Status.Learner })
+	if !f.Disagree || len(odd) == 0 || len(sound) < max(f.Verdict.Quorum, 1) {
 		return cause{}, false
 	}
-	return cause{fix: advice.Worded(odd[0].Repair()), explains: append([]string{"H07"}, memberChecks...)}, true
+	return cause{fix: f.rejoin(odd[0], sound[0]), explains: append([]string{"H07"}, memberChecks...)}, true
 }
 
 // differentRevisions only blocks, because etcd's own verdict reports such a member. A defragmentation could make it the

@@ -52,7 +52,7 @@ func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
 func (f facts) replace(m etcd.MemberView) advice.Action {
 	others := f.failingBesides(m)
 	switch possible := len(others) == 0 || m.Member != nil && f.mayReplace(m); {
-	case possible && f.Node != nil && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
+	case possible && f.Node != nil && f.Node.Live && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
 		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m) // without its data, this server may not find the others again
 	case possible:
 		return advice.ReplaceMember(m)

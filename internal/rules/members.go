@@ -114,7 +114,7 @@ func (f facts) unsafeRestarts() (all []Finding) {
 // placement finds members that are not what, or where, their static pods say.
 func (f facts) placement() (all []Finding) {
 	for _, m := range f.Members {
-		if _, taken := f.usurps(m); taken { // etcd would not list it there
+		if other, taken := f.usurps(m); taken || other.NotAsked { // etcd would not list it there
 			continue
 		}
 		pod := f.Pods[m.Source]

@@ -58,7 +58,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		}, "is gone", "as root on node1, get the steps to replace it"},
 		"another member list, and other data": {func(f *facts) {
 			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
-		}, "", "back it up"},
+		}, "", "stop etcd on node2"},
 		"it stops between two looks": {func(f *facts) {
 			f.onNode().URL = "https://127.0.0.1:2379"
 			f.Node.APIServer = &nodestate.APIServer{Servers: []string{f.Node.URL}, Refused: syscall.ECONNREFUSED}
@@ -100,6 +100,20 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		says := strings.Join(append(v.Reasons, v.Summary), "\n")
 		if !strings.Contains(says, c.says) || !strings.HasPrefix(v.Fix.String(), c.fix) || strings.Contains(says, "but its flags say") {
 			t.Errorf("%s: %s\nFix: %s", name, says, allWays(v))
+		}
+	}
+}
+
+func TestAProxyOnAMembersMachineIsNoCopy(t *testing.T) {
+	for _, advertised := range [][2]string{{"https://10.0.0.1:2379", "https://10.0.0.2:2379"}, {"https://10.0.9.9:2379", "https://10.0.9.9:2379"}} {
+		f := kubeadm(3)
+		f.Kubernetes, f.Pods, f.Members[0].Source = false, nil, "10.0.0.2:2379"
+		for i, url := range advertised {
+			f.Members[i].Member.ClientURLs = []string{url}
+		}
+		f.Members[1] = etcd.MemberView{Name: "node1", Member: f.Members[1].Member, NotAsked: true}
+		if said := words(f.judge()); strings.Contains(said, "copy") {
+			t.Errorf("%s: %s", advertised, said)
 		}
 	}
 }

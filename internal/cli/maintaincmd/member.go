@@ -131,6 +131,9 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		if sources, strangers := control.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 {
 			overview = etcd.Observe(ctx, sources, o.Timeout)
 		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		return o.asked(system, c.Cluster, overview)
 	}
 	blocked := o.guard.Refusals(ctx, &o.Target, c, overview)
