@@ -46,6 +46,15 @@ type Client struct {
 	raw      *clientv3.Client
 }
 
+// TLSConfig returns a copy of the client's CAs and certificate, for other ports than its own. It may be nil.
+func (c *Client) TLSConfig() *tls.Config {
+	config := c.options.TLS.Clone()
+	if config != nil {
+		config.ServerName = ""
+	}
+	return config
+}
+
 // keepAlive is how long a connection in use may be silent before the client sends a ping, and how long it
 // waits for the reply. etcd closes connections with more than one ping in 5 s (grpc-keepalive-min-time).
 const keepAlive = 10 * time.Second

@@ -20,6 +20,8 @@ type Joining struct {
 	Layout         Layout
 	// Promote is the command that promotes it; empty for a voter.
 	Promote string
+	// Misleading are the nodes on which another cluster would answer it first.
+	Misleading []string
 }
 
 // Layout says where a node keeps etcd's static pod. Empty fields mean kubeadm's defaults.
@@ -56,7 +58,11 @@ func (j Joining) NodeSteps() []runbook.Step {
 	w.held = path.Dir(w.ManifestDir) + "/manifests.held"
 	w.old = fmt.Sprintf("%s/member.before-%s", w.DataDir, j.Member.ID)
 	w.before = fmt.Sprintf("%s/%s.before-%s", w.held, w.Manifest, j.Member.ID)
-	steps := []runbook.Step{w.stop(), w.moveData(), w.start()}
+	var steps []runbook.Step
+	for _, node := range j.Misleading {
+		steps = append(steps, w.stopOther(node))
+	}
+	steps = append(steps, w.stop(), w.moveData(), w.start())
 	if j.Promote != "" {
 		steps = append(steps, w.promote())
 	}
@@ -103,6 +109,16 @@ func (w joinSteps) stop() runbook.Step {
 		Why:   "A removed member must not come back with its old data, and the kubelet may start a crashing one again for up to 25 seconds after its manifest is gone. If there is no manifest, this node was never a control plane node: join it with kubeadm, which adds the member.",
 		Check: "The last command succeeds within three minutes.",
 	})
+}
+
+// stopOther is stop for another cluster's etcd. It leaves a mark, so that it never stops a later member there.
+func (w joinSteps) stopOther(node string) runbook.Step {
+	w.Node, w.before = node, fmt.Sprintf("%s/.stopped-for-%s", w.held, w.Member.ID)
+	step := w.stop()
+	step.ID, step.Title = "stop-other", "Stop the etcd of another cluster"
+	step.Commands[len(step.Commands)-1] += " && touch " + command.Quote(w.before)
+	step.Why = "The new member would ask it first, and join that cluster. Replace this node's member next."
+	return step
 }
 
 // moveData moves the data of the previous member away. Once the new manifest is in place, the data is

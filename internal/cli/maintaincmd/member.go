@@ -87,6 +87,8 @@ type membership struct {
 	Notes   []string      `json:"notes,omitempty"`
 	list    []etcd.Member // when the plan was made
 	system  distro.System
+
+	misleading []string // the nodes on which another cluster would answer the new member
 }
 
 func (o *memberChange) addFlags(flags *pflag.FlagSet) {
@@ -156,6 +158,11 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		done.Notes = append(slices.Clone(done.Notes), o.offer.With(o.HintFlags).String())
 	}
 	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
+	done.misleading = misleading(ctx, c, overview, done.Plan)
+	for _, node := range done.misleading {
+		done.Plan.Warnings = append(done.Plan.Warnings,
+			command.Textf("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
+	}
 	for _, name := range strangers {
 		done.Plan.Warnings = append(done.Plan.Warnings, command.Textf("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, because what is written there is lost to this cluster", name))
 	}
@@ -334,6 +341,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 		return
 	}
 	j.Layout = maintain.Layout{Manifest: layout.Manifest, DataDir: layout.DataDir, DataDirFlag: layout.DataDirFlag, LogDir: layout.LogDir}
+	j.Misleading = done.misleading
 	done.Next = j.NodeSteps()
 	if c.Distro == "kubeadm" && c.Name == "main" {
 		done.Machine = kubeadmJoin()
