@@ -50,13 +50,17 @@ func isStacked(flags map[string]string) bool {
 func (o Observer) probeFromNode(ctx context.Context, f *cluster.Observation) {
 	working := f.Working()
 	// At its first start, etcd is empty for a while. In an outage, the API server's manifest is often moved away.
-	hadCluster := (f.System.ID == distro.K3s || f.Kubeadm) && !f.Node.Founded.IsZero()
+	founded := f.Node.Founded
+	if f.System.ID == distro.K3s && founded.IsZero() && f.Disagree {
+		founded = o.foundedByOwn(ctx, f)
+	}
+	hadCluster := (f.System.ID == distro.K3s || f.Kubeadm) && !founded.IsZero()
 	if !hadCluster && (f.Node.APIServer == nil || !f.Kubeadm && !f.System.Plain()) || len(working) == 0 {
 		return
 	}
 	asked := working[max(0, slices.IndexFunc(working, func(m etcd.MemberView) bool { return m.Source == f.Own }))]
 	db := f.Node.Data.Database
-	if asked.Source != f.Own && f.Node.Founded.IsZero() && (db == nil || db.Revision <= 1) { // this node may never have had a cluster
+	if asked.Source != f.Own && founded.IsZero() && (db == nil || db.Revision <= 1) { // this node may never have had a cluster
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
@@ -65,11 +69,27 @@ func (o Observer) probeFromNode(ctx context.Context, f *cluster.Observation) {
 	if f.Kubeadm && f.Node.APIServer == nil {
 		prefix = keyPrefix(ctx, o.Cluster, client)
 	}
-	f.Probed, f.Empty = asked.Source, cluster.Read(startedAnew(ctx, client, prefix, f.Node.Founded, f.At))
+	f.Probed, f.Empty = asked.Source, cluster.Read(startedAnew(ctx, client, prefix, founded, f.At))
 	if f.Empty.Value && f.Kubeadm && prefix != "/registry" { // in a shared etcd, those would be another cluster's objects
-		anew, err := startedAnew(ctx, client, "/registry", f.Node.Founded, f.At)
+		anew, err := startedAnew(ctx, client, "/registry", founded, f.At)
 		f.UsualPrefix = err == nil && !anew
 	}
+}
+
+// foundedByOwn returns a time by which the cluster of this node's member existed, if that is left without a leader. Otherwise it returns zero.
+func (o Observer) foundedByOwn(ctx context.Context, f *cluster.Observation) (founded time.Time) {
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Status != nil && m.Status.Leader == 0 })
+	if at < 0 {
+		return founded
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	var system corev1.Namespace
+	stored, _, err := memberOf(o.Cluster, f.Members[at]).Client.ValueAt(ctx, f.Node.Prefix()+"/namespaces/"+metav1.NamespaceSystem, 0)
+	if err != nil || !decode(stored, &system) {
+		return founded
+	}
+	return system.CreationTimestamp.Add(time.Second)
 }
 
 // lacks reports whether etcd has no key with any of the prefixes.

@@ -56,6 +56,11 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.System.ID, f.Kubeadm, f.Node.Distro = distro.K3s, false, string(distro.K3s)
 			f.stop(0)
 		}, "is gone", "as root on node1, get the steps to replace it"},
+		"a new cluster has passed the revision of the only data": {func(f *facts) {
+			f.onNode()
+			f.Disagree, f.Empty, f.Probed = true, cluster.Known(true), "node1"
+			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
+		}, "node1+node2 has started anew", "recover from the data that is left, on node0"},
 		"another member list, and other data": {func(f *facts) {
 			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
 		}, "", "stop etcd on node2"},

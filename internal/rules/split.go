@@ -39,7 +39,7 @@ func (f facts) clusters() (groups [][]etcd.MemberView) {
 func (f facts) leftBehind() (Finding, bool) {
 	served := f.served()
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
-		return m.Status != nil && m.Status.Leader == 0 && m.Status.Revision > served
+		return m.Status != nil && m.Status.Leader == 0 && (m.Status.Revision > served || f.Empty.Value && m.Status.Revision > 1)
 	})
 	if !f.Disagree || served == 0 || at < 0 {
 		return Finding{}, false
@@ -49,7 +49,11 @@ func (f facts) leftBehind() (Finding, bool) {
 		fmt.Sprintf("%s is a cluster of its own at revision %d; %s has later data, up to revision %d, but no quorum",
 			nodesOf(working), served, nodeOf(survivor), survivor.Status.Revision), advice.Recover(f.machineOf(survivor)))
 	found.blocks = ChangeMembers
-	if len(working) > 1 { // with --ssh, recover takes a majority for the cluster
+	overtaken := survivor.Status.Revision <= served // the API servers keep writing to the new cluster
+	if overtaken {
+		found.Text = fmt.Sprintf("%s has started anew, without the cluster's objects; %s still has data, but no quorum", nodesOf(working), nodeOf(survivor))
+	}
+	if len(working) > 1 || overtaken { // with --ssh, recover takes a majority or the highest revision for the cluster
 		found.action = advice.RecoverOn(f.machineOf(survivor))
 	}
 	if len(working) > 1 && !f.Empty.Value {
