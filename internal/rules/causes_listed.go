@@ -59,7 +59,10 @@ func (f facts) usurps(m etcd.MemberView) (etcd.MemberView, bool) {
 	}
 	other := f.Members[at]
 	published := slices.Equal(m.Member.ClientURLs, other.Member.ClientURLs) && // an endpoint may be a proxy, and all may advertise it
-		slices.ContainsFunc(other.Member.ClientURLs, func(url string) bool { return onMachine(other, strings.TrimPrefix(url, "https://")) })
+		slices.ContainsFunc(other.Member.ClientURLs, func(url string) bool {
+			_, address, _ := strings.Cut(url, "://")
+			return onMachine(other, address)
+		})
 	return other, other.Status == nil && (!other.NotAsked || published) && (f.Node == nil || m.Source != f.Own && other.Source != f.Own)
 }
 

@@ -61,6 +61,11 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Disagree, f.Empty, f.Probed = true, cluster.Known(true), "node1"
 			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
 		}, "node1+node2 has started anew", "recover from the data that is left, on node0"},
+		"a new cluster has cut off one of its own": {func(f *facts) {
+			f.onNode().Founded = time.Unix(1, 0)
+			f.Disagree, f.Empty, f.Probed = true, cluster.Known(true), "node1"
+			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
+		}, "not in it", "look for the data"},
 		"another member list, and other data": {func(f *facts) {
 			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
 		}, "", "stop etcd on node2"},

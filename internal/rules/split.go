@@ -39,8 +39,11 @@ func (f facts) clusters() (groups [][]etcd.MemberView) {
 func (f facts) leftBehind() (Finding, bool) {
 	served := f.served()
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool {
-		return m.Status != nil && m.Status.Leader == 0 && (m.Status.Revision > served || f.Empty.Value && m.Status.Revision > 1)
+		return m.Status != nil && m.Status.Leader == 0 && m.Status.Revision > served
 	})
+	if at < 0 {
+		at = f.overtaken()
+	}
 	if !f.Disagree || served == 0 || at < 0 {
 		return Finding{}, false
 	}
@@ -63,6 +66,25 @@ func (f facts) leftBehind() (Finding, bool) {
 		found.action = f.Node.Moved().Fix.Or(found.action)
 	}
 	return found, true
+}
+
+// overtaken returns the index of the newest member of this node's cluster, if that has no leader, and all that work are one
+// that has started anew. Otherwise it returns -1. A node that knows when its cluster was founded may itself be new.
+func (f facts) overtaken() (at int) {
+	own, _ := f.own()
+	working := f.Working()
+	if !f.Empty.Value || f.Node == nil || !f.Node.Founded.IsZero() || own.Status == nil || own.Status.Leader != 0 || own.Status.Revision <= 1 ||
+		slices.ContainsFunc(working, func(m etcd.MemberView) bool { return m.Status.Leader != working[0].Status.Leader }) {
+		return -1
+	}
+	at = slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own })
+	for i, m := range f.Members {
+		if s := m.Status; s != nil && s.Leader == 0 && s.ClusterID == own.Status.ClusterID && s.Revision > f.Members[at].Status.Revision &&
+			len(working) > 0 && s.ClusterID != working[0].Status.ClusterID { // with one ID, it may be of either
+			at = i
+		}
+	}
+	return at
 }
 
 // separateClusters also gives its fix to the checks that compare members.

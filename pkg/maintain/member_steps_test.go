@@ -259,3 +259,26 @@ func TestNodeStepsMoveTheDataThatTheManifestUses(t *testing.T) {
 		t.Errorf("got %q", commands)
 	}
 }
+
+func TestAnotherClusterIsStoppedFirstAndOnlyOnce(t *testing.T) {
+	t.Parallel()
+	needs.Linux(t, "the commands for a node use its programs")
+	j := joiningIn(t.TempDir())
+	j.Misleading = []string{"node-b"}
+	manifest, step := filepath.Join(j.Layout.ManifestDir, "etcd.yaml"), j.NodeSteps()[0]
+	if diff := cmp.Diff([]string{"node-b"}, step.On); diff != "" {
+		t.Errorf("the first step is on another node:\n%s", diff)
+	}
+	for _, later := range []bool{false, true} { // by then, the node has a new member
+		put(t, manifest, firstManifest)
+		if err := os.RemoveAll(filepath.Join(j.Layout.ManifestDir+".held", "etcd.yaml")); err != nil {
+			t.Fatal(err)
+		}
+		for _, command := range step.Commands {
+			sh(t, command)
+		}
+		if _, err := os.Stat(manifest); (err == nil) != later {
+			t.Errorf("later is %t, and the manifest: %v", later, err)
+		}
+	}
+}

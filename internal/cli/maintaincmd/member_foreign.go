@@ -16,11 +16,22 @@ import (
 // text, and believes the first answer (server/v3 etcdserver, getRemotePeerURLs). A wiped member answers there without a quorum.
 func misleading(ctx context.Context, c *connect.Cluster, overview etcd.Overview, plan maintain.MemberPlan) (nodes []string) {
 	at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client != nil })
-	add := slices.IndexFunc(plan.Steps, func(s maintain.MemberStep) bool { return s.Action == maintain.ActionAdd })
-	if at < 0 || add < 0 || c.Transport != connect.Direct && c.Transport != connect.OnNode {
+	var own []string
+	if plan.Existing != nil {
+		own = plan.Existing.PeerURLs
+	}
+	for _, step := range plan.Steps {
+		if step.Action == maintain.ActionAdd {
+			own = step.PeerURLs
+		}
+		if step.Action == maintain.ActionRemove {
+			overview.Members = slices.DeleteFunc(slices.Clone(overview.Members), func(m etcd.MemberView) bool { return m.ID() == step.ID })
+		}
+	}
+	if at < 0 || own == nil || c.Transport != connect.Direct && c.Transport != connect.OnNode {
 		return nil
 	}
-	return answerFirst(overview, plan.Steps[add].PeerURLs, func(peers []string) members.Answers {
+	return answerFirst(overview, own, func(peers []string) members.Answers {
 		return members.AskWith(ctx, c.Members[at].Client.TLSConfig(), peers...)
 	})
 }
