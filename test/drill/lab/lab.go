@@ -226,14 +226,19 @@ func bindReadOnly(source, target string) error {
 	return mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "")
 }
 
-// write replaces a file in one step, so that a kubelet never reads half of it. It creates the folder. The file goes to the
-// folder's owner, as whom etcd may run.
+// write replaces a file in one step, so that a kubelet never reads half of it. It creates the folder. The file keeps its
+// owner, as if it were written in place, and a new one is root's.
 func write(path string, content []byte, mode os.FileMode) error {
 	dir, name := filepath.Split(path)
 	hidden := filepath.Join(dir, "."+name)
-	var folder unix.Stat_t
-	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(hidden, content, mode), unix.Stat(dir, &folder)); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(hidden, content, mode)); err != nil {
 		return err
 	}
-	return errors.Join(os.Chown(hidden, int(folder.Uid), -1), os.Rename(hidden, path))
+	var old unix.Stat_t
+	if unix.Stat(path, &old) == nil && old.Uid != 0 {
+		if err := os.Chown(hidden, int(old.Uid), -1); err != nil {
+			return err
+		}
+	}
+	return os.Rename(hidden, path)
 }
