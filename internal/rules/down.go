@@ -233,6 +233,18 @@ func badCertificate(m etcd.MemberView) bool {
 		func(err error) bool { return errors.Is(m.Err, err) })
 }
 
+// isJoining reports whether an endpoint without a member is on the machine of one that has not started yet.
+func (f facts) isJoining(endpoint etcd.MemberView) bool {
+	machine, _ := addressOf("//" + endpoint.Source)
+	return endpoint.Member == nil && machine.IsValid() && slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
+		if !unstarted(m) {
+			return false
+		}
+		listed, _ := addressOf(cmp.Or(m.Member.PeerURLs...))
+		return listed == machine
+	})
+}
+
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
 func (f facts) bringBack() (cause string, fix advice.Action) {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked && !f.onlyStored(m) && !f.notStored(m) })
@@ -249,7 +261,7 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 	m := f.Members[at]
 	pod, exit := f.Pods[m.Source], f.Exits[m.Source].Value
 	switch {
-	case m.Hidden(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0:
+	case m.Hidden(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0, f.isJoining(m):
 		return "", fix
 	case m.Member == nil && pod == nil:
 		return m.Name + " is the address of no member", advice.LeaveOutEndpoint()

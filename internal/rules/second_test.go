@@ -9,6 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -66,6 +67,12 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Disagree, f.Empty, f.Probed = true, cluster.Known(true), "node1"
 			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
 		}, "not in it", "look for the data"},
+		"an endpoint has no member until its learner starts": {func(f *facts) {
+			f.stop(2)
+			learner := etcd.MemberView{Name: "3", Member: &etcd.Member{ID: 3, PeerURLs: f.Members[2].Member.PeerURLs, Learner: true}}
+			f.Members[2] = etcd.MemberView{Name: "10.0.0.3:2379", Source: "10.0.0.3:2379"}
+			f.Members, f.Kubernetes, f.Verdict.Fix = append(f.Members, learner), false, command.Textf("start it")
+		}, "", "start it"},
 		"another member list, and other data": {func(f *facts) {
 			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
 		}, "", "stop etcd on node2"},

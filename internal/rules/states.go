@@ -81,7 +81,8 @@ func (f facts) full() (cause, bool) {
 	text, fix := fullness.Explain(filler, f.Overview, f.Contents, TuneFlags(f.Observation)...)
 	crowded := those(f.Working(), func(m etcd.MemberView) bool { return fullness.MayBeLive(m, f.Contents) })
 	if filler == fullness.Unknown && len(crowded) > 0 && f.Node == nil && f.onNodes() {
-		text, fix = "most of it is live data, and its quota can't be read from here", advice.LookOn(f.machineOf(crowded[0]), "see whether the quota leaves room").Or(fix)
+		text = "most of it is live data, and its quota can't be read from here"
+		fix = advice.LookOn(f.machineOf(crowded[0]), "see whether the quota leaves room").Or(fix)
 	}
 	return cause{text: text, fix: fix, explains: []string{"H20", "H21"}}, true
 }
