@@ -89,7 +89,7 @@ func (f facts) pastPeerPort(m etcd.MemberView) (seen string, fix advice.Action) 
 	own, _ := f.own()
 	if at := secondAddress(m); at.IsValid() && !secondAddress(own).IsValid() && !f.visited(m) { // otherwise peers have a network of their own
 		machine := f.machineOf(m)
-		if _, err := netip.ParseAddr(machine); err == nil { // nobody can log in there
+		if _, err := netip.ParseAddr(machine); err == nil { // the listed address may be the old one
 			machine = at.String()
 		}
 		return "; it serves clients at " + at.String(), advice.LookOn(machine, "see whether its address has changed").Unless(advice.NothingThere, fix)

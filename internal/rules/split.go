@@ -68,8 +68,8 @@ func (f facts) leftBehind() (Finding, bool) {
 	return found, true
 }
 
-// overtaken returns the index of the newest member of this node's cluster, if that has no leader, and all that work are one
-// that has started anew. Otherwise it returns -1. A node that knows when its cluster was founded may itself be new.
+// overtaken returns the index of the newest member of this node's cluster, or -1. That cluster must have no leader, and all
+// working members must have started anew. If Founded is set, this node's data may be new too, so it is not believed.
 func (f facts) overtaken() (at int) {
 	own, _ := f.own()
 	working := f.Working()

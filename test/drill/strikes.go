@@ -47,7 +47,7 @@ func setContent(file string, content []byte) error {
 	if content == nil {
 		return os.RemoveAll(file)
 	}
-	return os.WriteFile(file, content, 0o644) //nolint:gosec // no key goes missing, and etcd may run as another user
+	return os.WriteFile(file, content, 0o644) //nolint:gosec // a certificate that is put back must be readable if etcd is not root
 }
 
 // changeFiles returns the damage that change does to some files. It lasts while the first one stays so.

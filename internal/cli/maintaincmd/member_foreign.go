@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
-// misleading returns the nodes from which a new member would learn another cluster. It asks the peer URLs in their order as
+// misleading returns the nodes from which a new member would learn another cluster. A new etcd sorts the peer URLs as
 // text, and believes the first answer (server/v3 etcdserver, getRemotePeerURLs). A wiped member answers there without a quorum.
 func misleading(ctx context.Context, c *connect.Cluster, overview etcd.Overview, plan maintain.MemberPlan) (nodes []string) {
 	at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client != nil })

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Each letter is the state of a thread, the first that of the process.
+// Each letter is the state of a thread. The first thread's is also the state of the process.
 func TestATracerStopsAProcessOnlyWithAllThreads(t *testing.T) {
 	for states, want := range map[string]bool{"SSR": false, "TTT": true, "ttt": true, "tSt": false, "Stt": false, "": false} {
 		folder := t.TempDir()

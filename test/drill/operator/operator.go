@@ -58,7 +58,7 @@ type Operator struct {
 	Console bool   // it can log in to the nodes
 	SSH     bool   // the program can
 	Wide    bool   // it asks status and health for all ways out
-	Tidies  bool   // it also mends members that work, and differ from their manifests
+	Tidies  bool   // it also repairs a working member that differs from its manifest
 	Home    string // the node that it logs in to, if any will do
 
 	Snapshot, Archive string // the backups that it has, or ""
