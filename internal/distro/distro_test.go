@@ -157,6 +157,18 @@ func TestNoServerStartsWithItsOldData(t *testing.T) {
 	}
 }
 
+func TestStraysAreStoppedBeforeAnyServerJoins(t *testing.T) {
+	var got []string
+	for _, step := range (System{ID: K3s}).MemberSteps(Change{New: &machines[0], Through: machines[1], Strays: []Machine{{Node: "c"}, {Node: "d"}}}) {
+		if !step.Later {
+			got = append(got, step.ID+" "+step.Where)
+		}
+	}
+	if want := "stop on a; stop-strays on c, d; join on a; join on c; join on d"; strings.Join(got, "; ") != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestNoStepStopsTheNewMember(t *testing.T) {
 	steps := System{ID: External}.MemberSteps(Change{Old: &machines[0], New: &machines[0], Needed: true, Ours: "ours"})
 	if last := steps[len(steps)-1]; last.ID != "change" {

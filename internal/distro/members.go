@@ -16,6 +16,8 @@ type Change struct {
 	Old, New *Machine
 	Through  Machine // of a member that stays, and works
 	Needed   bool    // the others have no quorum without Old, so it must run until it is removed
+	// Strays are further servers of k3s or RKE2 that run an etcd outside the cluster. They join after New.
+	Strays []Machine
 	// Ours is our own command that makes the change in etcd alone, and List the one that shows the members.
 	Ours, List string
 	Kube       []string  // the flags that lead kubectl to the cluster
@@ -82,7 +84,13 @@ func (s System) serverSteps(c Change) (steps []runbook.Step) {
 	if !c.inPlace() {
 		steps = append(steps, s.haltStep("Stop "+s.Name()+" on "+c.New.Name()+", if it runs", "It would keep using the data that is moved away.", *c.New))
 	}
-	return append(steps, s.rejoin([]Machine{*c.New}, c.Through, strconv.FormatInt(c.At.Unix(), 10))...)
+	if len(c.Strays) > 0 {
+		stop := s.haltStep("Stop the other servers that are not in this cluster",
+			"They run another etcd, and what is written there is lost when they join. If that is the data that you want to keep, don't continue.", c.Strays...)
+		stop.ID = "stop-strays"
+		steps = append(steps, stop)
+	}
+	return append(steps, s.rejoin(append([]Machine{*c.New}, c.Strays...), c.Through, strconv.FormatInt(c.At.Unix(), 10))...)
 }
 
 // playbookSteps follows kubespray's docs/operations/nodes.md.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
@@ -67,6 +68,8 @@ type memberChange struct {
 	moves bool             // only the leader changes
 	found discover.Cluster // before it is opened
 	offer command.Text     // an easier way to the same change, which the plan mentions
+
+	outsiders []cluster.ControlNode // the servers without a member
 }
 
 // membership is the plan of a change and its result.
@@ -133,6 +136,7 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		if sources, strangers := control.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 {
 			overview = etcd.Observe(ctx, sources, o.Timeout)
 		}
+		o.findOutsiders(ctx, system, c, overview)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -138,6 +139,9 @@ func (v voter) occupies(next *distro.Machine) bool {
 // leaveToOwner prints the steps, unless they would end the quorum or move another member's data. It returns the error that nothing was changed.
 func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, old *distro.Machine, voters []voter) error {
 	change := o.changeOf(old)
+	if change.New != nil {
+		change.Strays = straysBeside(*change.New, o.outsiders)
+	}
 	working, staying, stayingWorks := 0, 0, 0
 	for _, v := range slices.Backward(voters) {
 		if v.works {
@@ -178,6 +182,23 @@ func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, ol
 		hints = append(hints, cli.OverrideHint)
 	}
 	return cli.WithHints(notDone, hints...)
+}
+
+// findOutsiders looks for the servers of k3s or RKE2 that have no member, if one is to be added. Only a node shows them.
+func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, c *connect.Cluster, overview etcd.Overview) {
+	if system.Rancher() && o.OnNode && !o.wish.goes {
+		o.outsiders = facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, cluster.Causes).Outsiders()
+	}
+}
+
+// straysBeside returns the machines other than that of a new member which run an etcd outside the cluster.
+func straysBeside(next distro.Machine, outsiders []cluster.ControlNode) (strays []distro.Machine) {
+	for _, n := range outsiders {
+		if n.RunsEtcd && n.Name != next.Node && n.Address != next.Address() {
+			strays = append(strays, distro.Machine{Node: n.Name})
+		}
+	}
+	return strays
 }
 
 // changeOf returns the wish as a change. old is the machine of the member that it names.
