@@ -84,16 +84,24 @@ func isLocal(text string) bool {
 	return u.Hostname() == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
 }
 
+func anyRemote(urls []string) bool {
+	return slices.ContainsFunc(urls, func(u string) bool { return !isLocal(u) })
+}
+
 // unreachable refuses to add another machine to a member that serves clients on the network, and is listed at a loopback
 // address. etcdutl's defaults leave it so, and the new member would never start.
 func (p *memberPlanner) unreachable(member NewMember) {
-	remote := func(urls []string) bool { return slices.ContainsFunc(urls, func(u string) bool { return !isLocal(u) }) }
 	for _, view := range p.list {
-		if m := view.Member; remote(member.PeerURLs) && remote(m.ClientURLs) && len(m.PeerURLs) > 0 && !remote(m.PeerURLs) {
+		if m := view.Member; anyRemote(member.PeerURLs) && anyRemote(m.ClientURLs) && len(m.PeerURLs) > 0 && !anyRemote(m.PeerURLs) {
 			p.refuse(command.Textf("get the command that corrects it, as root on its node: %s; or correct it: etcdctl member update %s --peer-urls=URL",
 				command.New(command.Nothing, "status", "--on-node"), m.ID), "%s is listed at %s, where %s can't reach it", listName(view), m.PeerURLs[0], member.Name)
 		}
 	}
+}
+
+// onOneMachine reports whether all members are known to be listed at loopback addresses.
+func (p *memberPlanner) onOneMachine() bool {
+	return !slices.ContainsFunc(p.list, func(v etcd.MemberView) bool { return len(v.Member.PeerURLs) == 0 || anyRemote(v.Member.PeerURLs) })
 }
 
 // warnOfURLs warns about peer URLs that etcd accepts but that are probably a mistake.
@@ -103,7 +111,7 @@ func (p *memberPlanner) warnOfURLs(peers []string) {
 		if err != nil {
 			continue
 		}
-		if isLocal(text) {
+		if isLocal(text) && !p.onOneMachine() {
 			p.warn("the other members can't reach %s from their machines: answer no, and put the new machine's address into --peer-urls", text)
 		}
 		same := func(v etcd.MemberView) bool {

@@ -1,6 +1,8 @@
 package maintain
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -23,5 +25,35 @@ func TestAdviceForAMemberThatIsStuck(t *testing.T) {
 			advice = append(advice, r.Instead.String())
 		}
 		wantOnly(t, "the advice", advice, want)
+	}
+}
+
+func TestWithoutAQuorumNoAdviceChangesMembers(t *testing.T) {
+	lost := calm().Overview
+	for i := range lost.Members {
+		lost.Members[i].Healthy = false
+	}
+	lost.Members[1].Status, lost.Members[2].Status = nil, nil
+	lost.Verdict = etcd.Verdict{Voters: 3, Quorum: 2, HasQuorum: new(false)}
+	for _, view := range lost.Members {
+		with := NewMember{Name: view.Name, PeerURLs: []string{"http://" + view.Name + ":2380"}}
+		for _, plan := range []MemberPlan{PlanAdd(lost, with), PlanRemove(lost, view), PlanReplace(lost, view, ReplaceOptions{With: with})} {
+			if len(plan.Refusals) != 1 || !strings.HasPrefix(plan.Refusals[0].Reason, "quorum is lost") {
+				t.Errorf("%s: %v", view.Name, plan.Refusals)
+			}
+		}
+	}
+}
+
+func TestLoopbackIsNoMistakeOnOneMachine(t *testing.T) {
+	for host, warns := range map[string]bool{"127.0.0.1": false, "10.0.0.1": true} {
+		overview := calm().Overview
+		for i, view := range overview.Members {
+			view.Member.PeerURLs = []string{fmt.Sprintf("http://%s:238%d", host, i)}
+		}
+		warnings := PlanAdd(overview, NewMember{Name: "d", PeerURLs: []string{"http://127.0.0.1:2383"}}).Warnings
+		if got := strings.Contains(fmt.Sprint(warnings), "can't reach"); got != warns {
+			t.Errorf("members at %s: %v", host, warnings)
+		}
 	}
 }

@@ -217,6 +217,7 @@ type memberPlanner struct {
 	list     []etcd.MemberView // the member list after the steps so far
 	leader   etcd.MemberView
 	plan     MemberPlan
+	noQuorum bool // that is then the only refusal: the advice of the others needs a quorum
 }
 
 func newMemberPlanner(overview etcd.Overview) *memberPlanner {
@@ -235,7 +236,9 @@ func newMemberPlanner(overview etcd.Overview) *memberPlanner {
 }
 
 func (p *memberPlanner) refuse(instead command.Text, format string, args ...any) {
-	p.plan.Refusals = append(p.plan.Refusals, Refusal{fmt.Sprintf(format, args...), instead})
+	if !p.noQuorum {
+		p.plan.Refusals = append(p.plan.Refusals, Refusal{fmt.Sprintf(format, args...), instead})
+	}
 }
 
 func (p *memberPlanner) warn(format string, args ...any) {
@@ -269,6 +272,7 @@ func (p *memberPlanner) steady() {
 		p.refuse(seeHealth, "it is unknown whether there is quorum")
 	case !*has:
 		p.refuse(etcd.RegainQuorum(p.overview.Members), "quorum is lost: %s", p.plan.Before)
+		p.noQuorum = true
 	case p.plan.Leader == 0 && leader.Member != nil && leader.Status == nil && leader.Source == "":
 		p.refuse(seenBy(leader), "the leader, %s, was not asked", listName(leader))
 	case p.plan.Leader == 0:
