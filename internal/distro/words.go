@@ -43,7 +43,7 @@ func (s System) Spell(setting string) string {
 		return "--" + setting
 	case !s.inYAML():
 		return Setting{Flag: flag}.name() + setting[len(flag):]
-	case key != "client-cert-auth" && key != "trusted-ca-file":
+	case !slices.Contains([]string{"client-cert-auth", "trusted-ca-file", "cert-file", "key-file"}, key):
 	case ofPeers:
 		flag = "peer-transport-security." + key
 	default:
