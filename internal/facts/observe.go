@@ -122,7 +122,7 @@ func (o Observer) readNode(ctx context.Context, f *cluster.Observation, needs cl
 		return
 	}
 	works := slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Source == f.Own && m.Healthy })
-	f.Obstacles = obstacles(ctx, f, works)
+	f.Obstacles = append(obstacles(ctx, f, works), o.otherPrefix(ctx, f)...)
 	switch {
 	case !works:
 		f.Node.ReadJournal(ctx, o.NodeRoot, o.Timeout)

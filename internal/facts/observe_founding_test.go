@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -47,5 +48,22 @@ func TestServerThatStartedEmpty(t *testing.T) {
 		if v := rules.Evaluate(seen).Verdict(seen.Verdict); strings.Contains(v.Summary, "started empty") != test.warns {
 			t.Errorf("%s: %s (%+v)", name, v.Summary, seen.Founding)
 		}
+	}
+}
+
+func TestOnlyAMemberWithoutALeaderDatesItsCluster(t *testing.T) {
+	sources := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()
+	system := &corev1.Namespace{}
+	system.CreationTimestamp = metav1.Unix(1_700_000_000, 0)
+	etcdtest.Put(t, sources[0].Client.Raw(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system)))
+	o := Observer{Cluster: &connect.Cluster{Members: []*connect.Member{{Source: sources[0]}}}, Timeout: time.Minute}
+	f := &cluster.Observation{Own: sources[0].Name, Overview: etcd.Observe(t.Context(), sources, time.Minute)}
+	f.Node = &nodestate.State{APIServer: &nodestate.APIServer{Prefix: "/registry"}}
+	if got := o.foundedByOwn(t.Context(), f); !got.IsZero() {
+		t.Errorf("with a leader: %s", got)
+	}
+	f.Members[0].Status.Leader = 0
+	if got := o.foundedByOwn(t.Context(), f); got.Unix() != 1_700_000_001 {
+		t.Errorf("without a leader: %s", got)
 	}
 }

@@ -3,6 +3,7 @@ package facts
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -32,7 +33,7 @@ func obstacles(ctx context.Context, f *cluster.Observation, works bool) (found [
 			planned = append(planned, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
 		}
 	}
-	host := node.StaticPods{Kubernetes: filepath.Dir(filepath.Dir(f.Node.Manifest))}
+	host := hostOf(f)
 	var findings []checks.Finding
 	switch {
 	case works && f.Node.Kernel.Proxied: // it works through the connections that its peers open, and complains only later
@@ -44,6 +45,35 @@ func obstacles(ctx context.Context, f *cluster.Observation, works bool) (found [
 		findings = append(checks.Peers(ctx, host, planned), checks.Servers(ctx, host)...)
 	}
 	for _, finding := range findings {
+		found = append(found, cluster.Obstacle(finding))
+	}
+	return found
+}
+
+func hostOf(f *cluster.Observation) node.StaticPods {
+	return node.StaticPods{Kubernetes: filepath.Dir(filepath.Dir(f.Node.Manifest))}
+}
+
+// otherPrefix runs recover's check of the API server's prefix against a member that is left without a quorum.
+func (o Observer) otherPrefix(ctx context.Context, f *cluster.Observation) (found []cluster.Obstacle) {
+	const usual = "/registry"
+	own := f.Node.Prefix()
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && !m.Status.Learner && m.Status.Revision > 1 })
+	if !f.Kubeadm || !f.Node.Live || f.Node.APIServer == nil || own == usual || at < 0 || len(f.Working()) > 0 {
+		return nil
+	}
+	survivor := memberOf(o.Cluster, f.Members[at])
+	if survivor == nil || survivor.Client == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	for prefix, want := range map[string]bool{own: true, usual: false} {
+		if empty, err := lacks(ctx, survivor.Client, prefix+"/namespaces/"); err != nil || empty != want {
+			return nil // recover checks again, with the data at hand
+		}
+	}
+	for _, finding := range checks.OtherPrefix(hostOf(f), checks.Origin{Own: true, Prefix: usual + "/"}, own+"/") {
 		found = append(found, cluster.Obstacle(finding))
 	}
 	return found

@@ -5,9 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -30,6 +34,25 @@ func TestWrongServersAreAnObstacleWithoutAQuorum(t *testing.T) {
 		named := len(found) == 1 && strings.Contains(found[0].Fix, "correct etcd-servers in "+dir)
 		if works := quorum != nil && *quorum; named == works {
 			t.Errorf("with a quorum: %t; got %q", works, found)
+		}
+	}
+}
+
+func TestAnotherPrefixIsAnObstacleWithoutAQuorum(t *testing.T) {
+	needs.Linux(t, "the paths of a node")
+	sources := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()
+	for _, prefix := range []string{"/registry", "/tenant"} {
+		etcdtest.Put(t, sources[0].Client.Raw(), prefix+"/namespaces/default", "stored")
+	}
+	o := Observer{Cluster: &connect.Cluster{Members: []*connect.Member{{Source: sources[0]}}}, Timeout: time.Minute}
+	f := &cluster.Observation{Kubeadm: true, Overview: etcd.Observe(t.Context(), sources, time.Minute), Node: &nodestate.State{Live: true}}
+	f.Node.Manifest = filepath.Join(t.TempDir(), "manifests", "etcd.yaml")
+	for _, works := range []bool{false, true} {
+		for _, prefix := range []string{"/registry", "/tenant", "/typo"} {
+			f.Members[0].Healthy, f.Node.APIServer = works, &nodestate.APIServer{Prefix: prefix}
+			if found := o.otherPrefix(t.Context(), f); (len(found) > 0) != (!works && prefix == "/typo") {
+				t.Errorf("%s, with a quorum: %t; got %q", prefix, works, found)
+			}
 		}
 	}
 }
