@@ -106,11 +106,11 @@ func RecoverDatabase(path string, revision int64) Action {
 		revision, command.New(command.Nothing, "recover", path, "--on-node", "--overrule", "no-checksum")))
 }
 
-// ReplaceOrRestore is for a member without data, if it is not known whether there are others.
+// ReplaceOrRestore is for a member without data, if it is not known whether there are others. They may have no quorum either.
 func ReplaceOrRestore(member string) Action {
-	name := cmp.Or(member, "NAME")
-	return ifRecovers(RestoreBackup().after("if there are other members, replace this one, as root on another control plane node: %s; otherwise ",
-		command.New(command.Nothing, "member", "replace", name, "--on-node")))
+	replace := say("replace this one there: %s", command.New(command.Nothing, "member", "replace", cmp.Or(member, "NAME"), "--on-node"))
+	return ifRecovers(LookOn("another control plane node", "see whether they work").If(Condition{"if there are other members"}).
+		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none"}, RestoreBackup()))
 }
 
 // FindData is for an etcd that has started anew, on a node that has no other data.
