@@ -140,7 +140,7 @@ func (v voter) occupies(next *distro.Machine) bool {
 func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, old *distro.Machine, voters []voter) error {
 	change := o.changeOf(old)
 	if change.New != nil {
-		change.Strays = straysBeside(*change.New, o.outsiders)
+		change.Strays = straysBeside(*change.New, voters, o.outsiders)
 	}
 	working, staying, stayingWorks := 0, 0, 0
 	for _, v := range slices.Backward(voters) {
@@ -186,15 +186,21 @@ func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, ol
 
 // findOutsiders looks for the servers of k3s or RKE2 that have no member, if one is to be added. Only a node shows them.
 func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, c *connect.Cluster, overview etcd.Overview) {
-	if system.Rancher() && o.OnNode && !o.wish.goes {
-		o.outsiders = facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, cluster.Causes).Outsiders()
+	if !system.Rancher() || system.Manager.Managed || !o.OnNode || o.wish.goes {
+		return
+	}
+	seen := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, cluster.Causes)
+	if o.outsiders = seen.Outsiders(); seen.ControlPlane.Reason != "" {
+		o.NoticeWrapped("note: not checked: whether further servers run an etcd outside this cluster (%s)", seen.ControlPlane.Reason)
 	}
 }
 
-// straysBeside returns the machines other than that of a new member which run an etcd outside the cluster.
-func straysBeside(next distro.Machine, outsiders []cluster.ControlNode) (strays []distro.Machine) {
+// straysBeside returns the machines other than that of a new member which run an etcd outside the cluster. A stale Node
+// may have the address of a voter.
+func straysBeside(next distro.Machine, voters []voter, outsiders []cluster.ControlNode) (strays []distro.Machine) {
 	for _, n := range outsiders {
-		if n.RunsEtcd && n.Name != next.Node && n.Address != next.Address() {
+		votes := slices.ContainsFunc(voters, func(v voter) bool { return v.Address() == n.Address })
+		if n.RunsEtcd && !votes && n.Name != next.Node && n.Address != next.Address() {
 			strays = append(strays, distro.Machine{Node: n.Name})
 		}
 	}
