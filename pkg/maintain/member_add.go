@@ -99,9 +99,11 @@ func (p *memberPlanner) unreachable(member NewMember) {
 	}
 }
 
-// onOneMachine reports whether all members are known to be listed at loopback addresses.
+// onOneMachine reports whether all members are known to have only loopback addresses.
 func (p *memberPlanner) onOneMachine() bool {
-	return !slices.ContainsFunc(p.list, func(v etcd.MemberView) bool { return len(v.Member.PeerURLs) == 0 || anyRemote(v.Member.PeerURLs) })
+	return !slices.ContainsFunc(p.list, func(v etcd.MemberView) bool {
+		return len(v.Member.PeerURLs) == 0 || anyRemote(v.Member.PeerURLs) || anyRemote(v.Member.ClientURLs)
+	})
 }
 
 // warnOfURLs warns about peer URLs that etcd accepts but that are probably a mistake.
