@@ -110,7 +110,7 @@ func RecoverDatabase(path string, revision int64) Action {
 func ReplaceOrRestore(member string) Action {
 	replace := say("replace this one there: %s", command.New(command.Nothing, "member", "replace", cmp.Or(member, "NAME"), "--on-node"))
 	return ifRecovers(LookOn("another control plane node", "see whether they work").If(Condition{"if there are other members"}).
-		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none"}, RestoreBackup()))
+		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none, or none has its data"}, RestoreBackup()))
 }
 
 // FindData is for an etcd that has started anew, on a node that has no other data.

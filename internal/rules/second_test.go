@@ -45,6 +45,11 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
 			f.stop(0)
 		}, "older", "see whether the other members work"},
+		"a wiped member has joined a wiped founder, whose cluster has the old ID": {func(f *facts) {
+			seat := etcd.MemberView{Name: "node2-before", Member: &etcd.Member{ID: 9, Name: "node2-before", PeerURLs: f.Members[2].Member.PeerURLs}}
+			f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = false, 0, 2
+			f.Members, f.Disagree, f.Verdict.Level, f.Verdict.State = append(f.Members, seat), true, etcd.LevelCritical, etcd.AtRisk
+		}, "2 separate clusters: node0+node1, node2", "stop etcd on node2"},
 		"k3s has renamed its member since the data was lost": {func(f *facts) {
 			f.onNode().Data = nodestate.Data{}
 			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
@@ -52,7 +57,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Node.Log = &nodestate.Exit{Kind: nodestate.NoData}
 			f.stop(0)
 		}, "", "if there are other members, see whether they work, as root on another control plane node: kubectl etcd status --on-node; " +
-			"if they do, replace this one there: kubectl etcd member replace node0 --on-node; if there are none, restore a backup"},
+			"if they do, replace this one there: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
 		"a server of k3s has lost its data, and only just finds the others": {func(f *facts) {
 			f.onNode().Data.Written = time.Time{}
 			f.System.ID, f.Kubeadm, f.Node.Distro = distro.K3s, false, string(distro.K3s)

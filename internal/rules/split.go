@@ -13,7 +13,7 @@ import (
 // suffice: --force-new-cluster keeps it, and etcdutl's defaults give every restored member the same.
 func (f facts) clusters() (groups [][]etcd.MemberView) {
 	together := func(a, b etcd.MemberView) bool {
-		if a.Leads() && b.Leads() && a.Name != b.Name {
+		if a.Leads() && b.Leads() && a.Name != b.Name || f.unseated(a) != f.unseated(b) {
 			return false
 		}
 		return a.Status.ClusterID == b.Status.ClusterID && (a.Status.Leader == b.Status.Leader || a.Status.Leader == 0 || b.Status.Leader == 0)
@@ -32,6 +32,14 @@ func (f facts) clusters() (groups [][]etcd.MemberView) {
 	}
 	slices.SortStableFunc(groups, func(a, b []etcd.MemberView) int { return len(b) - len(a) })
 	return groups
+}
+
+// unseated reports whether a member is not in the list of those that work, because that has another one at its peer URL.
+// A wiped founder starts a cluster with the old ID, and other wiped members may join that one.
+func (f facts) unseated(m etcd.MemberView) bool {
+	return f.Disagree && !m.Healthy && m.Member != nil && len(f.Working()) > 0 && slices.ContainsFunc(f.Members, func(other etcd.MemberView) bool {
+		return other.Status == nil && other.ID() != m.ID() && listedAt(m.Member.PeerURLs)(other)
+	})
 }
 
 // leftBehind finds a member without a leader that has later data than the working members, whose list is another. Wiped
