@@ -50,6 +50,14 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = false, 0, 2
 			f.Members, f.Disagree, f.Verdict.Level, f.Verdict.State = append(f.Members, seat), true, etcd.LevelCritical, etcd.AtRisk
 		}, "2 separate clusters: node0+node1, node2", "stop etcd on node2"},
+		"it is wiped, and knows only the member that it joined, which is down too": {func(f *facts) {
+			f.onNode().Data = nodestate.Data{}
+			f.Node.Log = &nodestate.Exit{Kind: nodestate.NoData}
+			f.Members, f.Verdict.Healthy, f.Verdict.Voters = f.Members[:2], 2, 2
+			f.stop(0, 1)
+			f.Members[0].Member, f.Members[1].Member = nil, nil
+			reach(f, "node1", cluster.Refused, cluster.Refused)
+		}, "", "see whether the other members work, as root on each other"},
 		"k3s has renamed its member since the data was lost": {func(f *facts) {
 			f.onNode().Data = nodestate.Data{}
 			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
