@@ -113,9 +113,14 @@ func ReplaceOrRestore(member string) Action {
 		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none, or none has its data"}, RestoreBackup()))
 }
 
-// FindData is for an etcd that has started anew, on a node that has no other data.
-func FindData() Action {
-	return LookOn("each other control plane node", "look for the data").Unless(Condition{"if no node has it"}, RestoreBackup())
+// FindData is for an etcd that has started anew, on a node that has no other data. absent are the machines, if any, that
+// it lists and that have not joined it: a member that has the old data refuses the new cluster.
+func FindData(absent string) Action {
+	everywhere := LookOn("each other control plane node", "look for the data").Unless(Condition{"if no node has it"}, RestoreBackup())
+	if absent == "" {
+		return everywhere
+	}
+	return LookOn(absent, "look for the data").Unless(Condition{"if that shows none"}, everywhere)
 }
 
 // AcceptNewCluster tells us that an etcd has started anew on purpose. Only k3s needs that.

@@ -58,6 +58,11 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.Members[0].Member, f.Members[1].Member = nil, nil
 			reach(f, "node1", cluster.Refused, cluster.Refused)
 		}, "", "see whether the other members work, as root on each other"},
+		"two wiped members have started anew, and the third has not joined them": {func(f *facts) {
+			f.onNode()
+			f.Empty.Value = true
+			f.stop(2)
+		}, "not in it", "look for the data, as root on node2:"},
 		"k3s has renamed its member since the data was lost": {func(f *facts) {
 			f.onNode().Data = nodestate.Data{}
 			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
