@@ -109,7 +109,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"is older than":                     logs("tocommit(90) is out of range [lastIndex(40)]"),
 		"without its write-ahead log":       logs("tocommit(90) is out of range [lastIndex(0)]"),
 		"other data than its peers":         logs("checkInitialHashKV failed: 1 found data inconsistency with peers"),
-		"etcd's data is damaged":            logs("failed to update; member unknown"),
+		"than what this member":             logs("failed to update; member unknown"),
 		"the owner of that file":            logs("failed to open database: open /var/lib/etcd/member/snap/db: permission denied"),
 		"repair etcd's disk":                logs("failed to read WAL, cannot be repaired: read 0.wal: input/output error"),
 		"stop the other program":            logs("failed to open WAL: fileutil: file already locked"),

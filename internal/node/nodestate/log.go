@@ -70,11 +70,11 @@ var signs = []struct {
 	{Removed, regexp.MustCompile(removed)},
 	{OtherCluster, regexp.MustCompile(mismatch)},
 	{NoData, regexp.MustCompile(`has already been bootstrapped|tocommit\(\d+\) is out of range`)},
+	{NoData, regexp.MustCompile(`failed to update; member unknown`)}, // it has started anew, and then received the old history
 	{Certificates, regexp.MustCompile(`x509: |tls: |\.(crt|key|pem): `)},
 	{Damaged, regexp.MustCompile(`(?i)\b(wal|walpb|snap|proto): |(open|read|repair) WAL|failed to (recover|open database|find database)|invalid database|` +
 		`freepages`)},
 	{Damaged, regexp.MustCompile(`(?i)page \d+|page expected|checksum|of the backend is missing|does not match with snapshot|checkInitialHashKV`)},
-	{Damaged, regexp.MustCompile(`failed to update; member unknown`)}, // its log goes on with another history than its data
 }
 
 // criPrefix is what the container runtime puts before each line (kubelet, pkg/logs, parseCRILog).
