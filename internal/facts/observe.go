@@ -24,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
@@ -380,10 +381,17 @@ func readStoredNodes(ctx context.Context, c *connect.Cluster, f *cluster.Observa
 		var pod corev1.Pod
 		stored, _, err := own.Client.ValueAt(ctx, prefix+"/pods/kube-system/kube-apiserver-"+n.Name, 0)
 		n.Client = err == nil && stored != nil && decode(stored, &pod) && usesOthers(pod, n)
-		if n.Client || n.Address == "" || !f.Node.Live {
+		if n.Client || n.Address == "" || !f.Node.Live || listsHost(f.Members, n.Address) {
 			return n
 		}
 		return askEtcdPort(ctx, n, c.Pods[0].ClientPort)
+	})
+}
+
+// listsHost reports whether a member has a peer URL on a host. A stale Node may have that address too.
+func listsHost(members []etcd.MemberView, host string) bool {
+	return slices.ContainsFunc(members, func(m etcd.MemberView) bool {
+		return m.Member != nil && slices.ContainsFunc(m.Member.PeerURLs, func(peer string) bool { return distro.Machine{URL: peer}.Address() == host })
 	})
 }
 

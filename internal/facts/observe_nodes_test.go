@@ -3,8 +3,11 @@ package facts
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,9 +17,12 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -80,6 +86,29 @@ func TestAnotherServerIsFoundOrNotKnown(t *testing.T) {
 		keepOtherServers(f)
 		if slices.Contains(f.Outsiders(), other) != other.RunsEtcd || f.ControlPlane.Known() == other.Late {
 			t.Errorf("%+v: %+v", other, f.ControlPlane)
+		}
+	}
+}
+
+func TestAStaleNodeAtAMembersAddressRunsNoOtherEtcd(t *testing.T) {
+	source := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()[0]
+	f := &cluster.Observation{Overview: etcd.Observe(t.Context(), []etcd.Source{source}, time.Minute), Node: &nodestate.State{Live: true}}
+	for _, name := range []string{f.Members[0].Name, "stale"} {
+		node := &corev1.Node{}
+		node.Name, node.Labels = name, map[string]string{"node-role.kubernetes.io/control-plane": ""}
+		node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "127.0.0.1"}}
+		etcdtest.Put(t, source.Client.Raw(), "/registry/minions/"+name, string(registrytest.Stored(t, node)))
+	}
+	open, err := netip.ParseAddrPort(strings.TrimPrefix(f.Members[0].Member.ClientURLs[0], "https://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &connect.Cluster{Cluster: discover.Cluster{Pods: []discover.Pod{{ClientPort: int(open.Port())}}}, Members: []*connect.Member{{Source: source}}}
+	for peer, want := range map[string]bool{"http://127.0.0.1:2380": false, "http://127.0.0.2:2380": true} {
+		f.Members[0].Member.PeerURLs = []string{peer}
+		readStoredNodes(t.Context(), c, f, time.Minute)
+		if got := f.Outsiders(); len(got) != 1 || got[0].RunsEtcd != want {
+			t.Errorf("with a member at %s: %+v", peer, got)
 		}
 	}
 }

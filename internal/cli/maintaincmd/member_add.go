@@ -32,8 +32,8 @@ A learner receives all data but does not vote, so the cluster does not depend on
 etcd refuses a new member while too many voters are down, and while there is another learner; versions
 before 3.5.30 and 3.6.11 refuse it while any voter is down.
 
-On k3s and RKE2 it only prints steps. With --on-node, they include all other servers that run an etcd
-outside the cluster.`
+On k3s and RKE2 it only prints steps. With --on-node, and if all members work, they include the other
+servers that run an etcd outside the cluster.`
 
 // memberAddOptions are the options of "kubectl etcd member add".
 type memberAddOptions struct {

@@ -140,7 +140,7 @@ func (v voter) occupies(next *distro.Machine) bool {
 func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, old *distro.Machine, voters []voter) error {
 	change := o.changeOf(old)
 	if change.New != nil {
-		change.Strays = straysBeside(*change.New, voters, o.outsiders)
+		change.Strays = straysBeside(*change.New, o.outsiders)
 	}
 	working, staying, stayingWorks := 0, 0, 0
 	for _, v := range slices.Backward(voters) {
@@ -195,12 +195,10 @@ func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, 
 	}
 }
 
-// straysBeside returns the machines other than that of a new member which run an etcd outside the cluster. A stale Node
-// may have the address of a voter.
-func straysBeside(next distro.Machine, voters []voter, outsiders []cluster.ControlNode) (strays []distro.Machine) {
+// straysBeside returns the machines other than that of a new member which run an etcd outside the cluster.
+func straysBeside(next distro.Machine, outsiders []cluster.ControlNode) (strays []distro.Machine) {
 	for _, n := range outsiders {
-		votes := slices.ContainsFunc(voters, func(v voter) bool { return v.Address() == n.Address })
-		if n.RunsEtcd && !votes && n.Name != next.Node && n.Address != next.Address() {
+		if n.RunsEtcd && n.Name != next.Node && n.Address != next.Address() {
 			strays = append(strays, distro.Machine{Node: n.Name})
 		}
 	}

@@ -11,11 +11,10 @@ import (
 func TestOnlyOtherMachinesThatRunAnEtcdAreStrays(t *testing.T) {
 	outsiders := []cluster.ControlNode{
 		{Name: "a", Address: "10.0.0.1", RunsEtcd: true}, {Name: "b", Address: "10.0.0.2", RunsEtcd: true},
-		{Name: "c", Address: "10.0.0.3"}, {Name: "d", Address: "10.0.0.4", Late: true}, {Name: "stale", Address: "10.0.0.5", RunsEtcd: true},
+		{Name: "c", Address: "10.0.0.3"}, {Name: "d", Address: "10.0.0.4", Late: true},
 	}
-	voters := []voter{{Machine: distro.Machine{Node: "e", URL: "https://10.0.0.5:2380"}}}
 	for _, next := range []distro.Machine{{Node: "a", URL: "https://a.example:2380"}, {Node: "renamed", URL: "https://10.0.0.1:2380"}} {
-		if got := straysBeside(next, voters, outsiders); !slices.Equal(got, []distro.Machine{{Node: "b"}}) {
+		if got := straysBeside(next, outsiders); !slices.Equal(got, []distro.Machine{{Node: "b"}}) {
 			t.Errorf("beside %v: %v", next, got)
 		}
 	}
