@@ -54,7 +54,7 @@ func (f facts) startedAnew() Finding {
 		found.Text = "etcd has started anew, without the cluster's objects; this node still has its data"
 		found.action = advice.Recover("this node")
 	default: // a manifest names only the members that had joined before, so there may be more
-		found.action = advice.FindData(f.machinesOf(those(f.silentOthers(), func(m etcd.MemberView) bool { return m.Member != nil })))
+		found.action = advice.FindData(f.machinesOf(those(f.silentOthers(), func(m etcd.MemberView) bool { return m.Member != nil && !unstarted(m) })))
 	}
 	found.action = found.action.Or(advice.AcceptNewCluster())
 	return found

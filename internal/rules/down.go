@@ -125,14 +125,15 @@ func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Act
 		return votes && !f.visited(m) && (f.runs(m) || ports.Peer.Reach == cluster.Refused || ports.Client.Reach == cluster.Refused)
 	})
 	away := those(f.silentOthers(), f.givesNoSign)
+	if survivors == 0 && len(f.Members) == 2 && len(f.Voters()) == 0 && len(f.Visits) <= 2 { // it knows only the one that it joined
+		recovery = advice.LookOn("each other control plane node", "see whether the other members work").Unless(advice.OthersDontWork, recovery)
+	}
 	switch {
 	case f.mayHideQuorum(): // that has its own first step
 	case len(unseen) > 0 && survivors+len(unseen) >= f.Verdict.Quorum:
 		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
 	case len(away) > 0: // a recovery would refuse to go on without them
 		return f.startOrLook(away...).Unless(advice.MachinesGone, recovery)
-	case survivors == 0 && len(f.Members) == 2 && len(f.Voters()) == 0 && len(f.Visits) == 0: // it knows only the one that it joined
-		return advice.LookOn("each other control plane node", "see whether the other members work").Unless(advice.OthersDontWork, recovery)
 	}
 	return recovery
 }

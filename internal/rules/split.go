@@ -37,7 +37,11 @@ func (f facts) clusters() (groups [][]etcd.MemberView) {
 // unseated reports whether a member is not in the list of those that work, because that has another one at its peer URL.
 // A wiped founder starts a cluster with the old ID, and other wiped members may join that one.
 func (f facts) unseated(m etcd.MemberView) bool {
-	return f.Disagree && !m.Healthy && m.Member != nil && len(f.Working()) > 0 && slices.ContainsFunc(f.Members, func(other etcd.MemberView) bool {
+	working := f.Working()
+	if !f.Disagree || m.Healthy || m.Member == nil || len(working) == 0 || m.Status.Leader == working[0].Status.Leader {
+		return false
+	}
+	return slices.ContainsFunc(f.Members, func(other etcd.MemberView) bool {
 		return other.Status == nil && other.ID() != m.ID() && listedAt(m.Member.PeerURLs)(other)
 	})
 }
