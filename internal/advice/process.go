@@ -119,20 +119,13 @@ func ReadLog() Action {
 func Correct(machine string) Action { return say("correct that on %s", machine) }
 
 // WatchLoad shows whether a machine waits for its disk or for its processors.
-func WatchLoad(machine string) Action { return watchLoad(machine, "raise --timeout") }
-
-// WatchLoadOrWait is [WatchLoad] for a member that may only be catching up.
-func WatchLoadOrWait(machine string) Action {
-	return watchLoad(machine, "wait a minute; if it stays so, raise --timeout")
-}
-
-func watchLoad(machine, ifIdle string) Action {
+func WatchLoad(machine string) Action {
 	return bySite(func(s Site) Action {
-		const idle = "; if neither is busy, %s"
+		const idle = "; if neither is busy, wait a minute; if it stays so, raise --timeout"
 		if !s.hasShell() {
-			return say("see whether the disk or the processor is busy on %s: talosctl -n NODE dashboard"+idle, machine, ifIdle)
+			return say("see whether the disk or the processor is busy on %s: talosctl -n NODE dashboard"+idle, machine)
 		}
-		return say("see whether it waits for the disk (columns b and wa) or the processor (r and st), on %s: vmstat 1 5"+idle, machine, ifIdle)
+		return say("see whether it waits for the disk (columns b and wa) or the processor (r and st), on %s: vmstat 1 5"+idle, machine)
 	})
 }
 

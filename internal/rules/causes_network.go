@@ -186,11 +186,10 @@ func (f facts) stalled() (cause, bool) {
 		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
 	})
 	where := f.machinesOf(stuck)
-	text := "etcd on " + where + " has all its connections, but its requests time out: either a disk hangs or is slow, or the machine is overloaded"
+	// After an outage, one direction may resume long after the other. The member then has every entry, and still gets no answer.
+	text := "etcd on " + where + " has all its connections, but its requests time out: either a disk hangs or is slow, or the machine is overloaded, " +
+		"or a connection has yet to resume after an outage"
 	fix := advice.WatchLoad(where)
-	if slices.ContainsFunc(stuck, func(m etcd.MemberView) bool { return m.Lag != nil && *m.Lag > 0 }) { // TCP is slow to resume after a long outage
-		text, fix = text+", or it is still catching up after an outage", advice.WatchLoadOrWait(where)
-	}
 	// One that doesn't answer at all comes first. If it runs on a copy of this one's data, it takes its connections away.
 	mute := those(f.silentOthers(), func(m etcd.MemberView) bool {
 		return !f.Kubernetes && m.Member != nil && !unstarted(m) && !f.visited(m) && !f.takesPart(m)

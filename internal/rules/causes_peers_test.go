@@ -126,14 +126,14 @@ func TestClosedPeerPortIsNoSlowDisk(t *testing.T) {
 }
 
 // A member whose link has just come back looks like one with a hung disk.
-func TestAMemberThatLagsMayOnlyCatchUp(t *testing.T) {
+func TestAStalledMemberMayOnlyAwaitAConnection(t *testing.T) {
 	for _, lag := range []uint64{0, 138} {
 		f := world{nodes: []node{{}, {hung: true}, {}}}.observe(t)
 		f.Members[1].Lag = &lag
 		said := words(f.judge())
-		for text, want := range map[string]bool{"a disk hangs": true, "catching up": lag > 0, "wait a minute": lag > 0} {
-			if strings.Contains(said, text) != want {
-				t.Errorf("%d entries behind: want %q to be %t in\n%s", lag, text, want, said)
+		for _, want := range []string{"a disk hangs", "after an outage", "wait a minute"} {
+			if !strings.Contains(said, want) {
+				t.Errorf("%d entries behind: no %q in\n%s", lag, want, said)
 			}
 		}
 	}
