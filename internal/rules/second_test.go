@@ -153,3 +153,13 @@ func TestAProxyOnAMembersMachineIsNoCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestAStrayWithFewerEntriesThanRevisionsHasANewLog(t *testing.T) {
+	for entries, want := range map[uint64]bool{8: true, 49: false, 900: false} {
+		f := kubeadm(3)
+		f.Disagree, f.Members[2].Status.ClusterID, f.Members[2].Status.RaftIndex = true, 8, entries
+		if said := words(f.judge()); !strings.Contains(said, "separate clusters") || strings.Contains(said, "write-ahead log was lost") != want {
+			t.Errorf("%d entries for revision 50: %s", entries, said)
+		}
+	}
+}

@@ -141,6 +141,9 @@ func (f facts) split() (Finding, bool) {
 	switch {
 	case len(main) > len(groups[1]) && main[0].Status.Leader != 0:
 		found.action = f.rejoin(stray, main[0])
+		if s := stray.Status; s.ClusterID != main[0].Status.ClusterID && s.Revision-1 > int64(s.RaftIndex) { // each revision takes an entry
+			found.Causes = append(found.Causes, nodeOf(stray)+" has old data and a new history: either its write-ahead log was lost, or it was restored apart")
+		}
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty.Value:
 		found.action = f.Node.Moved().Fix
 	default:
