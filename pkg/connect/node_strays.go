@@ -44,7 +44,9 @@ func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (
 		known = append(slices.Clip(known), etcd.Member{Name: peer.Name, PeerURLs: peer.URLs, ClientURLs: n.guessClients(peer)})
 	}
 	known = slices.DeleteFunc(slices.Clone(known), func(m etcd.Member) bool {
-		return among(members, m) || slices.ContainsFunc(members, func(listed etcd.Member) bool { return share(listed.PeerURLs, m.PeerURLs) })
+		return among(members, m) || slices.ContainsFunc(members, func(listed etcd.Member) bool {
+			return len(listed.ClientURLs) > 0 && share(listed.PeerURLs, m.PeerURLs) // one that never started may have refused this cluster
+		})
 	})
 	c := n.open(known)
 	defer c.Close() //nolint:errcheck // it was only asked
