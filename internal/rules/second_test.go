@@ -69,8 +69,8 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.System.ID, f.Kubeadm, f.Node.Distro, f.Node.MemberName = distro.K3s, false, string(distro.K3s), "node0-000a084a"
 			f.Node.Log = &nodestate.Exit{Kind: nodestate.NoData}
 			f.stop(0)
-		}, "", "if there are other members, see whether they work, as root on another control plane node: kubectl etcd status --on-node; " +
-			"if they do, replace this one there: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
+		}, "", "if there are other members, see whether they work, as root on each other control plane node: kubectl etcd status --on-node; " +
+			"if they do, replace this one, on another node that works: kubectl etcd member replace node0 --on-node; if there are none"},
 		"a server of k3s has lost its data, and only just finds the others": {func(f *facts) {
 			f.onNode().Data.Written = time.Time{}
 			f.System.ID, f.Kubeadm, f.Node.Distro = distro.K3s, false, string(distro.K3s)
