@@ -108,7 +108,8 @@ func RecoverDatabase(path string, revision int64) Action {
 
 // ReplaceOrRestore is for a member without data, if it is not known whether there are others. They may have no quorum either.
 func ReplaceOrRestore(member string) Action {
-	replace := say("replace this one, on another node that works: %s", command.New(command.Nothing, "member", "replace", cmp.Or(member, "NAME"), "--on-node"))
+	name := cmp.Or(member, "NAME")
+	replace := say("replace this one, on another node that works: %s", command.New(command.Nothing, "member", "replace", name, "--on-node"))
 	return ifRecovers(LookOn("each other control plane node", "see whether they work").If(Condition{"if there are other members"}).
 		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none, or none has its data"}, RestoreBackup()))
 }
