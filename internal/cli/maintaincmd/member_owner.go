@@ -190,7 +190,8 @@ func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, 
 		return
 	}
 	seen := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, cluster.Causes)
-	if o.outsiders = seen.Outsiders(); seen.ControlPlane.Reason != "" {
+	o.outsiders = seen.Outsiders()
+	if seen.ControlPlane.Reason != "" {
 		o.NoticeWrapped("note: not checked: whether further servers run an etcd outside this cluster (%s)", seen.ControlPlane.Reason)
 	}
 }
