@@ -191,9 +191,17 @@ func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, 
 	}
 	seen := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, cluster.Causes)
 	o.outsiders = seen.Outsiders()
-	if seen.ControlPlane.Reason != "" {
-		o.NoticeWrapped("note: not checked: whether further servers run an etcd outside this cluster (%s)", seen.ControlPlane.Reason)
+	if why := whyNoOutsiders(seen); why != "" {
+		o.NoticeWrapped("note: not checked: whether further servers run an etcd outside this cluster (%s)", why)
 	}
+}
+
+// whyNoOutsiders returns why an observation may lack some servers without a member, or "".
+func whyNoOutsiders(seen *cluster.Observation) string {
+	if seen.ControlPlane.Reason == "" && len(seen.ControlPlane.Value) == 0 {
+		return "no server's Node was read, which needs all members to work"
+	}
+	return seen.ControlPlane.Reason
 }
 
 // straysBeside returns the machines other than that of a new member which run an etcd outside the cluster.

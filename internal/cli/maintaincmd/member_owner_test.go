@@ -19,3 +19,16 @@ func TestOnlyOtherMachinesThatRunAnEtcdAreStrays(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesThatWereNotReadAreNotTakenForNone(t *testing.T) {
+	for want, nodes := range map[string]cluster.Fact[[]cluster.ControlNode]{
+		"":           cluster.Known([]cluster.ControlNode{{Name: "a"}}),
+		cluster.Late: cluster.Unknown[[]cluster.ControlNode](cluster.Late),
+
+		"no server's Node was read, which needs all members to work": {},
+	} {
+		if got := whyNoOutsiders(&cluster.Observation{ControlPlane: nodes}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
