@@ -184,7 +184,7 @@ func TestJudge(t *testing.T) {
 			f.Verdict.Healthy, f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = 1, true, false, 0, 900
 		}, critical, "node0 is a cluster of its own at revision 50; node2 has later data", "on node2: kubectl etcd recover"},
 		{"wiped, and no other member is known", 1, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) },
-			critical, "is gone", "on another node that works: kubectl etcd member replace node0 --on-node; if there are none"},
+			critical, "is gone", "on another node that works: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
 		{"empty, with data elsewhere", 1, func(f *facts) { f.onNode().Elsewhere.Dir, f.Empty.Value = "/data", true },
 			critical, "the data is in /data", "back to /data"},
 		{"the API server can't connect", 3, func(f *facts) {
