@@ -114,8 +114,8 @@ func ReplaceOrRestore(member string) Action {
 		Unless(Condition{"if they do"}, replace).Unless(Condition{"if there are none, or none has its data"}, RestoreBackup()))
 }
 
-// FindData is for an etcd that has started anew, on a node that has no other data. absent are the machines, if any, that
-// it lists and that have not joined it: a member that has the old data refuses the new cluster.
+// FindData is for an etcd that has started anew, on a node that has no other data. absent names its silent members, or is
+// empty. They come first, because a member with the old data refuses the new cluster.
 func FindData(absent string) Action {
 	everywhere := LookOn("each other control plane node", "look for the data").Unless(Condition{"if no node has it"}, RestoreBackup())
 	if absent == "" {

@@ -68,10 +68,10 @@ func (o Observer) otherPrefix(ctx context.Context, f *cluster.Observation) (foun
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	for prefix, want := range map[string]bool{own: true, usual: false} {
-		if empty, err := lacks(ctx, survivor.Client, prefix+"/namespaces/"); err != nil || empty != want {
-			return nil // recover checks again, with the data at hand
-		}
+	lacksOwn, ownErr := lacks(ctx, survivor.Client, own+"/namespaces/")
+	lacksUsual, usualErr := lacks(ctx, survivor.Client, usual+"/namespaces/")
+	if ownErr != nil || usualErr != nil || !lacksOwn || lacksUsual {
+		return nil // recover checks again, with the data at hand
 	}
 	for _, finding := range checks.OtherPrefix(hostOf(f), checks.Origin{Own: true, Prefix: usual + "/"}, own+"/") {
 		found = append(found, cluster.Obstacle(finding))
