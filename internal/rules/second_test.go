@@ -163,3 +163,16 @@ func TestAStrayWithFewerEntriesThanRevisionsHasANewLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAStrayThatMissedARecoveryHasNoNewLog(t *testing.T) {
+	for recoveriesSince, want := range map[int64]bool{0: true, 1: false} {
+		f := kubeadm(3)
+		for _, m := range f.Members[:2] {
+			m.Status.Revision += (1 + recoveriesSince) * 1e9
+		}
+		f.Disagree, f.Members[2].Status.ClusterID, f.Members[2].Status.Revision = true, 8, 1e9+40
+		if said := words(f.judge()); !strings.Contains(said, "separate clusters") || strings.Contains(said, "write-ahead log was lost") != want {
+			t.Errorf("%d recoveries since: %s", recoveriesSince, said)
+		}
+	}
+}

@@ -141,7 +141,7 @@ func (f facts) split() (Finding, bool) {
 	switch {
 	case len(main) > len(groups[1]) && main[0].Status.Leader != 0:
 		found.action = f.rejoin(stray, main[0])
-		if s := stray.Status; s.ClusterID != main[0].Status.ClusterID && s.Revision-1 > int64(s.RaftIndex) { // each revision takes an entry
+		if hasNewLog(stray.Status, main[0].Status) {
 			found.Causes = append(found.Causes, nodeOf(stray)+" has old data and a new history: either its write-ahead log was lost, or it was restored apart")
 		}
 	case f.Kubeadm && f.Node != nil && f.Node.Elsewhere.Dir != "" && f.Empty.Value:
@@ -150,6 +150,12 @@ func (f facts) split() (Finding, bool) {
 		found.action = advice.KeepOneOf(f.rejoinHere(groups))
 	}
 	return found, true
+}
+
+// hasNewLog reports whether a stray has data of the main cluster, but not the log that made it: each revision takes an entry.
+// After a recovery that holds for any member. So one that only missed the next recovery is told by the jump of the main revision.
+func hasNewLog(stray, main *etcd.Status) bool {
+	return stray.ClusterID != main.ClusterID && stray.Revision-1 > int64(stray.RaftIndex) && main.Revision-stray.Revision <= int64(main.RaftIndex)
 }
 
 // rejoinHere returns how another cluster joins that of this node, or nothing if that has no working member.
