@@ -111,18 +111,28 @@ type ControlNode struct {
 	Refused  Fact[string] // the TLS error for which its API server is not ready
 }
 
-// Outsiders returns the control plane's nodes that lack their member. It returns none if the members are not named after nodes.
-func (o *Observation) Outsiders() []ControlNode {
-	has := func(m etcd.MemberView, n ControlNode) bool {
-		return m.Member != nil && (n.Name == m.Name || n.Name == m.Node)
-	}
+// Has reports whether m is a listed member of this Node.
+func (n ControlNode) Has(m etcd.MemberView) bool {
+	return m.Member != nil && (n.Name == m.Name || n.Name == m.Node)
+}
+
+// WithoutNode returns the first listed member that has no Node in the control plane.
+func (o *Observation) WithoutNode() (member etcd.MemberView, found bool) {
 	for _, m := range o.Members {
-		if m.Member != nil && !slices.ContainsFunc(o.ControlPlane.Value, func(n ControlNode) bool { return has(m, n) }) {
-			return nil
+		if m.Member != nil && !slices.ContainsFunc(o.ControlPlane.Value, func(n ControlNode) bool { return n.Has(m) }) {
+			return m, true
 		}
 	}
+	return member, false
+}
+
+// Outsiders returns the control plane's nodes that lack their member. It returns none if the members are not named after nodes.
+func (o *Observation) Outsiders() []ControlNode {
+	if _, found := o.WithoutNode(); found {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(o.ControlPlane.Value), func(n ControlNode) bool {
-		return n.Client || slices.ContainsFunc(o.Members, func(m etcd.MemberView) bool { return has(m, n) || m.Node == n.Name })
+		return n.Client || slices.ContainsFunc(o.Members, func(m etcd.MemberView) bool { return n.Has(m) || m.Node == n.Name })
 	})
 }
 

@@ -201,6 +201,9 @@ func whyNoOutsiders(seen *cluster.Observation) string {
 	if seen.ControlPlane.Reason == "" && len(seen.ControlPlane.Value) == 0 {
 		return "no server's Node was read, which needs all members to work"
 	}
+	if m, found := seen.WithoutNode(); found && seen.ControlPlane.Reason == "" {
+		return "member " + cmp.Or(m.Name, m.ID().String()) + " has no control plane Node"
+	}
 	return seen.ControlPlane.Reason
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 func TestOnlyOtherMachinesThatRunAnEtcdAreStrays(t *testing.T) {
@@ -29,6 +30,16 @@ func TestNodesThatWereNotReadAreNotTakenForNone(t *testing.T) {
 	} {
 		if got := whyNoOutsiders(&cluster.Observation{ControlPlane: nodes}); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAMemberWithoutANodeHidesTheStrays(t *testing.T) {
+	seen := &cluster.Observation{ControlPlane: cluster.Known([]cluster.ControlNode{{Name: "a"}, {Name: "stray"}})}
+	for _, name := range []string{"a", "etcd-only"} {
+		seen.Members = append(seen.Members, etcd.MemberView{Name: name, Member: &etcd.Member{Name: name}})
+		if why := whyNoOutsiders(seen); (len(seen.Outsiders()) == 0) != (why == "member etcd-only has no control plane Node") {
+			t.Errorf("with %s: outsiders %v, and the reason %q", name, seen.Outsiders(), why)
 		}
 	}
 }
