@@ -91,6 +91,11 @@ func AddNode(node string, peers []string) Action {
 	})
 }
 
+// DeleteNode is for a Node that no machine has any longer.
+func DeleteNode(node string) Action {
+	return say("delete the old Node: kubectl delete node %s", command.Quote(node))
+}
+
 // RegisterNode is for a member that works, on a machine that is no control plane Node. A kubelet registers only when it starts.
 func RegisterNode(node string) Action {
 	return bySite(func(s Site) Action {

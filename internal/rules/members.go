@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -267,6 +269,10 @@ func (f facts) outsiders() (all []Finding) {
 			continue
 		}
 		text := "control plane node " + n.Name + " has no etcd member"
+		if heir, taken := f.heirOf(n); taken { // member add would refuse that address
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+": its address is now that of "+heir, advice.DeleteNode(n.Name)))
+			continue
+		}
 		if n.Late {
 			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
 		}
@@ -279,4 +285,16 @@ func (f facts) outsiders() (all []Finding) {
 		}
 	}
 	return all
+}
+
+// heirOf returns another Node that has the address of n, and a working member that is listed there.
+func (f facts) heirOf(n cluster.ControlNode) (name string, ok bool) {
+	for _, other := range f.ControlPlane.Value {
+		if other.Address == n.Address && n.Address != "" && slices.ContainsFunc(f.Working(), func(m etcd.MemberView) bool {
+			return other.Has(m) && distro.Machine{URL: cmp.Or(m.Member.PeerURLs...)}.Address() == n.Address
+		}) {
+			return other.Name, true
+		}
+	}
+	return "", false
 }
