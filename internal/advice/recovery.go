@@ -162,6 +162,11 @@ func KeepOneOf(rejoin Action) Action {
 	})
 }
 
+// KeepThatOf is for a machine whose etcd is a cluster of its own, and which the others could join.
+func KeepThatOf(machine string) Action {
+	return LookOn(machine, "see how the others join it").If(Condition{"if " + machine + " has the data that you want to keep"})
+}
+
 // KeepOne is for separate clusters, of which none is more likely than another to have the right data.
 func KeepOne() Action {
 	return bySite(func(s Site) Action {

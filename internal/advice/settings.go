@@ -103,6 +103,17 @@ func Upgrade() Action {
 	})
 }
 
+// UpgradeToJoin is for machines whose etcd is older than the cluster that they are to join.
+func UpgradeToJoin(machines string) Action {
+	return bySite(func(s Site) Action {
+		program := "etcd"
+		if s.System.Rancher() {
+			program = s.System.Name()
+		}
+		return say("first upgrade %s on %s to this node's version", program, machines)
+	})
+}
+
 // FinishUpgrade brings the older members to the version of the others.
 func FinishUpgrade() Action {
 	return bySite(func(s Site) Action {

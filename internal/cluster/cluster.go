@@ -108,6 +108,7 @@ type ControlNode struct {
 	Client   bool         // its API server uses only the etcd of other machines, so it needs no member
 	RunsEtcd bool         // something listens on its etcd port; only asked of nodes without a member
 	Late     bool         // the time ran out before RunsEtcd was known
+	Version  string       // of that etcd; empty if it did not say
 	Refused  Fact[string] // the TLS error for which its API server is not ready
 }
 

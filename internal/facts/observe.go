@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -384,8 +385,25 @@ func readStoredNodes(ctx context.Context, c *connect.Cluster, f *cluster.Observa
 		if n.Client || n.Address == "" || !f.Node.Live || listsHost(f.Members, n.Address) {
 			return n
 		}
-		return askEtcdPort(ctx, n, c.Pods[0].ClientPort)
+		if n = askEtcdPort(ctx, n, c.Pods[0].ClientPort); n.RunsEtcd {
+			n.Version = versionAt(ctx, own.Client.TLSConfig(), net.JoinHostPort(n.Address, strconv.Itoa(c.Pods[0].ClientPort)))
+		}
+		return n
 	})
+}
+
+// versionAt returns the version of the etcd at an address, or "" if it doesn't answer with this cluster's certificates.
+func versionAt(ctx context.Context, config *tls.Config, address string) string {
+	client, err := etcd.Open(etcd.Endpoint{Name: address, URL: "https://" + address}, etcd.Options{TLS: config})
+	if err != nil {
+		return ""
+	}
+	defer client.Close() //nolint:errcheck // it was only asked
+	status, err := client.Status(ctx)
+	if err != nil {
+		return ""
+	}
+	return status.Version
 }
 
 // listsHost reports whether a member has a peer URL on a host. A stale Node may have that address too.

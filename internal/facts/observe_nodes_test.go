@@ -107,7 +107,7 @@ func TestAStaleNodeAtAMembersAddressRunsNoOtherEtcd(t *testing.T) {
 	for peer, want := range map[string]bool{"http://127.0.0.1:2380": false, "http://127.0.0.2:2380": true} {
 		f.Members[0].Member.PeerURLs = []string{peer}
 		readStoredNodes(t.Context(), c, f, time.Minute)
-		if got := f.Outsiders(); len(got) != 1 || got[0].RunsEtcd != want {
+		if got := f.Outsiders(); len(got) != 1 || got[0].RunsEtcd != want || (got[0].Version == f.Members[0].Status.Version) != want {
 			t.Errorf("with a member at %s: %+v", peer, got)
 		}
 	}

@@ -1,10 +1,8 @@
 package rules
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -15,8 +13,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -251,50 +247,4 @@ func addressOf(text string) (host netip.Addr, port string) {
 	}
 	host, _ = netip.ParseAddr(strings.Replace(u.Hostname(), "localhost", "127.0.0.1", 1))
 	return host, u.Port()
-}
-
-// outsiders finds control plane nodes that don't use this cluster.
-func (f facts) outsiders() (all []Finding) {
-	if !f.hasQuorum() {
-		return nil
-	}
-	for _, n := range f.Outsiders() {
-		peers := []string{"https://" + net.JoinHostPort(cmp.Or(n.Address, "ADDRESS"), cmp.Or(f.peerPort(), "2380"))}
-		if n.RunsEtcd {
-			fix := advice.Rejoin(n.Name, "this node", advice.AddMember(n.Name, peers))
-			if slices.ContainsFunc(f.Members, listedAtLoopback) { // each node was restored by itself
-				fix = advice.KeepOne()
-			}
-			all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical, "control plane node "+n.Name+" runs an etcd that is not in this cluster", fix))
-			continue
-		}
-		text := "control plane node " + n.Name + " has no etcd member"
-		if heir, taken := f.heirOf(n); taken { // member add would refuse that address
-			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+": its address is now that of "+heir, advice.DeleteNode(n.Name)))
-			continue
-		}
-		if n.Late {
-			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
-		}
-		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text, advice.AddNode(n.Name, peers)))
-	}
-	for _, n := range f.ControlPlane.Value {
-		if n.Refused.Value != "" {
-			all = append(all, newFinding(etcd.AtRisk, etcd.LevelWarning, "the API server on "+n.Name+" can't use etcd: "+n.Refused.Value,
-				advice.CheckCertificates(n.Name)))
-		}
-	}
-	return all
-}
-
-// heirOf returns another Node that has the address of n, and a working member that is listed there.
-func (f facts) heirOf(n cluster.ControlNode) (name string, ok bool) {
-	for _, other := range f.ControlPlane.Value {
-		if other.Address == n.Address && n.Address != "" && slices.ContainsFunc(f.Working(), func(m etcd.MemberView) bool {
-			return other.Has(m) && distro.Machine{URL: cmp.Or(m.Member.PeerURLs...)}.Address() == n.Address
-		}) {
-			return other.Name, true
-		}
-	}
-	return "", false
 }
