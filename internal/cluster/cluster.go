@@ -46,6 +46,8 @@ type Observation struct {
 	Founding Fact[Founding]
 	// UsualPrefix means that it only looks empty: it has the objects under /registry, and this node's API server looks elsewhere.
 	UsualPrefix bool
+	// OwnKept means that this server of k3s has no leader, and objects from before Node.Founded.
+	OwnKept bool
 
 	Contents     *fullness.Contents
 	Objects      Fact[objects.Survey]

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -51,8 +52,9 @@ func (o Observer) probeFromNode(ctx context.Context, f *cluster.Observation) {
 	working := f.Working()
 	// At its first start, etcd is empty for a while. In an outage, the API server's manifest is often moved away.
 	founded := f.Node.Founded
-	if f.System.ID == distro.K3s && founded.IsZero() && f.Disagree {
-		founded = o.foundedByOwn(ctx, f)
+	if f.System.ID == distro.K3s && f.Disagree {
+		own := o.foundedByOwn(ctx, f)
+		f.OwnKept, founded = !own.IsZero() && !own.After(founded), cmp.Or(founded, own)
 	}
 	hadCluster := (f.System.ID == distro.K3s || f.Kubeadm) && !founded.IsZero()
 	if !hadCluster && (f.Node.APIServer == nil || !f.Kubeadm && !f.System.Plain()) || len(working) == 0 {

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -65,5 +66,12 @@ func TestOnlyAMemberWithoutALeaderDatesItsCluster(t *testing.T) {
 	f.Members[0].Status.Leader = 0
 	if got := o.foundedByOwn(t.Context(), f); got.Unix() != 1_700_000_001 {
 		t.Errorf("without a leader: %s", got)
+	}
+	f.System.ID, f.Disagree, f.Members[0].Healthy = distro.K3s, true, false
+	for staged, kept := range map[int64]bool{1_600_000_000: false, 1_700_000_002: true} {
+		f.Node.Founded = time.Unix(staged, 0)
+		if o.probeFromNode(t.Context(), f); f.OwnKept != kept {
+			t.Errorf("with files from %d, the data is taken for kept: %t", staged, f.OwnKept)
+		}
 	}
 }

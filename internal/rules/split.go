@@ -81,11 +81,11 @@ func (f facts) leftBehind() (Finding, bool) {
 }
 
 // overtaken returns the index of the newest member of this node's cluster, or -1. That cluster must have no leader, and all
-// working members must have started anew. If Founded is set, this node's data may be new too, so it is not believed.
+// working members must have started anew. If Founded is set, this node's data may be new too, unless its objects are older.
 func (f facts) overtaken() (at int) {
 	own, _ := f.own()
 	working := f.Working()
-	if !f.Empty.Value || f.Node == nil || !f.Node.Founded.IsZero() || own.Status == nil || own.Status.Leader != 0 || own.Status.Revision <= 1 ||
+	if !f.Empty.Value || f.Node == nil || !f.Node.Founded.IsZero() && !f.OwnKept || own.Status == nil || own.Status.Leader != 0 || own.Status.Revision <= 1 ||
 		slices.ContainsFunc(working, func(m etcd.MemberView) bool { return m.Status.Leader != working[0].Status.Leader }) {
 		return -1
 	}

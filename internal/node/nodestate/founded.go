@@ -53,7 +53,8 @@ func readFounded(root string, s *State) time.Time {
 // stageTime covers that an object's time has only seconds, and a small step of the clock.
 const stageTime = 2 * time.Second
 
-// K3sFounded is [State.Founded] for a server of k3s whose data is gone, or younger than its cluster. For any other, it returns zero.
+// K3sFounded is [State.Founded] for a server of k3s whose data is gone, or may be younger than its cluster. For any other, it returns
+// zero. Data looks young after a restart too, because etcd tries at each start whether it can write to its folder.
 //
 // k3s adds its own manifests to their folder only once an API server is ready (pkg/server/server.go, stageFiles). Later starts
 // write them in place, so the folder keeps its time. The CAs show nothing: they are there before a first start has worked.
