@@ -37,8 +37,8 @@ func (f facts) outsiders() (all []Finding) {
 			continue
 		}
 		text := "control plane node " + n.Name + " has no etcd member"
-		if heir, taken := f.heirOf(n); taken { // member add would refuse that address
-			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+": its address is now that of "+heir, advice.DeleteNode(n.Name)))
+		if twin, taken := f.twinOf(n); taken { // member add would refuse that address
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+", and the same address as "+twin, advice.DeleteNode(n.Name)))
 			continue
 		}
 		if n.Late {
@@ -55,8 +55,8 @@ func (f facts) outsiders() (all []Finding) {
 	return all
 }
 
-// heirOf returns another Node that has the address of n, and a working member that is listed there.
-func (f facts) heirOf(n cluster.ControlNode) (name string, ok bool) {
+// twinOf returns another Node that has the address of n, and a working member that is listed there.
+func (f facts) twinOf(n cluster.ControlNode) (name string, ok bool) {
 	for _, other := range f.ControlPlane.Value {
 		if other.Address == n.Address && n.Address != "" && slices.ContainsFunc(f.Working(), func(m etcd.MemberView) bool {
 			return other.Has(m) && distro.Machine{URL: cmp.Or(m.Member.PeerURLs...)}.Address() == n.Address
