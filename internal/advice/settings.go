@@ -104,13 +104,13 @@ func Upgrade() Action {
 }
 
 // UpgradeToJoin is for machines whose etcd is older than the cluster that they are to join.
-func UpgradeToJoin(machines string) Action {
+func UpgradeToJoin(machines, main string) Action {
 	return bySite(func(s Site) Action {
 		program := "etcd"
 		if s.System.Rancher() {
 			program = s.System.Name()
 		}
-		return say("first upgrade %s on %s to this node's version", program, machines)
+		return say("first upgrade %s on %s to the version that %s has", program, machines, main)
 	})
 }
 

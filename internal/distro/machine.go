@@ -120,7 +120,7 @@ func (s System) rejoin(servers []Machine, through Machine, tag string) (steps []
 	why := "Never move or delete " + s.at(through).db() + " on " + through.Name() + ": the data is there. Without \"server\", a server without data would start an empty cluster. " +
 		"Correct the port and the paths if yours differ, and remove a --server from the service's command line. A new machine needs the old server/token as its \"token\". " +
 		"If db is a mount point, create the folder with the new name yourself, and move all of db into it. " +
-		"If " + s.Name() + " is older here than on " + through.Name() + ", upgrade it first: an older etcd can't join."
+		"Upgrade " + s.Name() + " first on each server where it is older than on " + through.Name() + ": an older etcd can't join."
 	var later []runbook.Step
 	for _, m := range servers {
 		token, aside := s.at(m).Home()+"/server/token", s.at(m).db()+".before-"+tag

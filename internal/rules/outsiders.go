@@ -30,7 +30,7 @@ func (f facts) outsiders() (all []Finding) {
 				fix = first
 			}
 			text := "control plane node " + n.Name + " runs an etcd that is not in this cluster"
-			if f.tooOld(n.Version) {
+			if tooOld(n.Version, f.Voters()) {
 				text += fmt.Sprintf(", and %s is too old to join it", n.Version)
 			}
 			all = append(all, newFinding(etcd.AtRisk, etcd.LevelCritical, text, fix))
@@ -67,10 +67,10 @@ func (f facts) twinOf(n cluster.ControlNode) (name string, ok bool) {
 	return "", false
 }
 
-// tooOld reports whether a version is of an earlier minor than all voters have. etcd then can't join (server/etcdserver, allowedVersionRange).
-func (f facts) tooOld(version string) bool {
+// tooOld reports whether a version is of an earlier minor than all members have. It can't join them then (server/etcdserver, allowedVersionRange).
+func tooOld(version string, members []etcd.MemberView) bool {
 	old, err := semver.NewVersion(version)
-	return err == nil && len(f.Voters()) > 0 && !slices.ContainsFunc(f.Voters(), func(m etcd.MemberView) bool {
+	return err == nil && len(members) > 0 && !slices.ContainsFunc(members, func(m etcd.MemberView) bool {
 		if m.Status == nil { // it may keep the cluster at its version
 			return true
 		}
@@ -83,14 +83,14 @@ func (f facts) tooOld(version string) bool {
 func (f facts) upgradeFirst() advice.Action {
 	var behind []string
 	for _, n := range f.Outsiders() {
-		if f.tooOld(n.Version) {
+		if tooOld(n.Version, f.Voters()) {
 			behind = append(behind, n.Name)
 		}
 	}
 	if len(behind) == 0 {
 		return advice.Action{}
 	}
-	fix := advice.UpgradeToJoin(strings.Join(behind, " and "))
+	fix := advice.UpgradeToJoin(strings.Join(behind, " and "), "this node")
 	if len(f.Voters()) == 1 { // nothing says that this one is the cluster
 		return fix.Or(advice.KeepThatOf(behind[0]))
 	}

@@ -30,3 +30,19 @@ func TestNoOlderEtcdIsToldToJoin(t *testing.T) {
 		}
 	}
 }
+
+func TestNoOlderStrayIsToldToJoin(t *testing.T) {
+	for versions, old := range map[[3]string]bool{
+		{"3.6.4", "3.6.4", "3.5.12"}: true, {"3.6.4", "3.5.12", "3.5.12"}: false, {"3.6.4", "3.6.4", "3.6.0"}: false, {"3.5.12", "3.5.12", "3.6.4"}: false,
+	} {
+		f := kubeadm(3)
+		for i, version := range versions {
+			f.Members[i].Status.Version = version
+		}
+		f.Disagree, f.Members[2].Status.ClusterID = true, 8
+		said := words(f.judge())
+		if strings.Contains(said, "upgrade etcd on node2 to the version that node0 has") != old || strings.Contains(said, "stop etcd on node2") == old {
+			t.Errorf("%v: %s", versions, said)
+		}
+	}
+}

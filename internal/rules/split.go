@@ -181,6 +181,11 @@ func nodesOf(members []etcd.MemberView) string {
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f facts) rejoin(stray, main etcd.MemberView) advice.Action {
+	for _, group := range f.clusters() {
+		if slices.ContainsFunc(group, func(m etcd.MemberView) bool { return m.Source == main.Source }) && tooOld(stray.Status.Version, group) {
+			return advice.UpgradeToJoin(f.machineOf(stray), f.machineOf(main))
+		}
+	}
 	name, peers := stray.Name, []string(nil)
 	if pod := f.Pods[stray.Source]; pod != nil && len(pod.PeerURLs) > 0 {
 		name, peers = nodeOf(stray), pod.PeerURLs
