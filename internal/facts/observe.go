@@ -97,7 +97,7 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c) })
 		}
 	}
-	if needs&cluster.Hashes != 0 && f.Corrupt() {
+	if needs&cluster.Hashes != 0 && (f.Corrupt() || o.hashesAreCheap(f)) {
 		asked.Go(func() { f.Hashes = o.hashes(ctx, f.Voters()) })
 	}
 	f.Flags = runningFlags(bounded, c, overview)

@@ -122,6 +122,19 @@ func startedAnew(ctx context.Context, client *etcd.Client, prefix string, founde
 	return lacks(ctx, client, prefix+"/configmaps/kube-system/kubeadm-config", prefix+"/clusterrolebindings/kubeadm:")
 }
 
+// littleData is the most that a member hashes unasked. It commits nothing meanwhile, so that must take less than a heartbeat.
+const littleData = 16 << 20
+
+// hashesAreCheap reports whether all voters work and have little data. etcd's check at the start passes if no peer has a
+// hash for the member's revision, as after any compaction that the member has missed.
+func (o Observer) hashesAreCheap(f *cluster.Observation) bool {
+	voters := f.Voters()
+	return len(voters) > 1 && !f.Disagree && !slices.ContainsFunc(voters, func(view etcd.MemberView) bool {
+		m := memberOf(o.Cluster, view)
+		return !view.Healthy || view.Agreement != etcd.Agrees || view.Status.DBSizeInUse > littleData || m == nil || m.Client == nil
+	})
+}
+
 // hashes asks all voters at once. That disturbs nobody, because an etcd with the alarm CORRUPT takes no writes.
 func (o Observer) hashes(ctx context.Context, voters []etcd.MemberView) map[string]cluster.Fact[etcd.Hash] {
 	all, limit := map[string]cluster.Fact[etcd.Hash]{}, 2*o.Timeout

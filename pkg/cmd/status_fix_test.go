@@ -1,6 +1,9 @@
 package cmd
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -50,5 +53,37 @@ func TestPrintedFixWorks(t *testing.T) {
 				t.Errorf("%s: code %d\n%s%s", printed, code, out, errOut)
 			}
 		})
+	}
+}
+
+// The revisions are the same, and etcd raises no alarm.
+func TestAChangedValueIsFoundIfThereIsLittleData(t *testing.T) {
+	t.Parallel()
+	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
+	etcdtest.Put(t, c.Open(0).Raw(), "/order", "as it was written")
+	c.Fill(1, 1)
+	odd := c.Members[c.Follower()]
+	file := filepath.Join(odd.Server.Config().Dir, "member", "snap", "db")
+	odd.Stop()
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, bytes.ReplaceAll(data, []byte("as it was written"), []byte("as the disk left!")), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	odd.Start()
+	for _, step := range []struct {
+		keys  int
+		found bool
+	}{{1, true}, {20, false}} {
+		c.Fill(step.keys, 1<<20)
+		for _, m := range c.Members {
+			m.Server.Server.Backend().ForceCommit() // only then does it know its size
+		}
+		code, out, errOut := upkeep(t.Context(), "status", reach)
+		if strings.Contains(out, odd.Name+" has other data than the majority") != step.found || (code != cli.ExitOK) != step.found {
+			t.Errorf("after %d MiB: code %d\n%s%s", step.keys, code, out, errOut)
+		}
 	}
 }
