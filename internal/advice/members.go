@@ -93,7 +93,7 @@ func AddNode(node string, peers []string) Action {
 
 // DeleteNode is for a Node whose machine has a second one. Either may be the old one.
 func DeleteNode(node string) Action {
-	return say("if kubectl get nodes shows %s as NotReady, delete it: kubectl delete node %s", node, command.Quote(node))
+	return say("if the Node without a member is NotReady, delete it: kubectl delete node %s", command.Quote(node))
 }
 
 // RegisterNode is for a member that works, on a machine that is no control plane Node. A kubelet registers only when it starts.
