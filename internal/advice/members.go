@@ -92,8 +92,9 @@ func AddNode(node string, peers []string) Action {
 }
 
 // DeleteNode is for a Node whose machine has a second one. Either may be the old one.
-func DeleteNode(node string) Action {
-	return say("if the Node without a member is NotReady, delete it: kubectl delete node %s", command.Quote(node))
+func DeleteNode(node, twin string) Action {
+	return say("if the Node without a member is NotReady: kubectl delete node %s; if the other one is: kubectl delete node %s",
+		command.Quote(node), command.Quote(twin))
 }
 
 // RegisterNode is for a member that works, on a machine that is no control plane Node. A kubelet registers only when it starts.

@@ -38,7 +38,7 @@ func (f facts) outsiders() (all []Finding) {
 		}
 		text := "control plane node " + n.Name + " has no etcd member"
 		if twin, taken := f.twinOf(n); taken { // member add would refuse that address
-			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+", and the same address as "+twin, advice.DeleteNode(n.Name)))
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text+", and the same address as "+twin, advice.DeleteNode(n.Name, twin)))
 			continue
 		}
 		if n.Late {

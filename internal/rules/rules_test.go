@@ -139,7 +139,7 @@ func TestJudge(t *testing.T) {
 			warning, "b has no etcd member", "member add b"},
 		{"a node whose machine has joined under another name", 1, func(f *facts) {
 			f.ControlPlane.Value = []cluster.ControlNode{{Name: "node0", Address: "10.0.0.1"}, {Name: "b", Address: "10.0.0.1"}}
-		}, warning, "b has no etcd member, and the same address as node0", "is NotReady, delete it: kubectl delete node b"},
+		}, warning, "b has no etcd member, and the same address as node0", "delete node b; if the other one is: kubectl delete node node0"},
 		{"a node without a member that is late", 1, func(f *facts) {
 			f.ControlPlane.Value = append(f.ControlPlane.Value, cluster.ControlNode{Name: "b", Late: true})
 		},
