@@ -55,7 +55,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 		return nil
 	}
 	var needs cluster.Needs
-	if g.op == judge.DisarmCorrupt {
+	if g.op&(judge.DisarmCorrupt|judge.Defragment|judge.Compact) != 0 {
 		needs = cluster.Hashes
 	}
 	seen := facts.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: true}.Observe(ctx, overview, needs)

@@ -85,5 +85,11 @@ func TestAChangedValueIsFoundIfThereIsLittleData(t *testing.T) {
 		if strings.Contains(out, odd.Name+" has other data than the majority") != step.found || (code != cli.ExitOK) != step.found {
 			t.Errorf("after %d MiB: code %d\n%s%s", step.keys, code, out, errOut)
 		}
+		for _, line := range []string{"defrag --dry-run", "compact --until 2 --dry-run"} {
+			code, out, errOut = upkeep(t.Context(), line, reach)
+			if strings.Contains(out+errOut, "--overrule different-data") != step.found || (code != cli.ExitOK) != step.found {
+				t.Errorf("%s after %d MiB: code %d\n%s%s", line, step.keys, code, out, errOut)
+			}
+		}
 	}
 }
