@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -25,10 +26,11 @@ func Contents(ctx context.Context, c *connect.Cluster, overview etcd.Overview, t
 	return contents
 }
 
-// Survey keeps the result of [Contents] for a while, because reading the keys is a load on an etcd that is in trouble.
+// Survey keeps the result of [Contents] for a while, and that the hashes were equal, because reading all keys is a load on etcd.
 type Survey struct {
 	at       time.Time
 	contents *fullness.Contents
+	alike    time.Time // when all voters last had the same hash
 }
 
 // surveyAge is how long a Survey keeps its result.
@@ -39,6 +41,25 @@ func (s *Survey) get(now time.Time, measure func() *fullness.Contents) *fullness
 		s.at, s.contents = now, measure()
 	}
 	return s.contents
+}
+
+// hashesAreDue reports whether the voters have to be compared again. A difference is never kept, so that its repair shows at once.
+func (s *Survey) hashesAreDue(now time.Time) bool {
+	return s.alike.IsZero() || now.Sub(s.alike) > surveyAge
+}
+
+func (s *Survey) hashed(now time.Time, hashes map[string]cluster.Fact[etcd.Hash]) {
+	s.alike = time.Time{}
+	sums := map[uint32]bool{}
+	for _, hash := range hashes {
+		if hash.Reason != "" {
+			return
+		}
+		sums[hash.Value.Hash] = true
+	}
+	if len(sums) == 1 {
+		s.alike = now
+	}
 }
 
 // keyReader returns a way to read a healthy voter, a follower if there is one, and its status. It returns nil if there is none.

@@ -79,9 +79,10 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 	bounded, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	var asked sync.WaitGroup
+	survey := cmp.Or(o.Survey, &Survey{})
 	if needs&cluster.Causes != 0 {
 		asked.Go(func() {
-			f.Contents = cmp.Or(o.Survey, &Survey{}).get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, o.Timeout) })
+			f.Contents = survey.get(overview.At, func() *fullness.Contents { return Contents(ctx, c, overview, o.Timeout) })
 		})
 		asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
 		asked.Go(func() { f.Caches = o.caches(bounded, f.Working()) })
@@ -97,8 +98,8 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c) })
 		}
 	}
-	if needs&cluster.Hashes != 0 && (f.Corrupt() || o.hashesAreCheap(f)) {
-		asked.Go(func() { f.Hashes = o.hashes(ctx, f.Voters()) })
+	if needs&cluster.Hashes != 0 && (f.Corrupt() || o.hashesAreCheap(f) && survey.hashesAreDue(overview.At)) {
+		asked.Go(func() { f.Hashes = o.hashes(ctx, f.Voters()); survey.hashed(overview.At, f.Hashes) })
 	}
 	f.Flags = runningFlags(bounded, c, overview)
 	if f.Node != nil {

@@ -135,7 +135,7 @@ func (o Observer) hashesAreCheap(f *cluster.Observation) bool {
 	})
 }
 
-// hashes asks all voters at once. That disturbs nobody, because an etcd with the alarm CORRUPT takes no writes.
+// hashes asks all voters at once. They have little data, or the alarm CORRUPT, with which etcd takes no writes anyway.
 func (o Observer) hashes(ctx context.Context, voters []etcd.MemberView) map[string]cluster.Fact[etcd.Hash] {
 	all, limit := map[string]cluster.Fact[etcd.Hash]{}, 2*o.Timeout
 	if o.Deep {
