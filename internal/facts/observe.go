@@ -386,7 +386,8 @@ func readStoredNodes(ctx context.Context, c *connect.Cluster, f *cluster.Observa
 		if n.Client || n.Address == "" || !f.Node.Live || listsHost(f.Members, n.Address) {
 			return n
 		}
-		if n = askEtcdPort(ctx, n, c.Pods[0].ClientPort); n.RunsEtcd {
+		n = askEtcdPort(ctx, n, c.Pods[0].ClientPort)
+		if n.RunsEtcd {
 			n.Version = versionAt(ctx, own.Client.TLSConfig(), net.JoinHostPort(n.Address, strconv.Itoa(c.Pods[0].ClientPort)))
 		}
 		return n
