@@ -14,7 +14,9 @@ import (
 // add plans to add a member.
 func (p *memberPlanner) add(member NewMember) {
 	if there := p.waiting(member); there != nil {
-		p.plan.Existing = there
+		if !p.unreachable(member) {
+			p.plan.Existing = there
+		}
 		return
 	}
 	p.collides(member)
@@ -90,13 +92,15 @@ func anyRemote(urls []string) bool {
 
 // unreachable refuses to add another machine to a member that serves clients on the network, and is listed at a loopback
 // address. etcdutl's defaults leave it so, and the new member would never start.
-func (p *memberPlanner) unreachable(member NewMember) {
+func (p *memberPlanner) unreachable(member NewMember) (refused bool) {
 	for _, view := range p.list {
 		if m := view.Member; anyRemote(member.PeerURLs) && anyRemote(m.ClientURLs) && len(m.PeerURLs) > 0 && !anyRemote(m.PeerURLs) {
 			p.refuse(command.Textf("get the command that corrects it, as root on its node: %s; or correct it: etcdctl member update %s --peer-urls=URL",
 				command.New(command.Nothing, "status", "--on-node"), m.ID), "%s is listed at %s, where %s can't reach it", listName(view), m.PeerURLs[0], member.Name)
+			refused = true
 		}
 	}
+	return refused
 }
 
 // onOneMachine reports whether all members are known to have only loopback addresses.

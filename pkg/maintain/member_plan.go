@@ -108,6 +108,7 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 		return p.done()
 	}
 	switch {
+	case view.Member.Name == "" && p.unreachable(NewMember{Name: listName(view), PeerURLs: view.Member.PeerURLs}):
 	case view.Member.Name == "":
 		p.warn("%s has not started yet, and the command waits for it; answer no, and start it first with the steps from: %s",
 			listName(view), view.AddCommand())
