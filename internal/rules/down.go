@@ -217,7 +217,7 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	if at := slices.IndexFunc(down, badCertificate); at >= 0 {
 		return advice.CheckCertificates(f.machineOf(down[at]))
 	}
-	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) })
+	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) && !f.hungUp(m) })
 	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
 		return advice.ReadLog()
 	}
@@ -225,6 +225,12 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
 	}
 	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
+}
+
+// hungUp reports whether a member took the connection, and ended it. Its etcd is then started, and crashes.
+// A port-forward takes every connection.
+func (f facts) hungUp(m etcd.MemberView) bool {
+	return !f.Kubernetes && m.Status == nil && strings.HasSuffix(m.Error, "read: connection reset by peer")
 }
 
 // badCertificate reports whether a member runs, but its certificate or ours is refused.
