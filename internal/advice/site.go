@@ -3,6 +3,7 @@ package advice
 import (
 	"cmp"
 	"net"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -60,11 +61,18 @@ func (s Site) Machine(m etcd.MemberView) string {
 	}
 	machine := distro.Machine{Member: m.Name, Node: s.System.NodeOf(m.Name)}
 	if m.Member != nil && len(m.Member.PeerURLs) > 0 {
-		machine.URL = m.Member.PeerURLs[0]
+		urls := slices.Concat(m.Member.PeerURLs, m.Member.ClientURLs)
+		machine.URL = urls[max(0, slices.IndexFunc(urls, namesMachine))]
 	} else if host, _, err := net.SplitHostPort(m.Name); err == nil { // without a member list, its name is its address
 		return host
 	}
 	return machine.Name()
+}
+
+// namesMachine reports whether a URL means the same machine everywhere. etcdutl lists a member at localhost by default.
+func namesMachine(url string) bool {
+	host := distro.Machine{URL: url}.Address()
+	return host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
 func (s Site) hasShell() bool { return s.System.ID != distro.Talos }

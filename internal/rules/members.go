@@ -177,13 +177,28 @@ func (f facts) withoutVolume(m etcd.MemberView) Finding {
 func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
 	flags := f.Flags[m.Source].Value
 	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
-	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) ||
-		peers[0] == "" || wanted.IsLoopback() {
+	if peers[0] == "" {
+		return f.hiddenFromOthers(m)
+	}
+	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) || wanted.IsLoopback() {
 		return all
 	}
 	found := f.misplaced(m, peers)
 	found.action = advice.FromMachine(f.machineOf(m), found.action)
 	return append(all, found)
+}
+
+// hiddenFromOthers is placement for a member of which only the member list tells: it serves clients on the network, and is
+// listed at a loopback address, while another member is not.
+func (f facts) hiddenFromOthers(m etcd.MemberView) []Finding {
+	remote := func(text string) bool { at, _ := addressOf(text); return at.IsGlobalUnicast() }
+	others := those(f.Members, func(o etcd.MemberView) bool { return o.Member != nil && slices.ContainsFunc(o.Member.PeerURLs, remote) })
+	if !m.Healthy || m.Source == f.Own || !listedAtLoopback(m) || slices.ContainsFunc(m.Member.PeerURLs, remote) ||
+		!slices.ContainsFunc(m.Member.ClientURLs, remote) || len(others) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("the member list has %s at %s, where %s can't reach it", m.Name, m.Member.PeerURLs[0], others[0].Name)
+	return []Finding{newFinding(etcd.AtRisk, etcd.LevelWarning, text, advice.LookOn(f.machineOf(m), "get the command that corrects it"))}
 }
 
 // listedElsewhere reports whether a member listens only at the address that it advertises, and is listed at another.

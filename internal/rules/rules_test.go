@@ -130,6 +130,10 @@ func TestJudge(t *testing.T) {
 			f.Kubeadm, f.Kubernetes, f.Pods, f.Members[0].Member.PeerURLs = false, false, nil, []string{"http://localhost:2380"}
 			f.Flags = of("node0", map[string]string{"initial-advertise-peer-urls": "https://10.0.0.1:2380"})
 		}, warning, "at http://localhost:2380", "on node0: kubectl etcd status --on-node"},
+		{"etcdutl's defaults, without flags", 2, func(f *facts) {
+			f.Kubeadm, f.Kubernetes, f.Pods, f.Members[0].Member.PeerURLs = false, false, nil, []string{"http://localhost:2380"}
+			f.Members[0].Member.ClientURLs, f.Members[0].Node, f.System = []string{"https://10.0.0.1:2379"}, "", distro.Of("kubespray")
+		}, warning, "at http://localhost:2380, where node1 can't reach it", "on 10.0.0.1: kubectl etcd status --on-node"},
 		{"no volume", 3, func(f *facts) { f.Pods["node1"].DataDir = "" }, critical, "node1 is on no volume", "hostPath"},
 		{"no volume, and it crashes", 3, func(f *facts) { f.Pods["node0"].DataDir = ""; f.onNode().Elsewhere.Dir = "/data"; f.stop(0) },
 			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},
