@@ -175,7 +175,10 @@ func (w *world) rehearse(ctx context.Context) error {
 		}
 		w.stopArchive()
 	}
-	var err error
+	err := w.retire(ctx)
+	if err != nil {
+		return err
+	}
 	w.backup.restored = false
 	switch {
 	case w.random.IntN(2) == 0 && w.backup.members == w.memberAddresses():
@@ -194,6 +197,19 @@ func (w *world) rehearse(ctx context.Context) error {
 		w.judge.Await(ctx, 2*settleLimit+w.election(), judge.State.Well)
 	}
 	return judge.CheckRestore(err, w.judge.Last())
+}
+
+// retire keeps etcd from starting on the machines that are on and have no member, as the plan of a recovery asks.
+func (w *world) retire(ctx context.Context) error {
+	return each(w.nodes, func(n *node) error {
+		switch {
+		case n.PID() == 0 || n.lab != nil && n.lab.Bare() || slices.ContainsFunc(w.judge.Last().Members, func(m judge.Member) bool { return m.Node == n.name }):
+			return nil
+		case n.layout.Unit() != "":
+			return n.systemctl(ctx, "stop")
+		}
+		return n.run(ctx, "rm -f /etc/kubernetes/manifests/etcd.yaml")
+	})
 }
 
 // restoreAndStart lets the program make data directories, and starts the nodes with them.
