@@ -25,6 +25,17 @@ type FileFlag struct {
 // ofEtcd reports whether it is etcd's flag. Those of the API server for etcd begin with that word.
 func (f FileFlag) ofEtcd() bool { return !strings.HasPrefix(f.Name, "etcd-") }
 
+// concerns reports whether a certificate can't be judged while the flag is wrong.
+func (f FileFlag) concerns(c Certificate) bool {
+	switch {
+	case strings.HasPrefix(f.Name, "peer-"):
+		return c.Role == Peer
+	case slices.Contains([]string{"cert-file", "key-file", "etcd-cafile"}, f.Name):
+		return c.Role == Server
+	}
+	return c.Role == APIClient || c.Role == OwnClient
+}
+
 // Trust is a file with the CAs that one side accepts.
 type Trust struct {
 	FileFlag
@@ -73,10 +84,15 @@ func (c Certificate) signedBy(authorities []*x509.Certificate) bool {
 	})
 }
 
-// certificateFaults blames the certificates only if their CAs are right. New ones would not help otherwise.
+// certificateFaults blames a certificate only if its CA and its flags are right. A new one would not help otherwise.
 func (s *State) certificateFaults(now time.Time) (faults []Fault) {
+	judged := slices.Clone(s.Certificates)
 	add := func(flag FileFlag, cause string, fix advice.Action) {
-		if cause != "" && !slices.ContainsFunc(faults, func(f Fault) bool { return f.Cause == cause }) {
+		if cause == "" {
+			return
+		}
+		judged = slices.DeleteFunc(judged, flag.concerns)
+		if !slices.ContainsFunc(faults, func(f Fault) bool { return f.Cause == cause }) {
 			faults = append(faults, Fault{Kind: Certificates, Level: etcd.LevelCritical, Stops: flag.ofEtcd(), Cause: cause, Fix: fix})
 		}
 	}
@@ -88,14 +104,7 @@ func (s *State) certificateFaults(now time.Time) (faults []Fault) {
 		cause, fix := s.flawOf(t, now)
 		add(t.FileFlag, cause, fix)
 	}
-	switch {
-	case len(faults) == 0:
-		return s.certificateFault(s.Certificates, now)
-	case slices.ContainsFunc(faults, func(f Fault) bool { return f.Stops }):
-		return faults
-	}
-	// No flag of the API server concerns the peer certificate.
-	return append(faults, s.certificateFault(slices.DeleteFunc(slices.Clone(s.Certificates), func(c Certificate) bool { return c.Role != Peer }), now)...)
+	return append(faults, s.certificateFault(judged, now)...)
 }
 
 // flawOf returns what is wrong with a CA file, or "".

@@ -158,6 +158,31 @@ func TestAWrongFlagOfTheAPIServerHidesNoPeerCertificate(t *testing.T) {
 	}
 }
 
+func TestAWrongCAHidesOnlyTheCertificateThatItChecks(t *testing.T) {
+	right, wrong := etcdtest.NewAuthority(t, "etcd-ca"), etcdtest.NewAuthority(t, "other")
+	flags := map[Role]string{Server: "etcd-cafile", Peer: "peer-trusted-ca-file", APIClient: "trusted-ca-file"}
+	for unchecked := range flags {
+		for foreign := range flags {
+			s := &State{}
+			for role, flag := range flags {
+				trust, issuer := Trust{FileFlag: FileFlag{Name: flag, File: flag + ".crt"}, Checks: role, CAs: parsed(t, right.PEM)}, right
+				if role == unchecked {
+					trust.Err = errors.New("it is gone")
+				}
+				if role == foreign {
+					issuer = wrong
+				}
+				chain := parsed(t, issuer.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM)
+				s.Trusts, s.Certificates = append(s.Trusts, trust), append(s.Certificates, Certificate{Role: role, File: string(role), Chain: chain, Authority: trust.CAs})
+			}
+			got := strings.Join(causesOf(s.certificateFaults(time.Now())), "\n")
+			if !strings.Contains(got, "it is gone") || strings.Contains(got, string(foreign)+" is not signed") != (foreign != unchecked) {
+				t.Errorf("without the CA for %s, and with a foreign %s: %s", unchecked, foreign, got)
+			}
+		}
+	}
+}
+
 func TestWhatTheLogNoLongerSays(t *testing.T) {
 	const (
 		listens = `{"level":"info","msg":"now serving peer/client/metrics","local-member-id":"a1"}` + "\n"
