@@ -14,7 +14,10 @@ import (
 // add plans to add a member.
 func (p *memberPlanner) add(member NewMember) {
 	if there := p.waiting(member); there != nil {
-		if !p.unreachable(member) {
+		if p.stranded(member) {
+			p.plan.Refusals, p.noQuorum = nil, false // starting it is no way out
+			p.unreachable(member)
+		} else {
 			p.plan.Existing = there
 		}
 		return
@@ -92,15 +95,25 @@ func anyRemote(urls []string) bool {
 
 // unreachable refuses to add another machine to a member that serves clients on the network, and is listed at a loopback
 // address. etcdutl's defaults leave it so, and the new member would never start.
-func (p *memberPlanner) unreachable(member NewMember) (refused bool) {
+func (p *memberPlanner) unreachable(member NewMember) {
 	for _, view := range p.list {
-		if m := view.Member; anyRemote(member.PeerURLs) && anyRemote(m.ClientURLs) && len(m.PeerURLs) > 0 && !anyRemote(m.PeerURLs) {
+		if m := view.Member; anyRemote(member.PeerURLs) && atLoopback(m) {
 			p.refuse(command.Textf("get the command that corrects it, as root on its node: %s; or correct it: etcdctl member update %s --peer-urls=URL",
 				command.New(command.Nothing, "status", "--on-node"), m.ID), "%s is listed at %s, where %s can't reach it", listName(view), m.PeerURLs[0], member.Name)
-			refused = true
 		}
 	}
-	return refused
+}
+
+// stranded reports whether a member that is listed already can't start, because all that have started are unreachable.
+// One that answers is enough for it (server/etcdserver, GetClusterFromRemotePeers).
+func (p *memberPlanner) stranded(member NewMember) bool {
+	return anyRemote(member.PeerURLs) && slices.ContainsFunc(p.list, func(v etcd.MemberView) bool { return atLoopback(v.Member) }) &&
+		!slices.ContainsFunc(p.list, func(v etcd.MemberView) bool { return v.Member.Name != "" && !atLoopback(v.Member) })
+}
+
+// atLoopback reports whether a member serves clients on the network, and is listed only at a loopback address.
+func atLoopback(m *etcd.Member) bool {
+	return anyRemote(m.ClientURLs) && len(m.PeerURLs) > 0 && !anyRemote(m.PeerURLs)
 }
 
 // onOneMachine reports whether all members are known to have only loopback addresses.

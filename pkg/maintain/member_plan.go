@@ -107,8 +107,9 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 		p.refuse(command.Textf("nothing to do; see its state: %s", command.New(command.Cluster, "member", "list")), "%s is a voter already", listName(view))
 		return p.done()
 	}
-	switch {
-	case view.Member.Name == "" && p.unreachable(NewMember{Name: listName(view), PeerURLs: view.Member.PeerURLs}):
+	switch learner := (NewMember{Name: listName(view), PeerURLs: view.Member.PeerURLs}); {
+	case view.Member.Name == "" && p.stranded(learner):
+		p.unreachable(learner)
 	case view.Member.Name == "":
 		p.warn("%s has not started yet, and the command waits for it; answer no, and start it first with the steps from: %s",
 			listName(view), view.AddCommand())

@@ -35,10 +35,10 @@ func fell(o *etcd.Overview, which ...int) {
 	}
 }
 
-// hidden lists the first member as etcdutl does, and makes the second a learner that has never started.
+// hidden lists the first member as etcdutl does, and makes the last a learner that has never started.
 func hidden(o *etcd.Overview) {
 	learns(o)
-	o.Members[1].Member.Name = ""
+	o.Members[len(o.Members)-1].Member.Name = ""
 	o.Members[0].Member.PeerURLs, o.Members[0].Member.ClientURLs = []string{"http://localhost:2380"}, []string{"https://10.0.0.1:2379"}
 }
 
@@ -111,6 +111,7 @@ func TestMemberPlans(t *testing.T) {
 			refuses: "where b can't reach it", instead: "member update 1"},
 		{name: "a learner that can't reach the only one", n: 2, change: hidden, plan: of(PlanPromote, "2"),
 			refuses: "where 2 can't reach it", instead: "member update 1"},
+		{name: "it is there, and reaches another", n: 4, change: hidden, plan: add(d)},
 		{name: "it is there, and waits", n: 4, change: func(o *etcd.Overview) { learns(o); o.Members[3].Member.Name = "" }, plan: add(d)},
 		{name: "it is there, and quorum is lost without it", n: 2, change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Verdict.HasQuorum = new(false) },
 			plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
