@@ -146,6 +146,21 @@ func FromMachine(machine string, fix Action) Action {
 	})
 }
 
+// ListOnNetwork is for a member that is listed at a loopback address, and whose settings are not known.
+func ListOnNetwork(machine string, etcdctl []string, id etcd.ID) Action {
+	return bySite(func(s Site) Action {
+		if s.OnNodes() && s.hasShell() {
+			return LookOn(machine, "get the command that corrects it")
+		}
+		return UpdatePeerURLs(etcdctl, id, []string{"URL"})
+	})
+}
+
+// ListenForPeers is for this node's member, if its settings have only a loopback address for its peers.
+func ListenForPeers() Action {
+	return say("put this node's address into etcd's listen-peer-urls and initial-advertise-peer-urls, and restart etcd")
+}
+
 // DisarmCorrupt clears the alarm CORRUPT.
 func DisarmCorrupt() Action {
 	return say("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--disarm-corrupt"))

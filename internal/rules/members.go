@@ -177,10 +177,10 @@ func (f facts) withoutVolume(m etcd.MemberView) Finding {
 func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
 	flags := f.Flags[m.Source].Value
 	peers := strings.Split(flags["initial-advertise-peer-urls"], ",")
-	if peers[0] == "" {
+	if wanted, _ := addressOf(peers[0]); peers[0] == "" || wanted.IsLoopback() {
 		return f.hiddenFromOthers(m)
 	}
-	if wanted, _ := addressOf(peers[0]); !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) || wanted.IsLoopback() {
+	if !listedAtLoopback(m) && !listedElsewhere(m, peers[0], flags["listen-peer-urls"]) {
 		return all
 	}
 	found := f.misplaced(m, peers)
@@ -193,12 +193,19 @@ func (f facts) placementByFlags(m etcd.MemberView) (all []Finding) {
 func (f facts) hiddenFromOthers(m etcd.MemberView) []Finding {
 	remote := func(text string) bool { at, _ := addressOf(text); return at.IsGlobalUnicast() }
 	others := those(f.Members, func(o etcd.MemberView) bool { return o.Member != nil && slices.ContainsFunc(o.Member.PeerURLs, remote) })
-	if !m.Healthy || m.Source == f.Own || !listedAtLoopback(m) || slices.ContainsFunc(m.Member.PeerURLs, remote) ||
+	if !m.Healthy || !listedAtLoopback(m) || slices.ContainsFunc(m.Member.PeerURLs, remote) ||
 		!slices.ContainsFunc(m.Member.ClientURLs, remote) || len(others) == 0 {
 		return nil
 	}
+	fix := advice.ListOnNetwork(f.machineOf(m), f.Etcdctl, m.Member.ID)
+	switch own, pod := f.Node != nil && m.Source == f.Own, f.Pods[m.Source]; {
+	case own && pod != nil && movedAway(m, pod), !own && f.visited(m): // its settings tell more
+		return nil
+	case own:
+		fix = advice.ListenForPeers()
+	}
 	text := fmt.Sprintf("the member list has %s at %s, where %s can't reach it", m.Name, m.Member.PeerURLs[0], others[0].Name)
-	return []Finding{newFinding(etcd.AtRisk, etcd.LevelWarning, text, advice.LookOn(f.machineOf(m), "get the command that corrects it"))}
+	return []Finding{newFinding(etcd.AtRisk, etcd.LevelWarning, text, fix)}
 }
 
 // listedElsewhere reports whether a member listens only at the address that it advertises, and is listed at another.

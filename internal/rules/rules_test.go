@@ -134,6 +134,11 @@ func TestJudge(t *testing.T) {
 			f.Kubeadm, f.Kubernetes, f.Pods, f.Members[0].Member.PeerURLs = false, false, nil, []string{"http://localhost:2380"}
 			f.Members[0].Member.ClientURLs, f.Members[0].Node, f.System = []string{"https://10.0.0.1:2379"}, "", distro.Of("kubespray")
 		}, warning, "at http://localhost:2380, where node1 can't reach it", "on 10.0.0.1: kubectl etcd status --on-node"},
+		{"etcd's defaults, on that node", 2, func(f *facts) {
+			f.onNode()
+			f.Kubeadm, f.Pods, f.Members[0].Member.PeerURLs = false, nil, []string{"http://localhost:2380"}
+			f.Members[0].Member.ClientURLs = []string{"https://10.0.0.1:2379"}
+		}, warning, "where node1 can't reach it", "into etcd's listen-peer-urls"},
 		{"no volume", 3, func(f *facts) { f.Pods["node1"].DataDir = "" }, critical, "node1 is on no volume", "hostPath"},
 		{"no volume, and it crashes", 3, func(f *facts) { f.Pods["node0"].DataDir = ""; f.onNode().Elsewhere.Dir = "/data"; f.stop(0) },
 			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},
