@@ -173,7 +173,8 @@ func TestAWrongCAHidesOnlyTheCertificateThatItChecks(t *testing.T) {
 					issuer = wrong
 				}
 				chain := parsed(t, issuer.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM)
-				s.Trusts, s.Certificates = append(s.Trusts, trust), append(s.Certificates, Certificate{Role: role, File: string(role), Chain: chain, Authority: trust.CAs})
+				s.Trusts = append(s.Trusts, trust)
+				s.Certificates = append(s.Certificates, Certificate{Role: role, File: string(role), Chain: chain, Authority: trust.CAs})
 			}
 			got := strings.Join(causesOf(s.certificateFaults(time.Now())), "\n")
 			if !strings.Contains(got, "it is gone") || strings.Contains(got, string(foreign)+" is not signed") != (foreign != unchecked) {
