@@ -148,8 +148,8 @@ func RestoreOrAccept(annotation string) Action {
 }
 
 // KeepOneOf is [KeepOne], except on k3s. There, recover leaves out the servers that the data doesn't list, so each has to join.
-// rejoin brings one to this node, and is zero elsewhere.
-func KeepOneOf(rejoin Action) Action {
+// rejoin brings one to this node, and is zero elsewhere. older is one that can't join yet, while this node could join it, or "".
+func KeepOneOf(rejoin Action, older string) Action {
 	return bySite(func(s Site) Action {
 		look := LookOn("the server whose data you want to keep", "see how the others join it")
 		switch {
@@ -157,6 +157,8 @@ func KeepOneOf(rejoin Action) Action {
 			return KeepOne()
 		case rejoin.IsZero():
 			return look
+		case older != "":
+			look = KeepThatOf(older)
 		}
 		return rejoin.If(Condition{"if this node has the data that you want to keep"}).Or(look)
 	})

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 )
 
 func TestNoOlderEtcdIsToldToJoin(t *testing.T) {
@@ -43,6 +45,19 @@ func TestNoOlderStrayIsToldToJoin(t *testing.T) {
 		said := words(f.judge())
 		if strings.Contains(said, "upgrade etcd on node2 to the version that node0 has") != old || strings.Contains(said, "stop etcd on node2") == old {
 			t.Errorf("%v: %s", versions, said)
+		}
+	}
+}
+
+func TestOfTwoClustersTheOlderMayBeKept(t *testing.T) {
+	f := kubeadm(2)
+	f.onNode()
+	f.Members[0].Status.Version, f.Members[1].Status.Version = "3.7.3", "3.6.16"
+	f.Disagree, f.Members[1].Status.ClusterID, f.Members[1].Status.Leader = true, 8, f.Members[1].ID()
+	said := words(Evaluate(f.at(distro.K3s, advice.OnNode).Observation).Verdict(f.Verdict))
+	for _, want := range []string{"first upgrade k3s on node1", "if node1 has the data that you want to keep"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("lacks %q: %s", want, said)
 		}
 	}
 }

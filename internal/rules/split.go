@@ -159,15 +159,27 @@ func hasNewLog(stray, main *etcd.Status) bool {
 }
 
 // rejoinHere returns how another cluster joins that of this node, or nothing if that has no working member.
-func (f facts) rejoinHere(groups [][]etcd.MemberView) advice.Action {
+// older is the other one's machine, if it has to be upgraded for that.
+func (f facts) rejoinHere(groups [][]etcd.MemberView) (fix advice.Action, older string) {
 	own, ok := f.own()
 	other := slices.IndexFunc(groups, func(group []etcd.MemberView) bool {
 		return !slices.ContainsFunc(group, func(m etcd.MemberView) bool { return m.Source == f.Own })
 	})
 	if !ok || own.Status == nil || own.Status.Leader == 0 || other < 0 {
-		return advice.Action{}
+		return fix, ""
 	}
-	return f.rejoin(groups[other][0], own)
+	stray := groups[other][0]
+	if f.tooOldFor(stray, own) {
+		older = f.machineOf(stray)
+	}
+	return f.rejoin(stray, own), older
+}
+
+// tooOldFor reports whether a stray has to be upgraded before it can join the cluster of main.
+func (f facts) tooOldFor(stray, main etcd.MemberView) bool {
+	return slices.ContainsFunc(f.clusters(), func(group []etcd.MemberView) bool {
+		return slices.ContainsFunc(group, func(m etcd.MemberView) bool { return m.Source == main.Source }) && tooOld(stray.Status.Version, group)
+	})
 }
 
 // nodesOf names a cluster by its members' nodes.
@@ -181,10 +193,8 @@ func nodesOf(members []etcd.MemberView) string {
 
 // rejoin returns how a member that is a cluster of its own returns to the cluster of main.
 func (f facts) rejoin(stray, main etcd.MemberView) advice.Action {
-	for _, group := range f.clusters() {
-		if slices.ContainsFunc(group, func(m etcd.MemberView) bool { return m.Source == main.Source }) && tooOld(stray.Status.Version, group) {
-			return advice.UpgradeToJoin(f.machineOf(stray), f.machineOf(main))
-		}
+	if f.tooOldFor(stray, main) {
+		return advice.UpgradeToJoin(f.machineOf(stray), f.machineOf(main))
 	}
 	name, peers := stray.Name, []string(nil)
 	if pod := f.Pods[stray.Source]; pod != nil && len(pod.PeerURLs) > 0 {
