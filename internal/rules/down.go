@@ -48,10 +48,17 @@ func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
 	return those(f.Voters(), func(other etcd.MemberView) bool { return fails(other) && other.ID() != m.ID() })
 }
 
+// learnersBesides returns the other members without a vote. etcd has one at a time, and a replaced member begins as one.
+func (f facts) learnersBesides(m etcd.MemberView) []etcd.MemberView {
+	return those(f.Members, func(other etcd.MemberView) bool { return other.Member != nil && other.Member.Learner && other.ID() != m.ID() })
+}
+
 // replace returns how a member gets the data of the others, or what has to happen before that.
 func (f facts) replace(m etcd.MemberView) advice.Action {
-	others := f.failingBesides(m)
+	others, learners := f.failingBesides(m), f.learnersBesides(m)
 	switch possible := len(others) == 0 || m.Member != nil && f.mayReplace(m); {
+	case len(others) == 0 && len(learners) > 0:
+		return advice.LearnerFirst(learners[0])
 	case possible && f.Node != nil && f.Node.Live && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
 		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m) // without its data, this server may not find the others again
 	case possible:
@@ -70,7 +77,7 @@ func (f facts) mayReplace(m etcd.MemberView) bool {
 
 // replaceIfPossible is replace as a last resort. New data doesn't help a member whose certificate is refused.
 func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
-	if badCertificate(m) || f.Verdict.Healthy < f.Verdict.Quorum {
+	if badCertificate(m) || f.Verdict.Healthy < f.Verdict.Quorum || len(f.learnersBesides(m)) > 0 {
 		return advice.Action{}
 	}
 	return f.replace(m)

@@ -3,6 +3,7 @@ package rules
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
@@ -58,6 +59,25 @@ func TestOfTwoClustersTheOlderMayBeKept(t *testing.T) {
 	for _, want := range []string{"first upgrade k3s on node1", "if node1 has the data that you want to keep"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("lacks %q: %s", want, said)
+		}
+	}
+}
+
+func TestNoMemberIsReplacedBesideALearner(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*facts)
+		says   string
+	}{
+		"another is down":       {func(f *facts) { f.stop(1) }, "start etcd on node1"},
+		"this one is damaged":   {func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, "member promote node3"},
+		"and so is the learner": {func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0); f.Members[3].Status, f.Members[3].Healthy = nil, false }, "member remove node3"},
+	} {
+		f := kubeadm(4)
+		f.learner(time.Second, 0)
+		f.Members[3].Member.Learner, f.Verdict.Healthy, f.Verdict.Quorum = true, 3, 2
+		c.change(f)
+		if said := words(f.judge()); strings.Contains(said, "member replace") || !strings.Contains(said, c.says) {
+			t.Errorf("%s: %s", name, said)
 		}
 	}
 }
