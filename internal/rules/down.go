@@ -50,7 +50,9 @@ func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
 
 // learnersBesides returns the other members without a vote. etcd has one at a time, and a replaced member begins as one.
 func (f facts) learnersBesides(m etcd.MemberView) []etcd.MemberView {
-	return those(f.Members, func(other etcd.MemberView) bool { return other.Member != nil && other.Member.Learner && other.ID() != m.ID() })
+	return those(f.Members, func(other etcd.MemberView) bool {
+		return other.Member != nil && other.Member.Learner && other.ID() != m.ID()
+	})
 }
 
 // replace returns how a member gets the data of the others, or what has to happen before that.

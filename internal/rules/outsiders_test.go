@@ -68,9 +68,13 @@ func TestNoMemberIsReplacedBesideALearner(t *testing.T) {
 		change func(*facts)
 		says   string
 	}{
-		"another is down":       {func(f *facts) { f.stop(1) }, "start etcd on node1"},
-		"this one is damaged":   {func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, "member promote node3"},
-		"and so is the learner": {func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0); f.Members[3].Status, f.Members[3].Healthy = nil, false }, "member remove node3"},
+		"another is down":     {func(f *facts) { f.stop(1) }, "start etcd on node1"},
+		"this one is damaged": {func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, "member promote node3"},
+		"and so is the learner": {func(f *facts) {
+			f.onNode().Data.Damaged = true
+			f.stop(0)
+			f.Members[3].Status, f.Members[3].Healthy = nil, false
+		}, "member remove node3"},
 	} {
 		f := kubeadm(4)
 		f.learner(time.Second, 0)
