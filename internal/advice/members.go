@@ -114,12 +114,7 @@ func Promote(m etcd.MemberView) Action {
 }
 
 // LearnerFirst is for a learner that keeps another member from being replaced.
-func LearnerFirst(m etcd.MemberView) Action {
-	if m.Healthy {
-		return say("first promote the learner, because etcd takes no second one: %s", promote(m))
-	}
-	return say("first remove the learner, because etcd takes no second one: %s", command.New(command.Cluster, "member", "remove", m.Argument()))
-}
+func LearnerFirst(m etcd.MemberView) Action { return makeRoom(m) }
 
 // AwaitLearner is Promote for one that is still catching up.
 func AwaitLearner(m etcd.MemberView) Action { return Promote(m).after("wait for it, and ") }

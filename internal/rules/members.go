@@ -201,6 +201,8 @@ func (f facts) hiddenFromOthers(m etcd.MemberView) []Finding {
 	switch own, pod := f.Node != nil && m.Source == f.Own, f.Pods[m.Source]; {
 	case own && pod != nil && movedAway(m, pod), !own && f.visited(m): // its settings tell more
 		return nil
+	case own && pod != nil && slices.ContainsFunc(pod.PeerURLs, remote): // it listens at both
+		fix = advice.UpdatePeerURLs(f.Etcdctl, m.Member.ID, pod.PeerURLs)
 	case own:
 		fix = advice.ListenForPeers()
 	}

@@ -139,6 +139,12 @@ func TestJudge(t *testing.T) {
 			f.Kubeadm, f.Pods, f.Members[0].Member.PeerURLs = false, nil, []string{"http://localhost:2380"}
 			f.Members[0].Member.ClientURLs = []string{"https://10.0.0.1:2379"}
 		}, warning, "where node1 can't reach it", "into etcd's listen-peer-urls"},
+		{"etcd's defaults, and a second address to listen at", 2, func(f *facts) {
+			f.onNode()
+			f.Kubeadm, f.Pods["node0"].Manifest, f.Members[0].Member.PeerURLs = false, "", []string{"http://localhost:2380"}
+			f.Members[0].Member.ClientURLs = []string{"https://10.0.0.1:2379"}
+			f.Pods["node0"].Settings["listen-peer-urls"] = discover.Setting{Value: "http://localhost:2380,https://10.0.0.1:2380"}
+		}, warning, "where node1 can't reach it", "member update 1 --peer-urls=https://10.0.0.1:2380"},
 		{"no volume", 3, func(f *facts) { f.Pods["node1"].DataDir = "" }, critical, "node1 is on no volume", "hostPath"},
 		{"no volume, and it crashes", 3, func(f *facts) { f.Pods["node0"].DataDir = ""; f.onNode().Elsewhere.Dir = "/data"; f.stop(0) },
 			critical, "node0 is on no volume", "on node0 back to /data; if that data is out of date, replace it"},

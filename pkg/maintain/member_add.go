@@ -14,11 +14,16 @@ import (
 // add plans to add a member.
 func (p *memberPlanner) add(member NewMember) {
 	if there := p.waiting(member); there != nil {
-		if p.stranded(member) {
-			p.plan.Refusals, p.noQuorum = nil, false // starting it is no way out
-			p.unreachable(member)
-		} else {
+		switch {
+		case !p.stranded(member):
 			p.plan.Existing = there
+		case p.noQuorum: // neither starting it nor a change of the list is a way out
+			p.plan.Refusals = []Refusal{{
+				"quorum is lost, and " + member.Name + " can't join, because the others are listed at loopback addresses",
+				command.Textf("get the way out, as root on the node of a member that has data: %s", command.New(command.Nothing, "status", "--on-node")),
+			}}
+		default:
+			p.unreachable(member)
 		}
 		return
 	}

@@ -112,6 +112,11 @@ func TestMemberPlans(t *testing.T) {
 		{name: "a learner that can't reach the only one", n: 2, change: hidden, plan: of(PlanPromote, "2"),
 			refuses: "where 2 can't reach it", instead: "member update 1"},
 		{name: "it is there, and reaches another", n: 4, change: hidden, plan: add(d)},
+		{name: "it is there as a voter, and can't reach the only one", n: 2, change: func(o *etcd.Overview) {
+			hidden(o)
+			fell(o, 1)
+			o.Members[1].Member.Learner, o.Verdict.HasQuorum = false, new(false)
+		}, plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true}), refuses: "quorum is lost, and b can't join", instead: "status --on-node"},
 		{name: "it is there, and waits", n: 4, change: func(o *etcd.Overview) { learns(o); o.Members[3].Member.Name = "" }, plan: add(d)},
 		{name: "it is there, and quorum is lost without it", n: 2, change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Verdict.HasQuorum = new(false) },
 			plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
