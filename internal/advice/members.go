@@ -43,7 +43,7 @@ func AddMember(name string, peers []string) Action {
 		if s.Learner == nil || slices.Equal(s.Learner.Member.PeerURLs, peers) {
 			return say("add it to the cluster: %s", s.add(name, peers))
 		}
-		return makeRoom(*s.Learner).Then(say("add %s to the cluster: %s", name, s.add(name, peers)))
+		return LearnerFirst(*s.Learner).Then(say("add %s to the cluster: %s", name, s.add(name, peers)))
 	})
 }
 
@@ -53,8 +53,8 @@ func (s Site) add(name string, peers []string) command.Command {
 	return command.New(command.Cluster, "member", "add", name, "--peer-urls", peerURLs)
 }
 
-// makeRoom ends a join that is under way, because etcd takes only one learner at a time.
-func makeRoom(m etcd.MemberView) Action {
+// LearnerFirst ends a join that is under way, because etcd takes only one learner at a time.
+func LearnerFirst(m etcd.MemberView) Action {
 	if m.Healthy || m.NotAsked {
 		return say("promote %s first, because etcd takes one learner at a time: %s", m.Name, promote(m))
 	}
@@ -76,7 +76,7 @@ func AddVoter() Action {
 		case s.Learner.Healthy: // it is the missing voter
 			return say("promote the learner %s: %s", s.Learner.Name, promote(*s.Learner))
 		}
-		return makeRoom(*s.Learner).Then(add)
+		return LearnerFirst(*s.Learner).Then(add)
 	})
 }
 
@@ -112,9 +112,6 @@ func RegisterNode(node string) Action {
 func Promote(m etcd.MemberView) Action {
 	return say("promote it: %s", promote(m))
 }
-
-// LearnerFirst is for a learner that keeps another member from being replaced.
-func LearnerFirst(m etcd.MemberView) Action { return makeRoom(m) }
 
 // AwaitLearner is Promote for one that is still catching up.
 func AwaitLearner(m etcd.MemberView) Action { return Promote(m).after("wait for it, and ") }

@@ -236,8 +236,8 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
 }
 
-// hungUp reports whether a member took the connection, and ended it. Its etcd is then started, and crashes.
-// A port-forward takes every connection.
+// hungUp reports whether a member took the connection, and ended it. So something listens there, such as an etcd that
+// crashes after each start. A port-forward shows nothing of the kind, because it takes every connection.
 func (f facts) hungUp(m etcd.MemberView) bool {
 	return !f.Kubernetes && m.Status == nil && strings.HasSuffix(m.Error, "read: connection reset by peer")
 }
