@@ -141,6 +141,7 @@ linters:
             - golang.org/x/sync/errgroup
             - google.golang.org/protobuf
             - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/warning
             - github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay
             - github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -139,8 +140,8 @@ func (s *Session) WriterRecipients(f ArchiveFlags) ([]age.Recipient, error) {
 		return nil, BadRecipient(err)
 	}
 	if len(recipients) == 1 {
-		s.Noticef("warning: if you lose this one private key, the backup can't be read; create a second key, and add it with --recipient: %s",
-			command.New(command.Nothing, "keygen", "-f", "second-key.txt"))
+		s.Warn(warning.Advisory("if you lose this one private key, the backup can't be read; create a second key, and add it with --recipient: %s",
+			command.New(command.Nothing, "keygen", "-f", "second-key.txt")))
 	}
 	return recipients, nil
 }

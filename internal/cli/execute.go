@@ -37,6 +37,9 @@ func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []strin
 	root.SetOut(s.Out)
 	root.SetErr(s.ErrOut)
 	ran, err := root.ExecuteContextC(ctx)
+	if err == nil && len(s.Shortfalls()) > 0 {
+		err = errIncomplete
+	}
 	if err == nil {
 		return ExitOK
 	}

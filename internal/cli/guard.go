@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	judge "github.com/kubectl-etcd/kubectl-etcd/internal/rules"
@@ -61,7 +62,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	seen := facts.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: true}.Observe(ctx, overview, needs)
 	all := judge.Evaluate(seen)
 	for _, found := range all.Warning(g.op) {
-		t.NoticeWrapped("warning: %s", found.Text)
+		t.Warn(warning.Advisory("%s", found.Text))
 	}
 	blocking := all.Blocking(g.op)
 	var ids []string
@@ -71,7 +72,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	anyway := rerun.Set("--overrule", rerun.List(rerun.Each(slices.Compact(ids))...))
 	for _, found := range blocking {
 		if slices.Contains(g.overruled, string(found.Rule())) {
-			t.NoticeWrapped("warning: overruled: %s", found.Text)
+			t.Warn(warning.Advisory("overruled: %s", found.Text))
 			continue
 		}
 		instead := command.Textf("%s; to continue anyway, at the risk of losing data: %s", found.Fix, anyway)

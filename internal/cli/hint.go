@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubeflags"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -50,7 +51,10 @@ func typed(c *cobra.Command) command.Line {
 }
 
 // CompleteCommands adds the flags that lead to the same etcd to the commands of a plan.
-func (s *Session) CompleteCommands(refusals []maintain.Refusal, texts ...[]command.Text) {
+func (s *Session) CompleteCommands(refusals []maintain.Refusal, warnings []warning.Warning, texts ...[]command.Text) {
+	for i := range warnings {
+		warnings[i] = warnings[i].With(s.HintFlags)
+	}
 	for i := range refusals {
 		refusals[i].Instead = refusals[i].Instead.With(s.HintFlags)
 	}

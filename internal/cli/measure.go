@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -41,7 +42,7 @@ func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters [
 			if err == nil || ctx.Err() != nil {
 				return clusters, nil, err
 			}
-			t.NoticeWrapped("warning: not every round trip can be measured, because the pods don't start: %v", err)
+			t.Warn(warning.Advisory("not every round trip can be measured, because the pods don't start: %v", err))
 		}
 	}
 	clusters, err = connect.Open(ctx, options)
@@ -100,7 +101,7 @@ func (t *Target) AskToMeasure(ctx context.Context, unasked []discover.Cluster) (
 		return false, ctx.Err()
 	}
 	if err := t.findBuilds(ctx, unasked); err != nil {
-		t.NoticeWrapped("warning: not every round trip can be measured: %v", err)
+		t.Warn(warning.Advisory("not every round trip can be measured: %v", err))
 		return false, nil
 	}
 	nodes := relayNodes(unasked)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 )
 
 // A Mode is one way in which a command works, with the flags that it uses then. Several modes may be on at once, such as
@@ -197,7 +198,7 @@ func (s *Session) Leave(m Mode) {
 }
 
 func (s *Session) warnOf(u unused) {
-	s.Noticef("warning: %s %s ignored: %s", overruleOf(s.flags).asGiven(u.list()), u.number("is", "are"), u.reason())
+	s.Warn(warning.Advisory("%s %s ignored: %s", overruleOf(s.flags).asGiven(u.list()), u.number("is", "are"), u.reason()))
 }
 
 func (u unused) list() string {

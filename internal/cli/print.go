@@ -1,11 +1,16 @@
 package cli
 
-import "github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+import (
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
 
-// Print writes a command's result to stdout: result if the output is for programs, or else what view shows.
+// Print writes a command's result to stdout: result if the output is for programs, or else what view shows. A shortfall in
+// result counts as one given to [Session.Warn]. Programs find them all in the field "shortfalls".
 func (s *Session) Print(result render.Structured, view func(*render.Screen)) error {
+	s.Heed(warning.Shortfalls(result)...)
 	if s.Format.Structured() {
-		return s.Format.Print(s.Out, result)
+		return s.Format.Print(s.Out, render.Lacking(result, warning.Strings(s.Shortfalls())))
 	}
 	screen := s.Screen()
 	view(screen)

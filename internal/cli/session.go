@@ -66,6 +66,8 @@ type Session struct {
 
 	saidOfBuilds *sync.Map // the notices of Builds
 
+	shortfalls *shortfalls // see Heed
+
 	system *atomic.Pointer[distro.System] // of the cluster that was last opened
 
 	logins *node.Logins // to the hosts of --ssh
@@ -86,6 +88,7 @@ func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) 
 		Log:       slog.New(slog.DiscardHandler),
 
 		saidOfBuilds: new(sync.Map),
+		shortfalls:   new(shortfalls),
 		system:       new(atomic.Pointer[distro.System]),
 	}
 	s.logins = &node.Logins{Password: s.askSudoPassword}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -84,8 +85,8 @@ func (s *PodShells) On(ctx context.Context, k *connect.Kubernetes, pod discover.
 func (s *PodShells) Ask(ctx context.Context, k *connect.Kubernetes, c discover.Cluster, yes bool, bySSH command.Text) (targets []node.Target, err error) {
 	for _, pod := range c.Pods {
 		if !pod.NodeReady {
-			s.Session.Noticef("warning: node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s",
-				pod.Node, rerun.Set("--ssh", rerun.Login).With(s.Session.HintFlags))
+			s.Session.Warn(warning.Advisory("node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s",
+				pod.Node, rerun.Set("--ssh", rerun.Login)))
 			continue
 		}
 		shell, err := s.On(ctx, k, pod)
@@ -105,6 +106,6 @@ func (s *PodShells) Ask(ctx context.Context, k *connect.Kubernetes, c discover.C
 // Close deletes the pods, even if ctx has ended. No shell may be in use.
 func (s *PodShells) Close(ctx context.Context) {
 	for _, err := range node.Each(slices.Collect(maps.Values(s.shells)), func(_ int, shell *relay.Shell) error { return shell.Close(ctx) }) {
-		s.Session.NoticeWrapped("warning: a temporary pod could not be deleted, and ends within an hour: %v", err)
+		s.Session.Warn(warning.Advisory("a temporary pod could not be deleted, and ends within an hour: %v", err))
 	}
 }

@@ -26,6 +26,7 @@ func (s *Session) SourceSpec(f ArchiveFlags, etcd string) source.Spec {
 		Archive: archive, Scratch: f.ScratchDir, Stdin: s.In, Fetch: (&fetcher{Session: s, caFile: f.CAFile}).fetch,
 		// A key file is read once, because it may be a pipe or need a passphrase.
 		Identities: sync.OnceValues(func() ([]age.Identity, error) { return store.ReadIdentities(f.Identities, s.AskPassphrase) }),
+		Warn:       s.Warn,
 		Notice:     func(text command.Text) { s.Noticef("%s", text.With(s.HintFlags)) },
 	}
 }

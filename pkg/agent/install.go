@@ -12,6 +12,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 )
 
 // apiLimit is how long a few requests to the API server may take.
@@ -33,8 +35,8 @@ type Result struct {
 	// ReadBack is how the caller has read the backup.
 	ReadBack ReadBack `json:"readBack"`
 	// Missing says what is not as it was asked for, although the backup works.
-	Missing  []string `json:"missing,omitempty"`
-	Warnings []string `json:"warnings,omitempty"`
+	Missing  []string          `json:"missing,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 }
 
 // Install carries out a plan, and returns when the agents' first backup was read back. Agents that ran before keep
@@ -67,7 +69,7 @@ func (in *Installer) Install(ctx context.Context, p *Plan) (*Result, error) {
 	}
 	if p.Replaces && result.ReadBack == NotRead && (result.Proof == nil || result.Proof.Outcome != Passed) {
 		p.installed.Deployment = nil // nothing has shown that the new agents can replace it
-		result.Warnings = append(result.Warnings, "Deployment "+p.Name+" keeps running, until a backup of the new agents is read back")
+		result.Warnings = append(result.Warnings, warning.Advisory("Deployment %s keeps running, until a backup of the new agents is read back", p.Name))
 	}
 	if err := in.finish(ctx, p); err != nil {
 		return nil, err

@@ -149,12 +149,12 @@ func TestWaitingChangesAreNamed(t *testing.T) {
 		t.Fatalf("while the store works: %v, %v", warnings, err)
 	}
 	s.outage.Store(true)
-	if warnings := s.WaitingChanges(t.Context(), installed); len(warnings) != 1 || !strings.Contains(warnings[0], "agent on a has changes") {
+	if warnings := s.WaitingChanges(t.Context(), installed); len(warnings) != 1 || !strings.Contains(warnings[0].String(), "agent on a has changes") {
 		t.Errorf("during an outage: %v", warnings)
 	}
 	s.Dial = func(context.Context, string, string, int) (net.Conn, error) { return nil, context.DeadlineExceeded }
 	warnings := s.WaitingChanges(t.Context(), installed)
-	if len(warnings) == 0 || !strings.Contains(warnings[0], "not known whether the agent on a has changes") {
+	if len(warnings) == 0 || !strings.Contains(warnings[0].String(), "not known whether the agent on a has changes") {
 		t.Errorf("if no agent answers in time: %v", warnings)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -94,7 +95,8 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 		return nil
 	}
 	p.request.Options.Node, p.Nodes, p.LeftOut = p.FolderNode, []string{p.FolderNode}, nil
-	result.Warnings = append(result.Warnings, fmt.Sprintf("%s is not shared between the control plane nodes, so only %s has an agent: the backup stops when that node does", folder, p.FolderNode))
+	result.Warnings = append(result.Warnings, warning.Advisory("%s is not shared between the control plane nodes, so only %s has an agent: "+
+		"the backup stops when that node does", folder, p.FolderNode))
 	return nil
 }
 

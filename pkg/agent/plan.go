@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -52,10 +53,10 @@ type Plan struct {
 	// NodeFiles are the paths from which the agents store their nodes' files.
 	NodeFiles []filebackup.Mount `json:"nodeFiles,omitempty"`
 	// Secret gets the caller's credentials.
-	Secret        string   `json:"secret,omitempty"`
-	Defrag        string   `json:"defrag,omitempty"` // the CronJob's schedule
-	RemovesDefrag bool     `json:"removesDefrag,omitempty"`
-	Warnings      []string `json:"warnings,omitempty"`
+	Secret        string            `json:"secret,omitempty"`
+	Defrag        string            `json:"defrag,omitempty"` // the CronJob's schedule
+	RemovesDefrag bool              `json:"removesDefrag,omitempty"`
+	Warnings      []warning.Warning `json:"warnings,omitempty"`
 
 	request   Request
 	installed Installed
@@ -111,20 +112,22 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 }
 
 // WaitingChanges warns of installed agents that have changes which the store has not taken yet, or can't be asked.
-func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []string) {
+func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []warning.Warning) {
 	if installed.DaemonSet == nil {
 		return nil
 	}
 	pods, err := in.podsOf(ctx, installed.DaemonSet)
 	if err != nil {
-		return []string{"it is not known whether the agents have changes that wait for the store, which are lost when they end: " + err.Error()}
+		return []warning.Warning{warning.Advisory("it is not known whether the agents have changes that wait for the store, which are lost when they end: %s",
+			err.Error())}
 	}
 	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
-			warnings = append(warnings, "the agent on "+a.Node+" has changes that wait for the store. They are lost when it ends: if you can, let it upload them first")
+			warnings = append(warnings, warning.Advisory("the agent on %s has changes that wait for the store. They are lost when it ends: if you can, "+
+				"let it upload them first", a.Node))
 		}
 		if a.Silent != "" && !a.Single {
-			warnings = append(warnings, fmt.Sprintf(
+			warnings = append(warnings, warning.Advisory(
 				"it is not known whether the agent on %s has changes that wait for the store, which are lost when it ends: %s", a.Node, a.Silent))
 		}
 	}

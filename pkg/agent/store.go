@@ -16,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -34,7 +35,7 @@ type Store struct {
 	CA string
 	// InCluster means that the store is a Service of the cluster itself.
 	InCluster bool
-	Warnings  []string
+	Warnings  []warning.Warning
 }
 
 // StoreRequest says which store the agents use, and how.
@@ -67,7 +68,7 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	}
 	profile, location := handover.Profile(r.Location)
 	if profile != "" && s.Credentials == nil {
-		s.Warnings = append(s.Warnings, "the agents don't get the keys of the profile "+profile+", because they have another login")
+		s.Warnings = append(s.Warnings, warning.Advisory("the agents don't get the keys of the profile %s, because they have another login", profile))
 	}
 	s.Location = location.With(login.Env)
 	host := handover.Host(location, login.Env)
@@ -93,10 +94,11 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	err = bucket.Try(trust.Watch(ctx))
 	s.CA = string(trust.Missing())
 	if try, ok := errors.AsType[*store.TryError](err); ok && try.Step == "delete" && r.NeverDeletes {
-		s.Warnings, err = append(s.Warnings, "a test object stays in the store: "+err.Error()), nil
+		s.Warnings, err = append(s.Warnings, warning.Advisory("a test object stays in the store: %s", err.Error())), nil
 	}
 	if err == nil && !r.NeverDeletes && bucket.KeepsDeleted(ctx) {
-		s.Warnings = append(s.Warnings, "the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old versions")
+		s.Warnings = append(s.Warnings, warning.Advisory("the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old "+
+			"versions"))
 	}
 	if err == nil {
 		s.Bucket = bucket
@@ -153,7 +155,7 @@ func (s *Store) trustUntried(trust *handover.Trust) {
 	named, leftOut := trust.Named()
 	if s.CA = string(named); leftOut && s.Location.Endpoint() != "" {
 		s.Warnings = append(s.Warnings,
-			"the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --store-ca")
+			warning.Advisory("the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --store-ca"))
 	}
 }
 
@@ -192,12 +194,12 @@ func InCluster(ctx context.Context, client coreclient.ServicesGetter, location s
 // InClusterWarning is for a store that is a Service.
 const InClusterWarning = "the store runs in this cluster, so it may be down or lost just when you need the backup"
 
-func hostWarnings(host string, inCluster bool) []string {
+func hostWarnings(host string, inCluster bool) []warning.Warning {
 	switch ip := net.ParseIP(host); {
 	case inCluster:
-		return []string{InClusterWarning}
+		return []warning.Warning{warning.Advisory(InClusterWarning)}
 	case host == "localhost" || ip != nil && ip.IsLoopback():
-		return []string{"for each agent, " + host + " is its own node, and not this machine"}
+		return []warning.Warning{warning.Advisory("for each agent, %s is its own node, and not this machine", host)}
 	}
 	return nil
 }

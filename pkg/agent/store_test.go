@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
@@ -80,7 +81,8 @@ func TestSecretThatWillFail(t *testing.T) {
 		t.Setenv("AWS_CA_BUNDLE", "")
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: "keys"}, Data: map[string][]byte{test.name: []byte(test.value)}}
 		got, err := newSite(t, secret).TryStore(t.Context(), agent.StoreRequest{Location: location, Untried: true, Options: agent.Options{Namespace: space, EnvFrom: "keys"}})
-		if warnings := strings.Join(got.Warnings, "\n"); !errors.Is(err, test.err) || !strings.Contains(warnings, test.warns) || test.warns == "" && warnings != "" {
+		if warnings := strings.Join(warning.Strings(got.Warnings), "\n"); !errors.Is(err, test.err) || !strings.Contains(warnings,
+			test.warns) || test.warns == "" && warnings != "" {
 			t.Errorf("%+v: %q, %v", test, warnings, err)
 		}
 	}

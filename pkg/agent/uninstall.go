@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
@@ -30,7 +31,7 @@ type Removal struct {
 	// Left is what Uninstall has returned.
 	Left []string `json:"left,omitempty"`
 	// Warnings are those of WaitingChanges.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 }
 
 // PlanRemoval returns what Uninstall would remove.

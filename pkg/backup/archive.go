@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -58,7 +59,7 @@ type Notice struct {
 	Start    *StartNotice
 	Capture  *capture.Event
 	Progress *Event // of a base that is being taken
-	Warning  string
+	Warning  warning.Warning
 	Err      error // from the store or from a base; it will be retried
 	NoBase   bool  // Err is why a base was not taken
 	// Waiting is set with the Err of a segment: the number of segments that wait for the store. Captured is their last
@@ -82,10 +83,10 @@ type SegmentNotice struct {
 
 // BaseNotice reports a base that was written to the archive.
 type BaseNotice struct {
-	Mark     store.Mark       `json:"mark"`
-	Info     store.Info       `json:"info"`
-	Timeline store.TimelineID `json:"timeline"`
-	Warnings []string         `json:"warnings,omitempty"`
+	Mark     store.Mark        `json:"mark"`
+	Info     store.Info        `json:"info"`
+	Timeline store.TimelineID  `json:"timeline"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 }
 
 // StartNotice reports where in the archive Follow starts to capture, or starts again.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -34,8 +35,8 @@ func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer
 	a.catchUp(ctx)
 	meter := &meter{attempt: a, w: to(ctx), began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
-	for _, warning := range a.candidate.warnings {
-		meter.report(Event{Note: "warning: " + warning})
+	for _, w := range a.candidate.warnings {
+		meter.report(Event{Note: warning.AdvisoryLine("%s", w)})
 	}
 	guard := a.newGuard(ctx, meter)
 	if guard.note != "" {
@@ -62,7 +63,8 @@ func (a *attempt) catchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, a.options.Timeout)
 	defer cancel()
 	if err := a.candidate.Client.Health(ctx); err != nil && len(a.candidate.warnings) == 0 {
-		a.candidate.warnings = []string{fmt.Sprintf("the latest writes may be missing, because %s could not confirm that it has them (%v); to get them, back up another member with --from", a.candidate.Name, err)}
+		a.candidate.warnings = []warning.Warning{warning.Advisory("the latest writes may be missing, because %s could not confirm that it has them (%v); "+
+			"to get them, back up another member with --from", a.candidate.Name, err)}
 	}
 }
 
@@ -92,13 +94,13 @@ func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
 		Duration:      took,
 		WithoutQuorum: a.candidate.withoutQuorum,
 		Doubtful:      len(a.candidate.warnings) > 0,
-		Warnings:      append(a.candidate.warnings, etcd.Expiring(a.candidate.Name, a.candidate.Client.Certificates(), time.Now())...),
+		Warnings:      append(a.candidate.warnings, a.expiring()...),
 	}, nil
 }
 
 // formerMembers warns of members that the snapshot has, and the cluster doesn't. etcdctl 3.4 leaves those of the old
 // cluster in the database when it restores one (etcd issue 13196).
-func (a *attempt) formerMembers(ctx context.Context, stored []etcd.Member) (warnings []string) {
+func (a *attempt) formerMembers(ctx context.Context, stored []etcd.Member) (warnings []warning.Warning) {
 	ctx, cancel := context.WithTimeout(ctx, a.options.Timeout)
 	defer cancel()
 	live, err := a.candidate.Client.Members(ctx)
@@ -107,7 +109,8 @@ func (a *attempt) formerMembers(ctx context.Context, stored []etcd.Member) (warn
 	}
 	for _, m := range stored {
 		if !slices.ContainsFunc(live, func(l etcd.Member) bool { return l.ID == m.ID }) {
-			warnings = append(warnings, fmt.Sprintf("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost", m.Name, m.ID))
+			warnings = append(warnings, warning.Advisory("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
+				m.Name, m.ID))
 		}
 	}
 	return warnings
@@ -194,4 +197,12 @@ func (m *meter) silence() time.Duration {
 		return 0
 	}
 	return time.Since(time.Unix(0, received))
+}
+
+// expiring returns a warning for each certificate of the connection that expires soon.
+func (a *attempt) expiring() (warnings []warning.Warning) {
+	for _, text := range etcd.Expiring(a.candidate.Name, a.candidate.Client.Certificates(), time.Now()) {
+		warnings = append(warnings, warning.Advisory("%s", text))
+	}
+	return warnings
 }

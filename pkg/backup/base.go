@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -137,7 +138,7 @@ func (b *base) commit(ctx context.Context, m store.Mark, info store.Info, c *sna
 	}
 	if timeline != b.timeline {
 		if err := b.options.Archive.DiscardBase(ctx, b.timeline, m); err != nil {
-			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: fmt.Sprintf("a second copy of the base stays in timeline %s: %v", b.timeline, err)})
+			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: warning.Advisory("a second copy of the base stays in timeline %s: %v", b.timeline, err)})
 		}
 	}
 	return &BaseNotice{Mark: m, Info: info, Timeline: timeline}, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -182,7 +183,7 @@ func (s *session) lookAround(ctx context.Context) error {
 func (s *session) setCompany(all []*store.Contents) {
 	c := s.companyIn(all)
 	if c.other != "" && c.other != s.knownCompany().other {
-		s.notify(Notice{Warning: c.other + "; stop the copy's backup, or give it an archive of its own"})
+		s.notify(Notice{Warning: warning.Advisory("%s; stop the copy's backup, or give it an archive of its own", c.other)})
 	}
 	s.company.Store(&c)
 }

@@ -22,6 +22,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -104,7 +105,7 @@ type Report struct {
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Warnings are reasons to doubt the snapshot: its member is CORRUPT, leaderless or behind, or
 	// another member failed.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 }
 
 // SaveFile writes a snapshot to options.Path. The file appears only when it is complete and
@@ -194,7 +195,7 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 		if err == nil {
 			report.Tries = i + 1
 			for _, f := range failures {
-				report.Warnings = append(report.Warnings, f.Member+" gave no snapshot: "+etcd.Shorten(f.Err))
+				report.Warnings = append(report.Warnings, warning.Advisory("%s gave no snapshot: %s", f.Member, etcd.Shorten(f.Err)))
 			}
 			return report, nil
 		}

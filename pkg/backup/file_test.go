@@ -237,7 +237,7 @@ func wantWarnings(t *testing.T, report *backup.Report, want ...string) {
 		t.Fatalf("warnings %q, want %q", report.Warnings, want)
 	}
 	for i, warning := range report.Warnings {
-		if !strings.HasPrefix(warning, want[i]) {
+		if !strings.HasPrefix(warning.String(), want[i]) {
 			t.Errorf("warning %q, want %q", warning, want[i])
 		}
 	}

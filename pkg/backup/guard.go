@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -84,7 +85,8 @@ func (g *guard) warnUnwatched(ctx context.Context, err error) {
 		return
 	}
 	g.warned = true
-	g.meter.report(Event{Note: fmt.Sprintf("warning: the size of %s's database is unknown (%v): until it is known again, the backup can't stop before the quota is reached",
+	g.meter.report(Event{Note: warning.AdvisoryLine("the size of %s's database is unknown (%v): until it is known again, "+
+		"the backup can't stop before the quota is reached",
 		g.attempt.candidate.Name, err)})
 }
 

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -162,7 +163,8 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 		isMain := o.Archive.ID().Etcd == "main"
 		id, err := identifyMember(ctx, source.Client, o.KubeSystemUID, isMain)
 		if isMain && id.system.denied && o.OnNotice != nil && o.Now != nil {
-			o.OnNotice(Notice{Time: o.Now(), Warning: "the namespace kube-system may not be read in etcd, so a new cluster at the same addresses is not noticed"})
+			o.OnNotice(Notice{Time: o.Now(), Warning: warning.Advisory("the namespace kube-system may not be read in etcd, " +
+				"so a new cluster at the same addresses is not noticed")})
 		}
 		switch {
 		case err != nil:

@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -80,7 +81,7 @@ type Event struct {
 	Voters   int
 	// Disagree means that members have different data. Warning says which.
 	Disagree bool
-	Warning  string
+	Warning  warning.Warning
 }
 
 func (o Options) withDefaults() Options {

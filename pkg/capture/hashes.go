@@ -2,12 +2,12 @@ package capture
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -128,7 +128,8 @@ func (w *compactions) hash(ctx context.Context, source etcd.Source, floor segmen
 	began := time.Now()
 	answer, err := source.Client.HashKV(ctx, int64(floor))
 	if took := time.Since(began); took > slowHash {
-		w.options.OnEvent(Event{Warning: fmt.Sprintf("%s took %s for a hash that it should have kept: it is not asked again", source.Name, took.Round(time.Millisecond))})
+		w.options.OnEvent(Event{Warning: warning.Advisory("%s took %s for a hash that it should have kept: it is not asked again",
+			source.Name, took.Round(time.Millisecond))})
 		w.tooSlow(source.Name)
 	}
 	if err != nil || answer.HashRevision != 0 && answer.HashRevision != int64(floor) {
@@ -156,7 +157,7 @@ func (w *compactions) judge(ctx context.Context, found []segment.Hash) {
 		}
 		at := span{hash.CompactRevision, hash.Revision}
 		if other, there := first[at]; there && other.Hash != hash.Hash {
-			w.options.OnEvent(Event{Warning: fmt.Sprintf("CRITICAL: %v at revision %d: member %s has the hash %d, member %s %d",
+			w.options.OnEvent(Event{Warning: warning.Advisory("CRITICAL: %v at revision %d: member %s has the hash %d, member %s %d",
 				ErrDisagree, hash.Revision, other.Member, other.Hash, hash.Member, hash.Hash), Disagree: true})
 			return
 		}

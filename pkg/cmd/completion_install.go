@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -64,9 +65,10 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 				screen.Line(render.Cell{Text: fmt.Sprintf("ok: kubectl completes %q by %s", cli.CommandName, path)})
 			})
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
-				s.Noticef("warning: kubectl does not find it; add its folder to your PATH: export PATH=%s:\"$PATH\"", command.Quote(filepath.Dir(path)))
+				s.Warn(warning.Advisory("kubectl does not find it; add its folder to your PATH: %s",
+					render.Whole("export PATH="+command.Quote(filepath.Dir(path))+`:"$PATH"`)))
 			} else if !input.SameFile(found, path) {
-				s.Noticef("warning: kubectl uses another file, which comes first on your PATH; delete it: rm %s", command.Quote(found))
+				s.Warn(warning.Advisory("kubectl uses another file, which comes first on your PATH; delete it: %s", render.Whole("rm "+command.Quote(found))))
 			}
 			return err
 		},

@@ -26,7 +26,11 @@ import (
 var printed = map[string]func(t *testing.T, value string) []string{
 	"a learner that never started": func(_ *testing.T, value string) []string {
 		overview := overviewOf(etcd.Member{ID: 9, PeerURLs: []string{value}, Learner: true})
-		return commandsIn(maintain.PlanPromote(overview, overview.Members[0]).Warnings...)
+		var commands []string
+		for _, w := range maintain.PlanPromote(overview, overview.Members[0]).Warnings {
+			commands = append(commands, commandsIn(w.Text())...)
+		}
+		return commands
 	},
 	"a member that is not reached": func(_ *testing.T, value string) []string {
 		overview := overviewOf(etcd.Member{ID: 9, Name: "a", ClientURLs: []string{value}})

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -148,7 +149,7 @@ func (c *Cluster) CheckMember(ctx context.Context, i int, timeout time.Duration)
 		return etcd.ErrOutvoted
 	}
 	if agreement == etcd.Disputed && c.notice != nil {
-		c.notice("warning: the members have different data, and no majority agrees; this reads " + c.Members[i].Name)
+		c.notice(warning.AdvisoryLine("the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -28,10 +29,10 @@ type DisarmOptions struct {
 // DisarmPlan lists the alarms that would be disarmed. If it has Refusals, none are
 // disarmed.
 type DisarmPlan struct {
-	Alarms   []etcd.Alarm   `json:"alarms"`
-	Kept     []etcd.Alarm   `json:"kept,omitempty"` // not disarmed
-	Refusals []Refusal      `json:"refusals,omitempty"`
-	Warnings []command.Text `json:"warnings,omitempty"`
+	Alarms   []etcd.Alarm      `json:"alarms"`
+	Kept     []etcd.Alarm      `json:"kept,omitempty"` // not disarmed
+	Refusals []Refusal         `json:"refusals,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 	// Before are the commands to run first, in order.
 	Before []command.Text `json:"before,omitempty"`
 
@@ -49,7 +50,7 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	p.needsRoom = len(noSpace) > 0 && !options.Force
 	if refusal := quotaRefusal(overview); refusal != nil && len(noSpace) > 0 {
 		if options.Force {
-			p.Warnings = append(p.Warnings, command.Textf("%s: without room, etcd raises NOSPACE again with the next writes", refusal.Reason))
+			p.Warnings = append(p.Warnings, warning.Advisory("%s: without room, etcd raises NOSPACE again with the next writes", refusal.Reason))
 		} else {
 			p.Before = []command.Text{command.Textf("%s", roomCommand(overview))}
 			p.Refusals = append(p.Refusals, *refusal)
@@ -59,13 +60,13 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	case len(corrupt) == 0:
 	case options.Corrupt:
 		p.Alarms = append(p.Alarms, corrupt...)
-		p.Warnings = append(p.Warnings, command.Textf("if the members still differ after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
+		p.Warnings = append(p.Warnings, warning.Advisory("if the members still differ after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
 	case len(noSpace) == 0:
 		p.Kept = corrupt
 		p.Refusals = append(p.Refusals, keepCorrupt())
 	default:
 		p.Kept = corrupt
-		p.Warnings = append(p.Warnings, command.Textf("the alarm CORRUPT stays: %s", keepCorrupt().Reason))
+		p.Warnings = append(p.Warnings, warning.Advisory("the alarm CORRUPT stays: %s", keepCorrupt().Reason))
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -34,14 +35,14 @@ type Moment struct {
 
 // CompactPlan describes a compaction. If it has Refusals, it can't be run.
 type CompactPlan struct {
-	Revision  int64          `json:"revision"`
-	Head      int64          `json:"head"`
-	Compacted int64          `json:"compacted"`
-	Physical  bool           `json:"physical,omitempty"`
-	Moment    *Moment        `json:"moment,omitempty"`
-	Idle      bool           `json:"idle,omitempty"` // the history is already compacted that far
-	Refusals  []Refusal      `json:"refusals,omitempty"`
-	Warnings  []command.Text `json:"warnings,omitempty"`
+	Revision  int64             `json:"revision"`
+	Head      int64             `json:"head"`
+	Compacted int64             `json:"compacted"`
+	Physical  bool              `json:"physical,omitempty"`
+	Moment    *Moment           `json:"moment,omitempty"`
+	Idle      bool              `json:"idle,omitempty"` // the history is already compacted that far
+	Refusals  []Refusal         `json:"refusals,omitempty"`
+	Warnings  []warning.Warning `json:"warnings,omitempty"`
 }
 
 // keepMinutes suggests as much history as the API servers keep.
@@ -56,7 +57,8 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	full := isFull(facts.Overview)
 	if full {
 		p.Physical = true // a defragmentation follows
-		p.Warnings = append(p.Warnings, command.Textf("etcd stays read-only; this deletes all history, frees its space and disarms the alarm: %s", makeRoomCommand))
+		p.Warnings = append(p.Warnings, warning.Advisory("etcd stays read-only; this deletes all history, frees its space and disarms the alarm: %s",
+			makeRoomCommand))
 	}
 	if p.Idle = revision <= facts.Compacted; p.Idle {
 		return p
@@ -74,9 +76,10 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 		refuse(seeCorrupt, "the alarm CORRUPT is active: the history may be needed to find the damaged member")
 	}
 	if facts.Kubernetes && !full { // API servers don't compact a full etcd: they write first
-		p.Warnings = append(p.Warnings, command.Textf("the API servers compact every 5 minutes, unless --etcd-compaction-interval is changed, so this is rarely needed"))
+		p.Warnings = append(p.Warnings, warning.Advisory("the API servers compact every 5 minutes, unless --etcd-compaction-interval is changed, "+
+			"so this is rarely needed"))
 		if facts.Moment == nil {
-			p.Warnings = append(p.Warnings, command.Textf("lists and watches that started before that revision fail with 410 Gone, and start again"))
+			p.Warnings = append(p.Warnings, warning.Advisory("lists and watches that started before that revision fail with 410 Gone, and start again"))
 		}
 	}
 	return p

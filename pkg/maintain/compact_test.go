@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
@@ -47,7 +48,7 @@ func TestPlanCompact(t *testing.T) {
 			reasons = append(reasons, r.Reason)
 		}
 		wantOnly(t, test.name+": refusals", reasons, test.refuses)
-		wantOnly(t, test.name+": warnings", textsOf(p.Warnings), test.warns)
+		wantOnly(t, test.name+": warnings", warning.Strings(p.Warnings), test.warns)
 		if p.Idle != test.idle {
 			t.Errorf("%s: idle is %t", test.name, p.Idle)
 		}
@@ -202,7 +203,7 @@ func TestPlanDisarm(t *testing.T) {
 			reasons = append(reasons, r.Reason)
 		}
 		wantOnly(t, test.name+": refusals", reasons, test.refuses)
-		wantOnly(t, test.name+": warnings", textsOf(p.Warnings), test.warns)
+		wantOnly(t, test.name+": warnings", warning.Strings(p.Warnings), test.warns)
 		if len(p.Alarms) != test.alarms || len(p.Kept) != test.kept || len(p.Before) != test.before {
 			t.Errorf("%s: %+v", test.name, p)
 		}

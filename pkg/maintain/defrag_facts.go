@@ -3,6 +3,7 @@ package maintain
 import (
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -135,14 +136,14 @@ type SkippedMember struct {
 
 // DefragPlan lists what would be done, in order. If it has Refusals, nothing is done.
 type DefragPlan struct {
-	Steps    []DefragStep    `json:"steps"`
-	Skipped  []SkippedMember `json:"skipped,omitempty"`
-	Refusals []Refusal       `json:"refusals,omitempty"`
-	Warnings []command.Text  `json:"warnings,omitempty"`
-	Gain     int64           `json:"gain"` // bytes, of all members together
-	Leader   etcd.ID         `json:"leader,omitzero"`
-	Members  []etcd.ID       `json:"members"` // the member list when the plan was made, sorted
-	Force    bool            `json:"force,omitempty"`
+	Steps    []DefragStep      `json:"steps"`
+	Skipped  []SkippedMember   `json:"skipped,omitempty"`
+	Refusals []Refusal         `json:"refusals,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
+	Gain     int64             `json:"gain"` // bytes, of all members together
+	Leader   etcd.ID           `json:"leader,omitzero"`
+	Members  []etcd.ID         `json:"members"` // the member list when the plan was made, sorted
+	Force    bool              `json:"force,omitempty"`
 
 	moreRoom command.Text // what is left to do if the plan frees too little
 	system   distro.System

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -100,7 +101,7 @@ func (p *planner) refuse(instead command.Text, format string, args ...any) {
 }
 
 func (p *planner) warn(format string, args ...any) {
-	p.plan.Warnings = append(p.plan.Warnings, command.Textf(format, args...))
+	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(format, args...))
 }
 
 func (p *planner) skip(view etcd.MemberView, why string) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -241,7 +242,7 @@ func TestPlanDefrag(t *testing.T) {
 		}
 		wantOnly(t, test.name+": refusals", reasons, test.refuses)
 		wantOnly(t, test.name+": refusals say instead", reasons, test.refuses, test.instead)
-		wantOnly(t, test.name+": warnings", textsOf(p.Warnings), test.warns)
+		wantOnly(t, test.name+": warnings", warning.Strings(p.Warnings), test.warns)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
@@ -104,7 +105,8 @@ func TestPlanSaysThatAQuotaIsNotKnown(t *testing.T) {
 	f := calm()
 	f.Overview.Members[1].Alarms, f.Overview.Members[1].Quota = []string{NoSpace}, 0
 	p := PlanDefrag(f, DefragOptions{})
-	if said := strings.Join(textsOf(p.Warnings), "\n"); len(p.Refusals) > 0 || !strings.Contains(said, "the quota of b is not known, so NOSPACE is disarmed on trial") {
+	if said := strings.Join(warning.Strings(p.Warnings), "\n"); len(p.Refusals) > 0 || !strings.Contains(said,
+		"the quota of b is not known, so NOSPACE is disarmed on trial") {
 		t.Errorf("got %q, and the refusals %v", said, p.Refusals)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
@@ -57,13 +58,13 @@ func (s MemberStep) String() string {
 
 // MemberPlan lists the changes, in order. If it has Refusals, none is made.
 type MemberPlan struct {
-	Steps    []MemberStep   `json:"steps"`
-	Before   Shape          `json:"before"`
-	After    Shape          `json:"after"`
-	Refusals []Refusal      `json:"refusals,omitempty"`
-	Warnings []command.Text `json:"warnings,omitempty"`
-	Members  []etcd.ID      `json:"members"` // the member list when the plan was made, sorted
-	Leader   etcd.ID        `json:"leader,omitzero"`
+	Steps    []MemberStep      `json:"steps"`
+	Before   Shape             `json:"before"`
+	After    Shape             `json:"after"`
+	Refusals []Refusal         `json:"refusals,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
+	Members  []etcd.ID         `json:"members"` // the member list when the plan was made, sorted
+	Leader   etcd.ID           `json:"leader,omitzero"`
 	// Existing is the requested member, if it is already in the list and was never started.
 	Existing *etcd.Member `json:"there,omitempty"`
 }
@@ -244,7 +245,7 @@ func (p *memberPlanner) refuse(instead command.Text, format string, args ...any)
 }
 
 func (p *memberPlanner) warn(format string, args ...any) {
-	p.plan.Warnings = append(p.plan.Warnings, command.Textf(format, args...))
+	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(format, args...))
 }
 
 // after adds the effect of a step to the plan's shape.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -192,7 +193,7 @@ func TestMemberPlans(t *testing.T) {
 			case test.refuses != "" && (!strings.Contains(p.Refusals[0].Reason, test.refuses) || !strings.Contains(p.Refusals[0].Instead.String(), test.instead)):
 				t.Errorf("refused %+v", p.Refusals)
 			}
-			if test.warns != "" && !slices.ContainsFunc(textsOf(p.Warnings), func(w string) bool { return strings.Contains(w, test.warns) }) {
+			if test.warns != "" && !slices.ContainsFunc(warning.Strings(p.Warnings), func(w string) bool { return strings.Contains(w, test.warns) }) {
 				t.Errorf("warnings %q, want %q", p.Warnings, test.warns)
 			}
 		})

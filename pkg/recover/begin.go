@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -156,8 +157,8 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	if err != nil {
 		return err
 	}
-	for _, warning := range saved.Warnings() {
-		r.say("warning: %s", warning)
+	for _, w := range saved.Warnings() {
+		r.say("%s", warning.AdvisoryLine("%s", w))
 	}
 	file, err := snapshot.Open(ctx, r.SnapshotPath())
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
@@ -46,9 +47,9 @@ type Review struct {
 	// Agents are the backup agents in the snapshot, and in this node's data.
 	Agents agents.States `json:"agents,omitzero"`
 	// Warnings are those of the snapshot file.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 	// Cautions say what to do about the versions of the API server and the kubelets, and about a CA that is not known.
-	Cautions []string `json:"cautions,omitempty"`
+	Cautions []warning.Warning `json:"cautions,omitempty"`
 }
 
 // Review inspects a snapshot. It returns an error if the snapshot can't be restored on this node. If it is from another CA

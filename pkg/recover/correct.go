@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -84,7 +85,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 			return ctx.Err() // there may be old data that takes longer to read
 		}
 		if r.encryptsPods() {
-			r.say("warning: pods are encrypted, so one that has moved since the backup may run twice for a moment")
+			r.say("%s", warning.AdvisoryLine("pods are encrypted, so one that has moved since the backup may run twice for a moment"))
 			return nil
 		}
 		r.say("pods with volumes may have moved since the backup; none starts until the kubelets have caught up")

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -106,8 +107,8 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 	}
 	kv, err := machines.Enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
 	if errors.Is(err, machines.ErrEncrypted) {
-		r.say("warning: %s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
-			name, err, command.Join([]string{"kubectl", "label", "node", name, role.Labels()[0] + "="}))
+		r.say("%s", warning.AdvisoryLine("%s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
+			name, err, command.Join([]string{"kubectl", "label", "node", name, role.Labels()[0] + "="})))
 		return nil
 	}
 	if err != nil || kv == nil {
@@ -120,7 +121,8 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 	case !put.Succeeded:
 		return errors.New("the Node " + name + " was written meanwhile")
 	case kv.ModRevision == 0:
-		r.say("warning: no data has the Node %s, so it gets a new one, with the control plane's role and a new pod range; add your own labels again", name)
+		r.say("%s", warning.AdvisoryLine("no data has the Node %s, so it gets a new one, with the control plane's role and a new pod range; "+
+			"add your own labels again", name))
 	}
 	return nil
 }

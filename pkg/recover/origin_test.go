@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
@@ -24,7 +25,7 @@ func TestBackupWithoutACA(t *testing.T) {
 	client, n := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw(), &Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}
 	write(t, client, namespaceKeys+"default", kubeadmKeys+"x", usualPrefix+"configmaps/kube-system/kube-root-ca.crt")
 	review, err := n.Review(t.Context(), takeSnapshot(t, client))
-	if err != nil || !strings.Contains(strings.Join(review.Cautions, ""), "its CA was not compared") {
+	if err != nil || !strings.Contains(strings.Join(warning.Strings(review.Cautions), ""), "its CA was not compared") {
 		t.Errorf("the review is %+v, %v", review, err)
 	}
 }
@@ -61,7 +62,8 @@ func TestOtherOrigin(t *testing.T) {
 		"manifests/kube-apiserver.yaml": "kind: Pod\nspec: {containers: [{command: [kube-apiserver], image: 'kube-apiserver:v1.34.3'}]}",
 	})
 
-	if review, err := n.Review(t.Context(), file.Path); err != nil || !review.Foreign || strings.Contains(strings.Join(review.Cautions, ""), "its CA") {
+	if review, err := n.Review(t.Context(), file.Path); err != nil || !review.Foreign || strings.Contains(strings.Join(warning.Strings(review.Cautions), ""),
+		"its CA") {
 		t.Errorf("the review is %+v, %v", review, err)
 	}
 	needs, err := n.NeedsOf(t.Context(), file.Path)

@@ -27,10 +27,36 @@ type List struct {
 
 // Structured is a result that Format.Print can write: an Object or a List.
 type Structured interface {
-	structured() (runtime.Object, error)
+	structured() (runtime.Unstructured, error)
 }
 
-func (o Object) structured() (runtime.Object, error) { return o.unstructured() }
+// Lacking returns a result that has the field "shortfalls" at its top, unless there are none.
+func Lacking(result Structured, shortfalls []string) Structured {
+	if len(shortfalls) == 0 {
+		return result
+	}
+	return lacking{result, shortfalls}
+}
+
+type lacking struct {
+	result     Structured
+	shortfalls []string
+}
+
+func (l lacking) structured() (runtime.Unstructured, error) {
+	object, err := l.result.structured()
+	if err != nil {
+		return nil, err
+	}
+	fields := object.UnstructuredContent()
+	if err := unstructured.SetNestedStringSlice(fields, l.shortfalls, "shortfalls"); err != nil {
+		return nil, err
+	}
+	object.SetUnstructuredContent(fields)
+	return object, nil
+}
+
+func (o Object) structured() (runtime.Unstructured, error) { return o.unstructured() }
 
 func (o Object) unstructured() (*unstructured.Unstructured, error) {
 	fields := map[string]any{}
@@ -46,7 +72,7 @@ func (o Object) unstructured() (*unstructured.Unstructured, error) {
 	return &unstructured.Unstructured{Object: fields}, nil
 }
 
-func (l List) structured() (runtime.Object, error) {
+func (l List) structured() (runtime.Unstructured, error) {
 	list := &unstructured.UnstructuredList{Object: map[string]any{
 		"apiVersion": APIVersion, "kind": l.Kind, "metadata": map[string]any{},
 	}}

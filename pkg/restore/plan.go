@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -58,17 +60,17 @@ type Options struct {
 
 // Plan is what Run will do.
 type Plan struct {
-	Snapshot      snapshot.File `json:"snapshot"`
-	Members       []Target      `json:"members"` // all members of the new cluster
-	Build         []Target      `json:"build"`   // the members that Run builds
-	Token         string        `json:"token"`   // initial-cluster-token, unique to this plan
-	Bump          int64         `json:"bump"`    // 0 if revisions stay the same
-	NewRevision   int64         `json:"newRevision"`
-	TargetVersion string        `json:"targetVersion,omitempty"`
-	ClearAlarms   bool          `json:"clearAlarms"`
-	ScratchDir    string        `json:"scratchDir,omitempty"`
-	Warnings      []string      `json:"warnings,omitempty"`
-	DiskBytes     int64         `json:"diskBytes"` // peak space needed across all disks
+	Snapshot      snapshot.File     `json:"snapshot"`
+	Members       []Target          `json:"members"` // all members of the new cluster
+	Build         []Target          `json:"build"`   // the members that Run builds
+	Token         string            `json:"token"`   // initial-cluster-token, unique to this plan
+	Bump          int64             `json:"bump"`    // 0 if revisions stay the same
+	NewRevision   int64             `json:"newRevision"`
+	TargetVersion string            `json:"targetVersion,omitempty"`
+	ClearAlarms   bool              `json:"clearAlarms"`
+	ScratchDir    string            `json:"scratchDir,omitempty"`
+	Warnings      []warning.Warning `json:"warnings,omitempty"`
+	DiskBytes     int64             `json:"diskBytes"` // peak space needed across all disks
 
 	consume bool
 }
@@ -78,7 +80,7 @@ type Plan struct {
 func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	p := &Plan{
 		Snapshot: *file, ClearAlarms: options.ClearAlarms, ScratchDir: options.ScratchDir,
-		Token: options.Token, Warnings: append([]string(nil), file.Warnings...), consume: options.Consume && options.ScratchDir == "",
+		Token: options.Token, Warnings: slices.Clone(file.Warnings), consume: options.Consume && options.ScratchDir == "",
 	}
 	if p.Token == "" {
 		p.Token = NewToken()
@@ -107,7 +109,7 @@ func NewToken() string {
 }
 
 func (p *Plan) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	p.Warnings = append(p.Warnings, warning.Advisory(format, args...))
 }
 
 // setBuild chooses the members to build and their directories.

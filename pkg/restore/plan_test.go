@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -108,7 +109,7 @@ func TestPlanMembers(t *testing.T) {
 			if diff := cmp.Diff(tc.build, p.Build); diff != "" {
 				t.Errorf("build (-want +got):\n%s", diff)
 			}
-			if got := strings.Join(p.Warnings, "\n"); !strings.HasPrefix(got, tc.warning) || tc.warning == "" && got != "" {
+			if got := strings.Join(warning.Strings(p.Warnings), "\n"); !strings.HasPrefix(got, tc.warning) || tc.warning == "" && got != "" {
 				t.Errorf("warnings %q, want %q", got, tc.warning)
 			}
 		})

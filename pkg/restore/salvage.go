@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -42,8 +42,13 @@ type Salvaged struct {
 }
 
 // Warnings returns those of Loss and Doubt that are not empty.
-func (s *Salvaged) Warnings() []string {
-	return slices.DeleteFunc([]string{s.Loss, s.Doubt}, func(text string) bool { return text == "" })
+func (s *Salvaged) Warnings() (warnings []warning.Warning) {
+	for _, text := range []string{s.Loss, s.Doubt} {
+		if text != "" {
+			warnings = append(warnings, warning.Advisory("%s", text))
+		}
+	}
+	return warnings
 }
 
 // Salvage writes a snapshot of a data directory into a new file: its database, with its write-ahead
@@ -73,9 +78,9 @@ func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64,
 			return err
 		}
 		if s.Doubt != "" {
-			doubts = append(doubts, s.Doubt)
+			doubts = append(doubts, warning.Advisory("%s", s.Doubt))
 		}
-		s.Doubt = strings.Join(doubts, "; ")
+		s.Doubt = strings.Join(warning.Strings(doubts), "; ")
 		if revision != 0 && s.Revision > revision {
 			if err := s.rewind(ctx, file, revision); err != nil {
 				return err
@@ -92,7 +97,7 @@ func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64,
 func usualLogDir(dataDir string) string { return filepath.Join(snapshot.MemberDir(dataDir), "wal") }
 
 // copyChecked copies a database, and checks the copy, so that bbolt may open it.
-func copyChecked(ctx context.Context, database string, to *os.File) (warnings []string, err error) {
+func copyChecked(ctx context.Context, database string, to *os.File) (warnings []warning.Warning, err error) {
 	if err := copyFile(ctx, database, to); err != nil {
 		return nil, err
 	}

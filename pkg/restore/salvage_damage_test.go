@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -95,7 +96,7 @@ func TestSalvageOfADamagedDisk(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		warnings := strings.Join(s.Warnings(), "\n")
+		warnings := strings.Join(warning.Strings(s.Warnings()), "\n")
 		if whole := test.warning == ""; (s.Revision == 101) != whole || (warnings == "") != whole || !strings.Contains(warnings, test.warning) {
 			t.Errorf("%s: %+v", name, s)
 		}
@@ -130,7 +131,7 @@ func TestSalvageWarnsOfZerosInAValue(t *testing.T) {
 	etcdtest.Put(t, cluster.Open(0).Raw(), "large", "v"+string(make([]byte, 4096))+"v")
 	cluster.Members[0].Stop()
 	s, err := Salvage(t.Context(), filepath.Join(cluster.Members[0].Dir, "member"), 0, filepath.Join(t.TempDir(), "out.db"))
-	if err != nil || len(s.Warnings()) != 1 || !strings.Contains(s.Warnings()[0], "1 value, such as large") {
+	if err != nil || len(s.Warnings()) != 1 || !strings.Contains(s.Warnings()[0].String(), "1 value, such as large") {
 		t.Errorf("%+v, %v", s, err)
 	}
 }

@@ -3,15 +3,15 @@ package snapshot
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Check checks every page and record of a database that has no sha256. If it passes, bbolt may open it. The warnings
 // are about damage that is likely, but can't be proven.
-func Check(ctx context.Context, r io.ReaderAt, size int64) (warnings []string, err error) {
+func Check(ctx context.Context, r io.ReaderAt, size int64) (warnings []warning.Warning, err error) {
 	d, err := OpenDatabase(ctx, r, size)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func CheckDataDir(ctx context.Context, path string) error {
 
 // doubts warns of values with a whole page of zeros. A large value goes on in pages without a header, so nothing else
 // shows that a disk has lost one.
-func (d *Database) doubts(ctx context.Context) (warnings []string, err error) {
+func (d *Database) doubts(ctx context.Context) (warnings []warning.Warning, err error) {
 	zeros, count, first := make([]byte, min(d.file.pageSize, 4096)), 0, ""
 	err = d.Records(ctx, 0, d.Revision, func(r Record, value []byte) error {
 		if bytes.Contains(value, zeros) {
@@ -54,7 +54,8 @@ func (d *Database) doubts(ctx context.Context) (warnings []string, err error) {
 		return nil
 	})
 	if count > 0 {
-		warnings = append(warnings, fmt.Sprintf("the disk may have lost a part of %s, such as %s: it has a whole page of zeros", etcd.Count(count, "value"), first))
+		warnings = append(warnings, warning.Advisory("the disk may have lost a part of %s, such as %s: it has a whole page of zeros",
+			etcd.Count(count, "value"), first))
 	}
 	return warnings, err
 }

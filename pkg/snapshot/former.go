@@ -3,16 +3,16 @@ package snapshot
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // formerMembers warns of members that the database lists, and raft doesn't. etcdctl 3.4 leaves those of the old cluster
 // when it restores one (etcd issue 13196). etcd stores raft's list from 3.5 on (server/storage/schema/confstate.go). That
 // list is outdated after a restore or a downgrade, so nothing is removed because of it.
-func (d *Database) formerMembers(ctx context.Context, members []etcd.Member) (warnings []string, err error) {
+func (d *Database) formerMembers(ctx context.Context, members []etcd.Member) (warnings []warning.Warning, err error) {
 	meta, err := d.small(ctx, metaBucket)
 	var raft struct {
 		Voters   []uint64 `json:"voters"`
@@ -25,7 +25,8 @@ func (d *Database) formerMembers(ctx context.Context, members []etcd.Member) (wa
 	current := func(m etcd.Member) bool { return slices.Contains(ids, uint64(m.ID)) }
 	for _, m := range members {
 		if m.Name != "" && !current(m) && slices.ContainsFunc(members, current) {
-			warnings = append(warnings, fmt.Sprintf("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost", m.Name, m.ID))
+			warnings = append(warnings, warning.Advisory("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
+				m.Name, m.ID))
 		}
 	}
 	return warnings, nil

@@ -9,6 +9,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -32,7 +33,7 @@ func TestFormerMemberInADatabase(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return strings.Join(file.Warnings, "\n")
+		return strings.Join(warning.Strings(file.Warnings), "\n")
 	}
 	if got := warnings(); got != "" {
 		t.Errorf("without one: %s", got)

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -51,7 +52,7 @@ type File struct {
 	Alarms   []etcd.Alarm  `json:"alarms,omitempty"`
 	Version  string        `json:"version"` // stored cluster version; empty before 3.5
 	// Warnings describe irregularities that don't prevent a restore.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 
 	file  *os.File      // the file given to OpenFile, which the caller closes
 	found *Found        // set by Found.Open
@@ -187,7 +188,7 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 	}
 	f.Version = string(cluster[clusterVersionKey])
 	if found.missing > 0 {
-		f.Warnings = append(f.Warnings, fmt.Sprintf("the source had lost the records of %s between %d and %d",
+		f.Warnings = append(f.Warnings, warning.Advisory("the source had lost the records of %s between %d and %d",
 			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision))
 	}
 	return f, nil

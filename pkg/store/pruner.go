@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 )
 
 // SignedError means that a base is signed, and the archive was opened without trusted writers. Anyone's base would then
@@ -155,7 +157,7 @@ func warn(ctx context.Context, a *Archive, all []*Contents, plans []*Pruning) er
 			p.Ignored = append(p.Ignored, Ignored{name, "not signed by a trusted writer, or damaged, or of another cluster: the size is not counted"})
 		}
 		if damage := all[i].Timeline.Damage; damage != nil && !p.Whole {
-			p.Warnings = append(p.Warnings, damage.Error())
+			p.Warnings = append(p.Warnings, warning.Advisory("%s", damage))
 		}
 		if !deletes {
 			continue
@@ -167,7 +169,8 @@ func warn(ctx context.Context, a *Archive, all []*Contents, plans []*Pruning) er
 			}
 			if errors.Is(err, ErrDamaged) {
 				cold[p.Timeline] = append(cold[p.Timeline], b.Mark)
-				p.Warnings = append(p.Warnings, fmt.Sprintf("%s in timeline %s is kept, but can't be read: it is in cold storage, or the store needs another key for it", b.name("base"), p.Timeline))
+				p.Warnings = append(p.Warnings, warning.Advisory("%s in timeline %s is kept, but can't be read: it is in cold storage, "+
+					"or the store needs another key for it", b.name("base"), p.Timeline))
 			}
 		}
 	}

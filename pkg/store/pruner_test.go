@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -19,7 +20,7 @@ import (
 func (s *shelf) prune(r *Pruner, keep Keep, day int) (told []string, err error) {
 	plans, err := r.Plan(s.t.Context(), s.archive, keep, at(day*minutesPerDay))
 	return told, errors.Join(err, r.Apply(s.t.Context(), s.archive, plans, func(p *Pruning) {
-		told = append(told, p.Warnings...)
+		told = append(told, warning.Strings(p.Warnings)...)
 		for _, i := range p.Ignored {
 			told = append(told, i.Reason)
 		}

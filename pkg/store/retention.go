@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -60,7 +61,7 @@ type Pruning struct {
 	// Whole means that the timeline itself is deleted.
 	Whole bool `json:"whole,omitempty"`
 	// Warnings are about damage that doesn't change what is deleted.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 
 	replacement *replacement // nil if no base or segment is deleted
 }

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -46,7 +47,8 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 				continue
 			}
 			if p.Say != nil && limited.Err() != nil && ctx.Err() == nil {
-				p.Say("warning: Service " + service.Namespace + "/" + service.Name + " has no ready Pod, and " + guard.String() + " comes back anyway; until it has one, " + consequences[guard.Resource])
+				p.Say(warning.AdvisoryLine("Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
+					service.Namespace, service.Name, guard.String(), consequences[guard.Resource]))
 			}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -102,7 +103,7 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 		if o.Unprotected == nil {
 			return w, err
 		}
-		o.Say("warning: " + err.Error())
+		o.Say(warning.AdvisoryLine("%s", err))
 	}
 	if o.Unprotected != nil {
 		if volumes, err := w.unprotected(ctx, s); err != nil {

@@ -70,7 +70,7 @@ func TestBaseNamesMembersThatFailed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w := notice.Warnings; len(w) != 1 || !strings.HasPrefix(w[0], "m1 gave no snapshot: ") {
+	if w := notice.Warnings; len(w) != 1 || !strings.HasPrefix(w[0].String(), "m1 gave no snapshot: ") {
 		t.Errorf("warnings %q, want one that names m1", w)
 	}
 }

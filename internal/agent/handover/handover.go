@@ -4,12 +4,12 @@ package handover
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -84,12 +84,12 @@ func TokenEnd(env map[string]string) time.Time {
 }
 
 // Warnings returns what will stop agents that have these variables, now or later.
-func Warnings(scheme string, env map[string]string, now time.Time) (warnings []string) {
+func Warnings(scheme string, env map[string]string, now time.Time) (warnings []warning.Warning) {
 	for _, name := range dangling(scheme, env) {
-		warnings = append(warnings, fmt.Sprintf("the Secret has %s, but the agents' pods have no such file or profile unless their image does: remove it", name))
+		warnings = append(warnings, warning.Advisory("the Secret has %s, but the agents' pods have no such file or profile unless their image does: remove it", name))
 	}
 	if end := TokenEnd(env); scheme == "azblob" && !end.IsZero() && end.Before(now.AddDate(10, 0, 0)) {
-		warnings = append(warnings, "the SAS token expires on "+end.UTC().Format(time.DateOnly)+", and the backup stops then: replace it before")
+		warnings = append(warnings, warning.Advisory("the SAS token expires on %s, and the backup stops then: replace it before", end.UTC().Format(time.DateOnly)))
 	}
 	return warnings
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -43,6 +44,6 @@ func IsService(ctx context.Context, client coreclient.ServicesGetter, host, name
 }
 
 // ServiceUnknown returns the warning for a store that may be a Service. The agents then don't use the cluster's DNS.
-func ServiceUnknown(cause error) string {
-	return "if the store is a Service of this cluster, write its host as NAME.NAMESPACE.svc in the location; that can't be checked: " + cause.Error()
+func ServiceUnknown(cause error) warning.Warning {
+	return warning.Advisory("if the store is a Service of this cluster, write its host as NAME.NAMESPACE.svc in the location; that can't be checked: %s", cause)
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -95,6 +96,6 @@ func (p *Pruner) keepNews(t *store.Pruning) bool {
 		return before
 	}
 	t.Ignored = slices.DeleteFunc(t.Ignored, func(i store.Ignored) bool { return known(i.Name) })
-	t.Warnings = slices.DeleteFunc(t.Warnings, known)
+	t.Warnings = slices.DeleteFunc(t.Warnings, func(w warning.Warning) bool { return known(w.String()) })
 	return !t.Empty() || len(t.Ignored)+len(t.Warnings) > 0
 }

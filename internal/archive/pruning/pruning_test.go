@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -83,7 +84,7 @@ func TestNewPlan(t *testing.T) {
 	if damage == nil {
 		t.Fatal("no timeline is damaged")
 	}
-	deletes, warns := &store.Pruning{Names: []string{"base"}}, &store.Pruning{Warnings: []string{"cold"}}
+	deletes, warns := &store.Pruning{Names: []string{"base"}}, &store.Pruning{Warnings: []warning.Warning{warning.Advisory("cold")}}
 	for _, test := range []struct {
 		name           string
 		timelines      []*store.Pruning
@@ -113,11 +114,11 @@ func TestKeepNews(t *testing.T) {
 		findings int
 	}{
 		{"nothing", store.Pruning{Timeline: "a"}, false, 0},
-		{"new findings", store.Pruning{Timeline: "a", Warnings: []string{"cold"}, Ignored: []store.Ignored{{Name: "x"}}}, true, 2},
-		{"the same again", store.Pruning{Timeline: "a", Warnings: []string{"cold"}, Ignored: []store.Ignored{{Name: "x"}}}, false, 0},
+		{"new findings", store.Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory("cold")}, Ignored: []store.Ignored{{Name: "x"}}}, true, 2},
+		{"the same again", store.Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory("cold")}, Ignored: []store.Ignored{{Name: "x"}}}, false, 0},
 		{"one more", store.Pruning{Timeline: "a", Ignored: []store.Ignored{{Name: "x"}, {Name: "y"}}}, true, 1},
-		{"in another timeline", store.Pruning{Timeline: "b", Warnings: []string{"cold"}}, true, 1},
-		{"a deletion", store.Pruning{Timeline: "a", Names: []string{"base"}, Warnings: []string{"cold"}}, true, 0},
+		{"in another timeline", store.Pruning{Timeline: "b", Warnings: []warning.Warning{warning.Advisory("cold")}}, true, 1},
+		{"a deletion", store.Pruning{Timeline: "a", Names: []string{"base"}, Warnings: []warning.Warning{warning.Advisory("cold")}}, true, 0},
 	} {
 		got := &test.timeline
 		if reported := p.keepNews(got); reported != test.reported || len(got.Ignored)+len(got.Warnings) != test.findings {

@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -171,8 +172,9 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 		return agent.Options{}, id, err
 	}
 	if o.SignKey != "" && o.signFrom == "" {
-		o.Noticef("warning: the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
-			o.SignKey, command.Quote(o.space), command.Quote(o.SignKey))
+		o.Warn(warning.Advisory("the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: "+
+			"kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
+			o.SignKey, command.Quote(o.space), command.Quote(o.SignKey)))
 	}
 	metrics, _ := metricsPort(o.Metrics) // checked before
 	return agent.Options{
@@ -277,11 +279,11 @@ func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *con
 	defer cancel()
 	nodes, err := placement.Read(ctx, k.Client.CoreV1(), c)
 	if err != nil {
-		o.NoticeWrapped("warning: it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s", facts.WhyNot("nodes", err))
+		o.Warn(warning.Advisory("it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s", facts.WhyNot("nodes", err)))
 	}
 	files, unlike := placement.Certificate(c, o.node)
 	if len(unlike) > 0 {
-		o.NoticeWrapped("warning: all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s", files.Cert, strings.Join(unlike, ", "))
+		o.Warn(warning.Advisory("all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s", files.Cert, strings.Join(unlike, ", ")))
 	}
 	plain := distro.Of(c.Distro).Plain()
 	switch others := slices.DeleteFunc(slices.Clone(nodes.Except), func(node string) bool { return slices.Contains(unlike, node) }); {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -32,8 +33,9 @@ type agentFiles struct {
 
 	value  string // of the pods' --node-files: true, false, or empty if nobody has decided
 	mounts []filebackup.Mount
-	// notice says why the files are not stored, unless the user has asked for that.
-	notice command.Text
+	// notice or warning says why the files are not stored, unless the user has asked for that.
+	notice  command.Text
+	warning warning.Warning
 }
 
 func (f *agentFiles) addFlags(flags *pflag.FlagSet) {
@@ -108,7 +110,7 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 	case plain:
 		f.notice = command.Textf("note: the node files are stored only encrypted, so this backup can't rebuild lost machines")
 	case installed != nil && was == "":
-		f.notice = command.Textf("warning: the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
+		f.warning = warning.Advisory("the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
 			"store them, or end this warning with --store-node-files=false: %s", rerun.Add("--store-node-files").Without("--yes"))
 	default:
 		f.value = "true"
@@ -125,6 +127,9 @@ func (o *agentOptions) completeFiles(ctx context.Context, cluster discover.Clust
 	}
 	if !f.notice.IsZero() {
 		o.Noticef("%s", o.LeadOut(f.notice))
+	}
+	if !f.warning.IsZero() {
+		o.Warn(f.warning)
 	}
 	if !f.on() {
 		return nil

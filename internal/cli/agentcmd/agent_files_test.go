@@ -28,7 +28,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 		{cluster: kubeadm, flags: off, args: off},
 		{cluster: kubeadm, installed: on, args: on},
 		{cluster: kubeadm, installed: off, args: off},
-		{cluster: kubeadm, installed: older, says: "warning: "},
+		{cluster: kubeadm, installed: older, says: "the installed agents don't store"},
 		{cluster: kubeadm, installed: older, flags: off, args: off},
 		{cluster: kubeadm, installed: off, flags: "--node-files", args: on},
 		{cluster: kubeadm, installed: older, flags: "--node-files-recipient age1new", args: on + " --node-files-recipient age1new"},
@@ -59,7 +59,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 			installed = &corev1.PodSpec{Containers: []corev1.Container{{Args: strings.Fields(test.installed)}}}
 		}
 		err := f.choose(test.cluster, installed, test.plain)
-		args, says := f.args(), f.notice.String()
+		args, says := f.args(), f.notice.String()+f.warning.String()
 		if err != nil {
 			args, says = nil, err.Error()
 		}

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -213,7 +214,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		return r, err
 	}
 	if earlier, _ := r.Archive.Timelines(ctx); len(earlier) > 0 && o.key.fresh != nil {
-		r.Store.Warnings = append(r.Store.Warnings, "the archive has earlier backups, which the new key doesn't open: keep their key too")
+		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("the archive has earlier backups, which the new key doesn't open: keep their key too"))
 	}
 	return r, nil
 }

@@ -3,9 +3,9 @@ package agentcmd
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -76,7 +76,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 		views.Fact(s, "defrag", "its CronJob is deleted")
 	}
 	for _, node := range p.LeftOut {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": node " + node + " or its member of etcd is not ready: run this again when it is"})
+		views.Warning(s, warning.Advisory("node %s or its member of etcd is not ready: run this again when it is", node))
 	}
 	views.Warnings(s, p.Warnings)
 }
@@ -120,7 +120,10 @@ func (o *installOptions) viewInstalled(s *render.Screen, site *agentSite, r *age
 	case !o.NoEncryption:
 		views.Fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
 	}
-	views.Warnings(s, slices.Concat(r.Warnings, r.Missing))
+	views.Warnings(s, r.Warnings)
+	for _, missing := range r.Missing {
+		views.Warning(s, warning.Advisory("%s", missing))
+	}
 	views.Fix(s, o.LeadOut(views.FilesFix(r.Backup)))
 	if len(r.Missing) > 0 {
 		s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": etcd is backed up to " + command.Quote(r.Backup.Archive) + ", but see the warnings", Tone: render.Strong})

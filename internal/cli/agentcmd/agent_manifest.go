@@ -19,6 +19,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -133,27 +134,28 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = slices.DeleteFunc(facts.AgentsEtcd(cluster).Nodes, func(node string) bool { return slices.Contains(options.Nodes.Except, node) })[0]
 		options.Node = cmp.Or(node, options.Node) // it has the archive
-		o.Noticef("warning: the agent runs only on %s, and this folder is on the same node as etcd: mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node)
+		o.Warn(warning.Advisory("the agent runs only on %s, and this folder is on the same node as etcd: "+
+			"mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node))
 	}
 	if options.Folder != "" {
 		o.NoticeWrapped("note: an agent starts only if the folder %s exists on its node: create it there", options.Folder)
 	}
 	if profile, _ := handover.Profile(o.place); profile != "" {
-		o.Noticef("warning: the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile)
+		o.Warn(warning.Advisory("the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile))
 	}
 	var env map[string]string
 	if o.envFrom != "" {
 		env, err = agent.SecretEnv(ctx, k.Client.CoreV1(), o.space, o.envFrom)
 		if err != nil && !apierrors.IsNotFound(err) && o.place.Endpoint() == "" { // it may be created later
-			o.NoticeWrapped("warning: %s", handover.ServiceUnknown(err))
+			o.Warn(handover.ServiceUnknown(err))
 		}
 	}
 	options.ClusterDNS, err = handover.IsService(ctx, k.Client.CoreV1(), handover.Host(o.place, env), o.space)
 	if err != nil {
-		o.NoticeWrapped("warning: %s", handover.ServiceUnknown(err))
+		o.Warn(handover.ServiceUnknown(err))
 	}
 	if options.ClusterDNS {
-		o.Noticef("warning: %s", agent.InClusterWarning)
+		o.Warn(warning.Advisory(agent.InClusterWarning))
 	}
 	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
 }
@@ -197,7 +199,7 @@ func (o *manifestOptions) withoutInstalled(c discover.Cluster, cause error) erro
 	if len(hints) > 0 {
 		return cli.WithHints(err, hints...)
 	}
-	o.NoticeWrapped("warning: %v", err)
+	o.Warn(warning.Advisory("%v", err))
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/gitops"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -23,13 +24,13 @@ func gitOpsOf(i agent.Installed) (tool string) {
 }
 
 // respectGitOps refuses to change an agent that a tool would change back. With --force, it returns a warning instead.
-func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []string, err error) {
+func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warning, err error) {
 	tool := gitOpsOf(i)
 	switch {
 	case tool == "":
 		return nil, nil
 	case o.force:
-		return []string{tool + " has applied the agent, and undoes this change if it still manages it"}, nil
+		return []warning.Warning{warning.Advisory("%s has applied the agent, and undoes this change if it still manages it", tool)}, nil
 	}
 	return nil, cli.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
 		command.Textf("change or remove the agent in the repository that %s reads", tool),
@@ -49,10 +50,12 @@ func (o *installOptions) respectClusterAPI(site *agentSite, pods agent.Options) 
 			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
 			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Add("--force")))
 	case pods.Image == "":
-		site.warnings = append(site.warnings, replacesNodes+", and new nodes have no copy of this program: run this again after each upgrade, or use --image")
+		site.warnings = append(site.warnings, warning.Advisory("%s, and new nodes have no copy of this program: run this again after each upgrade, or use --image",
+			replacesNodes))
 	}
 	if pods.Node != "" || pods.Folder != "" {
-		site.warnings = append(site.warnings, replacesNodes+": an agent that is tied to one node ends then, and a folder on that node's own disk is lost")
+		site.warnings = append(site.warnings, warning.Advisory("%s: an agent that is tied to one node ends then, and a folder on that node's own disk is lost",
+			replacesNodes))
 	}
 	return nil
 }

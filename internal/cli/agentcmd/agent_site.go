@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
@@ -35,7 +36,7 @@ type agentSite struct {
 	freePort  int    // one that no other agent has
 	shells    cli.PodShells
 	nodes     placement.Nodes
-	warnings  []string // for the plan
+	warnings  []warning.Warning // for the plan
 }
 
 // withApps adds the API group of DaemonSets to a client.

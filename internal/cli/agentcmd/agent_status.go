@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
@@ -115,7 +116,7 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", cli.SameAgain)
 		}
 		if proof.Outcome == agent.Skipped {
-			o.NoticeWrapped("warning: the proof was skipped: %s; run this again when that is fixed", proof.Reason)
+			o.Warn(warning.Advisory("the proof was skipped: %s; run this again when that is fixed", proof.Reason))
 		}
 	}
 	return nil

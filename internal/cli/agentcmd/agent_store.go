@@ -11,6 +11,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -121,13 +122,14 @@ func (o *installOptions) handOver(ctx context.Context, site *agentSite, r *agent
 	mine, onlyHere := handover.ProxyOf(o.Getenv).For(server)
 	switch {
 	case onNode:
-		r.Store.Warnings = append(r.Store.Warnings, "for each agent, the proxy "+theirs+" is its own node, and not this machine")
+		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("for each agent, the proxy %s is its own node, and not this machine", theirs))
 	case theirs != "" && o.copyProxy:
 		o.way.proxy = theirs + "; its address and any password are copied into the Secret"
 	case theirs != "":
 		o.way.proxy = theirs + ", from the Secret"
 	case mine != "" && r.Store.Bucket != nil && site.installed.Template() == nil:
-		r.Store.Warnings = append(r.Store.Warnings, fmt.Sprintf("the store was tried through the proxy %s, which the agents don't get. %s", mine, o.howToProxy(site.installed, onlyHere)))
+		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("the store was tried through the proxy %s, which the agents don't get. %s",
+			mine, o.howToProxy(site.installed, onlyHere)))
 	case mine != "":
 		o.way.proxy = fmt.Sprintf("none: the agents don't get yours, %s. %s", mine, o.howToProxy(site.installed, onlyHere))
 	}

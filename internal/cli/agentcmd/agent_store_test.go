@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -48,9 +49,9 @@ func TestInstallAndTheProxy(t *testing.T) {
 		}
 		r := agent.Request{Store: agent.Store{Bucket: &store.Bucket{}}}
 		if err := o.handOver(t.Context(), site, &r); err != nil {
-			r.Store.Warnings = []string{err.Error()}
+			r.Store.Warnings = []warning.Warning{warning.Advisory("%s", err.Error())}
 		}
-		said := strings.Join(r.Store.Warnings, "") + o.way.proxy
+		said := strings.Join(warning.Strings(r.Store.Warnings), "") + o.way.proxy
 		if !strings.Contains(said, test.says) || test.says == "" && said != "" || strings.Contains(said, "S3CRET") || r.Store.Credentials["HTTPS_PROXY"] != test.copied {
 			t.Errorf("%+v: says %q, and copies %v", test, said, r.Store.Credentials)
 		}

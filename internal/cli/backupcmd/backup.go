@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -197,7 +198,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 	}
 	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
-		o.NoticeWrapped("warning: %s; this backup has only the data of this node", err)
+		o.Warn(warning.Advisory("%s; this backup has only the data of this node", err))
 		o.from = c.Members[0].Name
 		result, err = o.save(ctx, c, sources)
 	}

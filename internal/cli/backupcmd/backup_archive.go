@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -61,7 +62,7 @@ func (o *Options) completeArchive() (err error) {
 	case given && o.file != "":
 		return cli.AgainWithout(cli.Usagef("-f and --archive can't be combined: use -f for a single snapshot, --archive for an archive"), "--file", o.file)
 	case o.Given("cluster-uid") && o.uid == "" && !o.InPod:
-		o.Noticef("warning: --cluster-uid is empty, so any cluster is accepted")
+		o.Warn(warning.Advisory("--cluster-uid is empty, so any cluster is accepted"))
 	}
 	if !o.toArchive() {
 		return o.completeFile()
@@ -128,8 +129,9 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 			showBackupEvent(progress, *n.Progress)
 		case n.Timeline != nil:
 			progress.Say(timelineText(n.Timeline))
-		case n.Warning != "":
-			progress.Say("warning: " + n.Warning)
+		case !n.Warning.IsZero():
+			o.Heed(n.Warning)
+			progress.Say(warning.AdvisoryLine("%s", n.Warning))
 		}
 	}
 	deleted := o.pruneAfterBase(&options)

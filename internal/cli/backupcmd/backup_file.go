@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -36,7 +37,7 @@ func (o *Options) completeFile() (err error) {
 		return err
 	}
 	if why := o.looksEncrypted(); why != "" && !o.NoEncryption {
-		o.Noticef("warning: this snapshot is not encrypted, %s; to encrypt it: %s", why, rerun.Set("--recipient", rerun.Key).With(o.HintFlags))
+		o.Warn(warning.Advisory("this snapshot is not encrypted, %s; to encrypt it: %s", why, rerun.Set("--recipient", rerun.Key)))
 	}
 	if o.Getenv(cli.RecipientEnv) != "" && !o.NoEncryption {
 		o.Noticef("note: %s is only for archives, so this snapshot is not encrypted; to encrypt it: %s",
@@ -58,7 +59,7 @@ func (o *Options) looksEncrypted() string {
 
 // checkShare refuses to write the first file into the place of a share that is not mounted, as for an archive. If that folder
 // is in use all the same, it returns a warning.
-func (o *Options) checkShare() (warnings []string, err error) {
+func (o *Options) checkShare() (warnings []warning.Warning, err error) {
 	if o.toStdout() {
 		return nil, nil
 	}
@@ -73,8 +74,8 @@ func (o *Options) checkShare() (warnings []string, err error) {
 		if files, _ := os.ReadDir(dir); len(files) == 0 { // it may not exist
 			return nil, cli.WithHint(cause, "nothing was saved. Mount the share; or, to use this disk: touch %s", command.Quote(filepath.Join(dir, ".keep")))
 		}
-		o.Noticef("warning: %v", cause)
-		warnings = append(warnings, cause.Error())
+		o.Warn(warning.Advisory("%v", cause))
+		warnings = append(warnings, warning.Advisory("%v", cause))
 	}
 	if noMemory == nil {
 		_ = folder.Remember() // a backup must not depend on the cache folder

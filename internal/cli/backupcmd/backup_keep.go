@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -21,24 +22,24 @@ type pruned struct {
 	Notes   []string `json:"notes,omitempty"`
 
 	inArchive bool
-	warnings  []string // belong to the backup's verdict
+	warnings  []warning.Warning // belong to the backup's verdict
 	err       error
 }
 
 // skip records why the rules were not applied.
 func (p *pruned) skip(format string, values ...any) {
-	p.warnings = append(p.warnings, "the --keep rules were not applied, because "+fmt.Sprintf(format, values...))
+	p.warnings = append(p.warnings, warning.Advisory("the --keep rules were not applied, because %s", fmt.Sprintf(format, values...)))
 }
 
 // finishPruning returns the warnings for the verdict on a backup. It prints them too, because a job's standard output is
 // often discarded. p is nil without rules.
-func (o *Options) finishPruning(p *pruned) (warnings []string, err error) {
+func (o *Options) finishPruning(p *pruned) (warnings []warning.Warning, err error) {
 	if p == nil {
 		return nil, nil
 	}
 	if !o.toStdout() { // or else the verdict is there too
-		for _, warning := range p.warnings {
-			o.Noticef("warning: %s", warning)
+		for _, w := range p.warnings {
+			o.Warn(w)
 		}
 	}
 	if p.err == nil {
@@ -51,7 +52,7 @@ func (o *Options) finishPruning(p *pruned) (warnings []string, err error) {
 			cause = cli.WithHints(cause, hinted.Hints...)
 		}
 	}
-	return append(p.warnings, "not all old backups were deleted"), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)
+	return append(p.warnings, warning.Advisory("not all old backups were deleted")), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)
 }
 
 // pruneFiles applies the rules after a snapshot. id is the etcd that its name says, unless unknown is set.

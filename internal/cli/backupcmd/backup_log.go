@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -104,15 +105,15 @@ func (l *FollowLog) see(n backup.Notice) {
 		l.Line(n.Time, "base", fmt.Sprintf("revision %d, %s, %s stored as %s, from %s in %s; the next in %s",
 			i.Last, etcd.Count(i.Keys, "key"), render.Bytes(i.Size), render.Bytes(i.StoredSize), i.Member, render.Duration(i.Finished.Sub(i.Started)), l.Every),
 			map[string]any{"last": i.Last, "floor": i.Floor, "size": i.Size, "storedSize": i.StoredSize, "member": i.Member})
-		for _, warning := range n.Base.Warnings {
-			l.Line(n.Time, "warning", warning, nil)
+		for _, w := range n.Base.Warnings {
+			l.warn(n.Time, w)
 		}
 	case n.Idle != nil:
 		l.Line(n.Time, "idle", fmt.Sprintf("nothing after revision %d up to %s", n.Idle.Revision, render.Time(n.Idle.Time)), map[string]any{"last": n.Idle.Revision, "until": n.Idle.Time})
 	case n.Timeline != nil:
 		l.Line(n.Time, "timeline", timelineText(n.Timeline), map[string]any{"timeline": n.Timeline.Timeline.ID, "opened": n.Timeline.Opened})
-	case n.Warning != "":
-		l.Line(n.Time, "warning", n.Warning, nil)
+	case !n.Warning.IsZero():
+		l.warn(n.Time, n.Warning)
 	case n.Err != nil:
 		l.Line(n.Time, "error", n.Err.Error(), nil)
 	case n.Capture != nil:
@@ -124,9 +125,9 @@ func (l *FollowLog) capture(n backup.Notice) {
 	e := n.Capture
 	switch {
 	case e.Disagree:
-		l.Line(n.Time, "critical", e.Warning, nil)
-	case e.Warning != "":
-		l.Line(n.Time, "warning", e.Warning, nil)
+		l.Line(n.Time, "critical", e.Warning.String(), nil)
+	case !e.Warning.IsZero():
+		l.warn(n.Time, e.Warning)
 	case e.Lost != nil:
 		l.Line(n.Time, "lost", e.Lost.Error(), nil)
 	case e.Connected != "":
@@ -139,10 +140,10 @@ func (l *FollowLog) capture(n backup.Notice) {
 
 func (l *FollowLog) pruned(p *store.Pruning) {
 	for _, line := range leftAlone(p) {
-		l.Line(time.Now(), "warning", "not pruned and not counted: "+line, nil)
+		l.warn(time.Now(), warning.Advisory("not pruned and not counted: %s", line))
 	}
-	for _, warning := range p.Warnings {
-		l.Line(time.Now(), "warning", warning, nil)
+	for _, w := range p.Warnings {
+		l.warn(time.Now(), w)
 	}
 	if p.Empty() {
 		return
@@ -165,3 +166,5 @@ func (l *FollowLog) Line(at time.Time, what, text string, fields map[string]any)
 		_, _ = l.Out.Write(append(b, '\n'))
 	}
 }
+
+func (l *FollowLog) warn(at time.Time, w warning.Warning) { l.Line(at, "warning", w.String(), nil) }

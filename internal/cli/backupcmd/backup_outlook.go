@@ -40,7 +40,7 @@ func (o *Options) rehearse(ctx context.Context, c *connect.Cluster, sources []et
 	if err != nil {
 		return cli.BadArchiveName(err)
 	}
-	warn := func(n backup.Notice) { o.NoticeWrapped("warning: %s", n.Warning) }
+	warn := func(n backup.Notice) { o.Warn(n.Warning) }
 	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid, Now: o.Now, OnNotice: warn}); err != nil {
 		return explainBackup(ctx, c, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
@@ -123,7 +124,8 @@ func TestSeparateClustersLeadToOneMember(t *testing.T) {
 func TestBackupViewWarns(t *testing.T) {
 	var out bytes.Buffer
 	screen := render.NewScreen(&out, render.Terminal{})
-	viewBackup(screen, saved{Report: &backup.Report{Path: "s.db", Member: "a", Warnings: []string{"a knows no leader"}}}, cli.RestoreCommand("s.db"))
+	viewBackup(screen, saved{Report: &backup.Report{Path: "s.db",
+		Member: "a", Warnings: []warning.Warning{warning.Advisory("a knows no leader")}}}, cli.RestoreCommand("s.db"))
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +137,7 @@ func TestBackupViewWarns(t *testing.T) {
 func TestFollowLogWarns(t *testing.T) {
 	var out bytes.Buffer
 	log := &FollowLog{Out: &out}
-	log.see(backup.Notice{Time: clitest.Noon, Base: &backup.BaseNotice{Warnings: []string{"b gave no snapshot: no answer"}}})
+	log.see(backup.Notice{Time: clitest.Noon, Base: &backup.BaseNotice{Warnings: []warning.Warning{warning.Advisory("b gave no snapshot: no answer")}}})
 	if _, line, _ := strings.Cut(out.String(), "\n"); !strings.HasSuffix(line, "warning   b gave no snapshot: no answer\n") {
 		t.Errorf("got %s", out.String())
 	}

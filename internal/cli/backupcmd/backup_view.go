@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -49,7 +50,7 @@ func viewBackup(s *render.Screen, r saved, next command.Command) {
 }
 
 // viewSaved shows the verdict on a backup, and its warnings.
-func viewSaved(s *render.Screen, what string, warnings []string) {
+func viewSaved(s *render.Screen, what string, warnings []warning.Warning) {
 	verdict := s.State("ok", render.Good)
 	if len(warnings) > 0 {
 		verdict = s.State("warning", render.Warn)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -128,7 +129,7 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	}
 	nodes, err := readNodes(ctx, a.Archive)
 	if err != nil {
-		o.Noticef("warning: it is not known whether the archive has node files: %v", err)
+		o.Warn(warning.Advisory("it is not known whether the archive has node files: %v", err))
 	}
 	for i := range list {
 		list[i].NodeFiles = nodes

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -35,7 +36,7 @@ func everyNotice() []backup.Notice {
 		{Time: now, Segment: stored},
 		{Time: now, Base: base},
 		{Time: now, Idle: &segment.Progress{Time: now}},
-		{Time: now, Warning: "slow"},
+		{Time: now, Warning: warning.Advisory("slow")},
 		{Time: now, Err: errors.New("boom")},
 		{Time: now, Capture: &capture.Event{Disagree: true}},
 		{Time: now, Capture: &capture.Event{Lost: errors.New("boom")}},

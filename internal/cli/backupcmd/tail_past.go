@@ -42,7 +42,7 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 		return nil, cli.Unread(ctx, c, o.Timeout)
 	}
 	live := past.Live{Client: client}
-	spec := source.Spec{Etcd: &source.Etcd{Source: live}, Prefix: "/registry/", Notice: o.spec.Notice} // a revision needs no Kubernetes
+	spec := source.Spec{Etcd: &source.Etcd{Source: live}, Prefix: "/registry/", Notice: o.spec.Notice, Warn: o.spec.Warn} // a revision needs no Kubernetes
 	if len(o.prefixes) > 0 {
 		spec.Prefix = o.prefixes[0]
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -187,8 +188,8 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 		return nil, err
 	}
 	for _, name := range c.Uncommitted {
-		o.Noticef("warning: %s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
-			name, t.ID, cli.SeeBackups.With(o.HintFlags))
+		o.Warn(warning.Advisory("%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+			name, t.ID, cli.SeeBackups))
 	}
 	if v.Bases == 0 && len(v.Faults) == 0 || lacksKey(v) {
 		return v, nil // a record would make it look verified, or damaged

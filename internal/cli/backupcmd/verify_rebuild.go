@@ -94,7 +94,7 @@ func (o *verifyOptions) checkArchive(ctx context.Context, a *source.Opened, spec
 		return check, nil
 	}
 	o.Log.Info("compare the node files with the newest data")
-	spec.Notice = nil // the report has all damage
+	spec.Notice, spec.Warn = nil, nil // the report has all damage
 	data, err := a.Newest(ctx, spec, o.scratch)
 	if err == nil {
 		err = errors.Join(check.fit(ctx, data, candidates, o.now()), data.Close())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
@@ -17,11 +18,11 @@ import (
 
 // snapshotVerification is the result for a snapshot file.
 type snapshotVerification struct {
-	Path     string        `json:"path"`
-	Revision int64         `json:"revision"`
-	Keys     int64         `json:"keys"`
-	Warnings []string      `json:"warnings,omitempty"`
-	Rebuild  *rebuildCheck `json:"rebuild"`
+	Path     string            `json:"path"`
+	Revision int64             `json:"revision"`
+	Keys     int64             `json:"keys"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
+	Rebuild  *rebuildCheck     `json:"rebuild"`
 }
 
 func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candidate) (err error) {

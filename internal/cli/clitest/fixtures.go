@@ -3,6 +3,7 @@ package clitest
 import (
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -20,7 +21,7 @@ func KubeadmPlan() restore.Plan {
 			Contents: etcd.Contents{Revision: 184467, Keys: 4711, Kubernetes: true},
 		},
 		Members: targets, Build: targets, Token: "kubectl-etcd-1", Bump: restore.DefaultBump, NewRevision: 1000184467,
-		Warnings: []string{"the snapshot holds an alarm: NOSPACE"}, DiskBytes: 3 * 47395667,
+		Warnings: []warning.Warning{warning.Advisory("the snapshot holds an alarm: NOSPACE")}, DiskBytes: 3 * 47395667,
 	}
 }
 

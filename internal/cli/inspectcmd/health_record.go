@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -70,7 +71,7 @@ func (o *healthOptions) replayFile() (err error) {
 	}
 	o.Noticef("note: this was recorded at %s%s; its fixes are for that cluster, at that time", render.Time(r.At), placeOf(r))
 	if skipped != "" {
-		o.Noticef("warning: version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped)
+		o.Warn(warning.Advisory("version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped))
 	}
 	return o.report(r)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
@@ -108,7 +109,7 @@ func (v *visitor) add(pods []discover.Pod) {
 func (v *visitor) close(ctx context.Context) {
 	for i, err := range parallel.Map(v.nodes, func(n *visited) error { return n.copy.Remove(ctx) }) {
 		if err != nil {
-			v.Noticef("warning: a copy of this program is left on %s: %v", v.nodes[i].target.Name, err)
+			v.Warn(warning.Advisory("a copy of this program is left on %s: %v", v.nodes[i].target.Name, err))
 		}
 	}
 }

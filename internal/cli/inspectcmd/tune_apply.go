@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
@@ -143,7 +144,7 @@ type applied struct {
 	// NotKept says why kubeadm's configuration was not updated.
 	NotKept string `json:"clusterConfigurationError,omitempty"`
 	// Warnings are what tune and health will say about the values.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 
 	saved     rollout.Flags // what kubeadm's configuration gets
 	untouched bool          // nothing had to be changed
@@ -161,7 +162,8 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		return o.unreached(ctx, err)
 	}
 	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
-	held := &lock.Lock{Members: s.members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout, Notice: func(text string) { o.NoticeWrapped("warning: %s", text) }}
+	held := &lock.Lock{Members: s.members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout,
+		Notice: func(text string) { o.Warn(warning.Advisory("%s", text)) }}
 	defer held.Release(ctx)
 	s.nodes.Hold = held.Hold
 	plan, err := o.planApply(ctx, s, held)
@@ -225,7 +227,7 @@ func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (
 		o.NoticeWrapped("going on with an interrupted run, which sets %s", unfinished.Describe())
 		plan.Flags = unfinished
 	case unfinished != nil:
-		o.NoticeWrapped("warning: an interrupted run is given up, so only some members may have %s", unfinished.Describe())
+		o.Warn(warning.Advisory("an interrupted run is given up, so only some members may have %s", unfinished.Describe()))
 	case len(o.given) > 0 || nodes.Full:
 	case s.kubernetes == nil:
 		return plan, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
@@ -245,7 +247,7 @@ func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (
 		return plan, refusal
 	}
 	if len(o.given) > 0 && rollout.ShortensTimeout(nodes.Nodes, plan.Flags) {
-		o.NoticeWrapped("warning: this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders")
+		o.Warn(warning.Advisory("this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders"))
 	}
 	if plan.saved = plan.Flags; len(o.given) == 0 { // only the user may choose a flag that breaks a later upgrade
 		plan.saved = rollout.Lasting(plan.Flags)

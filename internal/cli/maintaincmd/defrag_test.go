@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -60,7 +61,7 @@ func upkeepPlan() defragmentation {
 		},
 		Skipped:  []maintain.SkippedMember{{Member: "etcd-node3", Why: "etcd does not defragment learners"}},
 		Refusals: []maintain.Refusal{{Reason: "etcd-node0 is sending a snapshot", Instead: command.Textf("wait until that is over")}},
-		Warnings: []command.Text{command.Textf("the newest backup is 3h0m0s old")},
+		Warnings: []warning.Warning{warning.Advisory("the newest backup is 3h0m0s old")},
 		Gain:     6 << 30,
 	}}
 }
@@ -99,7 +100,7 @@ func TestUpkeepViews(t *testing.T) {
 		{"compact-plan-80.txt", narrow, false, func(s *render.Screen) {
 			viewCompaction(s, compaction{Cluster: "main", Kubernetes: true, Plan: maintain.CompactPlan{
 				Revision: 5000, Head: 9000, Compacted: 4000, Moment: &maintain.Moment{Revision: 5000, At: clitest.Noon, By: "/registry/leases/kube-system/kube-scheduler"},
-				Warnings: []command.Text{command.Textf("the API servers compact every 5 minutes")},
+				Warnings: []warning.Warning{warning.Advisory("the API servers compact every 5 minutes")},
 			}})
 		}},
 		{"alarms-80.txt", narrow, false, func(s *render.Screen) {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -165,10 +166,11 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	done.misleading = misleading(ctx, c, overview, done.Plan)
 	for _, node := range done.misleading {
 		done.Plan.Warnings = append(done.Plan.Warnings,
-			command.Textf("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
+			warning.Advisory("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
 	}
 	for _, name := range strangers {
-		done.Plan.Warnings = append(done.Plan.Warnings, command.Textf("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, because what is written there is lost to this cluster", name))
+		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, "+
+			"because what is written there is lost to this cluster", name))
 	}
 	o.refuseIfLocked(ctx, sources, &done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
@@ -195,7 +197,7 @@ func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source
 	}
 	holder, err := lock.Look(ctx, sources, o.Timeout)
 	if err != nil && len(plan.Refusals) == 0 {
-		plan.Warnings = append(plan.Warnings, command.Textf("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
+		plan.Warnings = append(plan.Warnings, warning.Advisory("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
 	}
 	if holder.Work != 0 && holder.Work != lock.Change {
 		plan.Refusals = append(plan.Refusals, maintain.Refusal{
@@ -207,7 +209,7 @@ func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source
 
 // orphanedAPIServers returns a warning for each API server that reaches etcd only through the member to be
 // removed.
-func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings []command.Text) {
+func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings []warning.Warning) {
 	if c.Kubernetes == nil {
 		return nil
 	}
@@ -224,7 +226,7 @@ func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings 
 		if ours {
 			text += "; it is the API server that you are talking to"
 		}
-		warnings = append(warnings, command.Textf("%s", text))
+		warnings = append(warnings, warning.Advisory("%s", text))
 	}
 	return warnings
 }
@@ -331,7 +333,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 	}
 	done.Environment, done.Promote = j.Environment(), j.Promote
 	if !plainYAML.MatchString(j.InitialCluster) {
-		o.Noticef("warning: a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", cli.SeeMembers.With(o.HintFlags))
+		o.Warn(warning.Advisory("a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", cli.SeeMembers))
 		return
 	}
 	if done.system = facts.System(c); done.system.Known() {

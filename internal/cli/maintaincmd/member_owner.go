@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
@@ -80,7 +81,7 @@ func (o *memberChange) unasked(ctx context.Context, err error) error {
 		old = &distro.Machine{Member: o.wish.old}
 	}
 	if !system.Rancher() || o.OnNode {
-		o.NoticeWrapped("warning: the members were not asked, so check first that the others are healthy (%s)", etcd.Shorten(err))
+		o.Warn(warning.Advisory("the members were not asked, so check first that the others are healthy (%s)", etcd.Shorten(err)))
 		voters = nil
 	}
 	return o.leaveToOwner(system, o.found, old, voters)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
@@ -113,7 +114,8 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 		plan := maintain.PlanReplace(overview, view, o.how)
 		plan.Refusals = append(plan.Refusals, o.refuseUncounted(ctx, view)...)
 		if peers := o.how.With.PeerURLs; !o.join && len(o.peers) == 0 && !slices.Equal(peers, view.Member.PeerURLs) {
-			plan.Warnings = append(plan.Warnings, command.Textf("its manifest has another peer URL than the member list, so the new member gets %s; etcd's certificates on its node must be for that address",
+			plan.Warnings = append(plan.Warnings, warning.Advisory("its manifest has another peer URL than the member list, so the new member gets %s; "+
+				"etcd's certificates on its node must be for that address",
 				strings.Join(peers, ",")))
 		}
 		o.mentionSSH(overview, view, &plan)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
@@ -76,7 +77,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		return cmp.Or(failed, err)
 	}
 	if failed != nil {
-		o.NoticeWrapped("warning: %v", failed)
+		o.Warn(warning.Advisory("%v", failed))
 	}
 	done := &replacement{Cluster: c.Name, Namespace: c.Namespace, machines: engine.Machines}
 	done.Plan, err = engine.Plan(ctx, overview)
@@ -84,7 +85,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		return err
 	}
 	for _, name := range strangers {
-		done.Plan.Warnings = append(done.Plan.Warnings, command.Textf("%s runs as another cluster; what was written there is lost to this one", name))
+		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster; what was written there is lost to this one", name))
 	}
 	return o.proposeBySSH(ctx, engine, done, place)
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/changeable"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
@@ -158,7 +159,7 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 		r.Noticef("nothing to do: %s is as it was at revision %d%s", r.name(), r.revision, r.except(now))
 		return nil
 	case going:
-		r.NoticeWrapped("warning: %s is being deleted, and revert changes only its content", r.name())
+		r.Warn(warning.Advisory("%s is being deleted, and revert changes only its content", r.name()))
 	}
 	if fixed != "" {
 		r.NoticeWrapped("note: left out, because it can't be changed back: %s", fixed)

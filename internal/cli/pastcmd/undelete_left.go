@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
@@ -31,7 +32,7 @@ func (u *undeleter) findOmissions(ctx context.Context, plan *undelete.Plan) erro
 	}
 	found, err := accident.Before(ctx, u.then, u.client, plan)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, past.ErrForgotten) { // the plan may have the only copy, so it goes on
-		u.NoticeWrapped("warning: it is not known whether more was deleted just before: %s", etcd.Shorten(err))
+		u.Warn(warning.Advisory("it is not known whether more was deleted just before: %s", etcd.Shorten(err)))
 	}
 	u.omitted = accident.Add(plan, found)
 	return ctx.Err()
@@ -51,7 +52,7 @@ func (u *undeleter) offerOmissions(ctx context.Context, plan *undelete.Plan) (*u
 	}
 	wider, err := plan.With(ctx, more, u.client)
 	if err != nil { // the first plan may have the only copy of its objects
-		u.NoticeWrapped("warning: the plan goes on without them: %s", etcd.Shorten(err))
+		u.Warn(warning.Advisory("the plan goes on without them: %s", etcd.Shorten(err)))
 		return plan, ctx.Err()
 	}
 	u.omitted = accident.Add(wider, slices.DeleteFunc(u.omitted, func(o accident.Omission) bool { return more.Target.Is(o.Object.Object) }))

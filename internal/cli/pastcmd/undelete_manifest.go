@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/manifest"
@@ -17,10 +18,10 @@ func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) (
 	reader := manifest.Reader{Namespace: namespace, Recursive: o.recursive, In: o.In}
 	names, err := reader.Read(ctx, o.manifests)
 	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), fewNames)] {
-		o.NoticeWrapped("warning: left out: %s", skipped.Error())
+		o.Warn(warning.Advisory("left out: %s", skipped.Error()))
 	}
 	if more := len(reader.Skipped) - fewNames; more > 0 {
-		o.NoticeWrapped("warning: left out for such reasons: %s", etcd.Count(more, "more file"))
+		o.Warn(warning.Advisory("left out for such reasons: %s", etcd.Count(more, "more file")))
 	}
 	if folders := reader.Subfolders; len(folders) > 0 {
 		o.Noticef("%s", command.Textf("note: left out: %s, such as %s; to read all: %s", etcd.Count(len(folders), "subfolder"), folders[0], rerun.Add("--recursive")).With(o.HintFlags))

@@ -6,6 +6,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/marks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -49,7 +50,7 @@ func (u *undeleter) nameUnknownMarks(ctx context.Context, after int64) {
 		}
 	}
 	if len(objects) > 0 {
-		u.NoticeWrapped("warning: it is not known whether the last, encrypted write of %s began a deletion: %s", nameSome(objects), etcd.Shorten(cause))
+		u.Warn(warning.Advisory("it is not known whether the last, encrypted write of %s began a deletion: %s", nameSome(objects), etcd.Shorten(cause)))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
@@ -144,7 +145,10 @@ func (u *undeleter) explainHarm(ctx context.Context, harm *bringback.HarmError) 
 		lines = append(lines, "  "+command.Join([]string{"etcdctl", "del", key}))
 	}
 	if ctx.Err() != nil { // the error and its hint are not shown then
-		u.Noticef("warning: %v\n%s", harm, strings.Join(lines, "\n"))
+		u.Warn(warning.Advisory("%v", harm))
+		for _, line := range lines {
+			u.Noticef("%s", line)
+		}
 	}
 	return cli.WithHint(harm, "%s", strings.Join(lines, "\n"))
 }
@@ -176,11 +180,11 @@ func (u *undeleter) report(e bringback.Event) {
 		u.unchecked = true
 		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
 	case bringback.TakenBack:
-		u.NoticeWrapped("warning: the write of %s was taken back, because %s", nameSome(e.Objects), etcd.Shorten(e.Err))
+		u.Warn(warning.Advisory("the write of %s was taken back, because %s", nameSome(e.Objects), etcd.Shorten(e.Err)))
 	case bringback.Copying:
 		u.NoticeWrapped("creating %s through the API server instead, with a new UID", nameSome(e.Objects))
 	case bringback.NotReadBack:
-		u.NoticeWrapped("warning: it is not known whether the API server can read %s: %s", nameSome(e.Objects), etcd.Shorten(e.Err))
+		u.Warn(warning.Advisory("it is not known whether the API server can read %s: %s", nameSome(e.Objects), etcd.Shorten(e.Err)))
 		u.Noticef("check that now, because one value that it can't read keeps it from listing the whole type: %s",
 			command.Join(append([]string{"kubectl", "get"}, objectArgs(e.Objects[0].Object)...)))
 	case bringback.Stayed:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -46,7 +47,7 @@ func (u *undeleter) nameOfGoing() string {
 }
 
 func (u *undeleter) nameUnprotected(volumes []string) {
-	u.NoticeWrapped("warning: these volumes are not protected, so Kubernetes will delete their disks; to keep them, run this now:")
+	u.Warn(warning.Advisory("these volumes are not protected, so Kubernetes will delete their disks; to keep them, run this now:"))
 	for _, name := range volumes {
 		u.Noticef("  %s", command.Join([]string{"kubectl", "patch", "pv/" + name, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`}))
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -102,7 +104,7 @@ func mayUndoDaemonSets(p *source.Plan, loss *restore.LossReport) bool {
 // choose the cluster.
 func viewAgents(s *render.Screen, gaps []agents.Gap, way []string) {
 	for _, gap := range gaps {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + gap.Problem})
+		views.Warning(s, warning.Advisory("%s", gap.Problem))
 		if gap.Install == nil {
 			s.Text(2, gap.Fix, render.Plain)
 			continue

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -80,7 +81,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 				return cli.RunThis(cli.Usagef("export can't write to standard output: name a file"), rerun.Set("--file", rerun.File))
 			}
 			if filepath.Ext(o.file) == ".age" {
-				o.NoticeWrapped("warning: %s will not be encrypted, despite its name; export writes only plain snapshots", o.file)
+				o.Warn(warning.Advisory("%s will not be encrypted, despite its name; export writes only plain snapshots", o.file))
 			}
 			moment, err := o.parseMoment(o.Session, o.now())
 			if err != nil {

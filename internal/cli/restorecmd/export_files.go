@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -32,7 +33,7 @@ type exportedFiles struct {
 	Size     int64                `json:"size"` // of the files, in bytes
 	LeftOut  []nodefiles.Omission `json:"leftOut,omitempty"`
 	Origin   store.Origin         `json:"origin"`
-	Warnings []string             `json:"warnings,omitempty"`
+	Warnings []warning.Warning    `json:"warnings,omitempty"`
 }
 
 // filesMoment checks the flags of export --node-files-out, and returns the time of --at; zero for the newest.
@@ -91,10 +92,10 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 		r.Files = append(r.Files, f.Path)
 	}
 	if len(passed) > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("skipped %s: %v", etcd.Count(len(passed), "newer version"), passed[0]))
+		r.Warnings = append(r.Warnings, warning.Advisory("skipped %s: %v", etcd.Count(len(passed), "newer version"), passed[0]))
 	}
 	for _, lacking := range set.Lacks() {
-		r.Warnings = append(r.Warnings, "a rebuild also needs "+lacking.String())
+		r.Warnings = append(r.Warnings, warning.Advisory("a rebuild also needs %s", lacking.String()))
 	}
 	return o.Print(render.Object{Kind: "NodeFiles", Name: filepath.Base(o.tar), Value: r}, r.view)
 }

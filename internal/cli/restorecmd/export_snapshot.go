@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -18,10 +19,10 @@ import (
 
 // exportedSnapshot is the result of export --from-file.
 type exportedSnapshot struct {
-	From     string   `json:"from"`
-	Revision int64    `json:"revision"`
-	RaisedTo int64    `json:"raisedTo,omitempty"`
-	Warnings []string `json:"warnings,omitempty"`
+	From     string            `json:"from"`
+	Revision int64             `json:"revision"`
+	RaisedTo int64             `json:"raisedTo,omitempty"`
+	Warnings []warning.Warning `json:"warnings,omitempty"`
 }
 
 // exportSnapshot writes a state of another snapshot, which may be packed, or be one that k3s or RKE2 has.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -50,7 +51,7 @@ If the command is interrupted, run it again. kubectl etcd help recovery explains
 
 // recoverOptions are the options of "kubectl etcd recover".
 type recoverOptions struct {
-	warned []string // about the backup
+	warned []warning.Warning // about the backup
 
 	*cli.Session
 	recover.Options
@@ -198,11 +199,11 @@ func ownersWay(err error, more ...command.Text) error {
 }
 
 // warnOf prints what is wrong with a backup that can still be restored.
-func (o *recoverOptions) warnOf(warnings []string) {
-	for _, warning := range warnings {
-		if !slices.Contains(o.warned, warning) {
-			o.warned = append(o.warned, warning)
-			o.NoticeWrapped("warning: %s", warning)
+func (o *recoverOptions) warnOf(warnings []warning.Warning) {
+	for _, w := range warnings {
+		if !w.In(o.warned) {
+			o.warned = append(o.warned, w)
+			o.Warn(w)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
@@ -66,7 +67,8 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 
 	for _, n := range nodes {
 		if n.Apart && !o.source.hasSource() && !o.Back {
-			o.NoticeWrapped("warning: %s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, take a snapshot there, and recover from that file", n.Member)
+			o.Warn(warning.Advisory("%s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, "+
+				"take a snapshot there, and recover from that file", n.Member))
 		}
 	}
 	shown := &recoverPlan{Nodes: nodes}
@@ -95,7 +97,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}
 	o.Noticef("checking the nodes, and the connections between them")
 	if err := plan.Examine(ctx, o.overruled); errors.Is(err, errors.ErrUnsupported) {
-		o.NoticeWrapped("warning: the program on the nodes is too old to check them in advance; use --program with a build of this release")
+		o.Warn(warning.Advisory("the program on the nodes is too old to check them in advance; use --program with a build of this release"))
 	} else if err != nil {
 		return o.explainRefusal(o.withRaise(err, nodes, plan.Size), nodes)
 	}
@@ -177,12 +179,13 @@ func (o *recoverOptions) sourceName(source planning.Source) string {
 }
 
 // warn prints a warning about a recovery. backup is nil if none is restored.
-func (o *recoverOptions) warn(warning planning.Warning, backup *recover.Review) {
-	switch warning {
+func (o *recoverOptions) warn(about planning.Warning, backup *recover.Review) {
+	switch about {
 	case planning.WarnAlreadyUndone:
-		o.NoticeWrapped("warning: the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it")
+		o.Warn(warning.Advisory("the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it"))
 	case planning.WarnBackupMembers:
-		o.NoticeWrapped("warning: this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, or there will be two clusters")
+		o.Warn(warning.Advisory("this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, " +
+			"or there will be two clusters"))
 	case planning.WarnMovedPods:
 		o.warnOfMovedPods(backup)
 	}
@@ -194,9 +197,10 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 	if backup.EncryptedPods {
 		where = "another node"
 	} else {
-		o.NoticeWrapped("warning: don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced")
+		o.Warn(warning.Advisory("don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced"))
 	}
-	o.NoticeWrapped("warning: a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, stop the application on its node first", where)
+	o.Warn(warning.Advisory("a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, "+
+		"stop the application on its node first", where))
 }
 
 // explainRefusal adds the next steps to an error of planning.Prepare.
@@ -331,7 +335,7 @@ func (o *recoverOptions) finish(proof *recover.Proof, err error) error {
 	case err != nil:
 		return err
 	case proof == nil: // the node that was to test it is gone
-		o.Noticef("%s", command.Textf("warning: the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus).With(o.HintFlags))
+		o.Warn(warning.Advisory("the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus))
 		return cmp.Or[error](o.printOutcome("untested"), cli.ExitWith(cli.ExitFindings))
 	case !o.allLost:
 		o.Noticef("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -122,7 +123,7 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 		return nil, err
 	}
 	if err := rebuild.Settle(ctx, func(text string) { options.Notice(command.Textf("%s", text)) }); err != nil {
-		options.Notice(command.Textf("warning: %s", err)) // --rebuild tries it again
+		o.Warn(warning.Advisory("%s", err)) // --rebuild tries it again
 	}
 	options.Notice(command.Textf("testing the control plane"))
 	return o.prove(ctx, journal)

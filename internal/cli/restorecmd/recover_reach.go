@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/replace"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
@@ -100,7 +101,7 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
 	}
 	for _, err := range failed {
-		o.tell("warning: " + err.Error())
+		o.tell(warning.AdvisoryLine("%s", err))
 	}
 	return do(ctx, nodes)
 }

@@ -86,9 +86,7 @@ func viewRebuildPlan(s *render.Screen, p *rebuild.Plan, viewBackup func()) {
 	default:
 		views.Fact(s, "endpoint", "%s; make it lead to %s, best before you go on", p.Endpoint.Address, p.APIServer)
 	}
-	for _, warning := range p.Warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
-	}
+	views.Warnings(s, p.Warnings)
 }
 
 // ipAddress returns the command that adds or deletes a further address of an interface.

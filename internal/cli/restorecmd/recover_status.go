@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -78,7 +79,7 @@ func (o *recoverOptions) warnOfObstacles(nodes []*remote.Node) {
 		all.Obstacles = append(all.Obstacles, n.Obstacles...)
 	}
 	for _, problem := range all.Problems() {
-		o.NoticeWrapped("warning: %s", problem)
+		o.Warn(warning.Advisory("%s", problem))
 	}
 	for _, fix := range all.Fixes() {
 		o.Noticef("hint: %s", fix)

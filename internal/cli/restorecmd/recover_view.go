@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -125,7 +126,7 @@ func viewSize(s *render.Screen, size int64, quota fit.Quota) {
 	}
 	views.Fact(s, "size", "about %s", quota.Describe(size))
 	if quota.From != "" && quota.Tight(size) {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: fmt.Sprintf(": etcd will soon be full; raise --quota-backend-bytes to %d", fit.Needed(size))})
+		views.Warning(s, warning.Advisory("etcd will soon be full; raise --quota-backend-bytes to %d", fit.Needed(size)))
 	}
 }
 
@@ -143,7 +144,7 @@ func viewUnseen(s *render.Screen, nodes []*remote.Node) {
 }
 
 func warnOfUnseen(s *render.Screen) {
-	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": the other members may have confirmed writes that this data lacks; those are lost"})
+	views.Warning(s, warning.Advisory("the other members may have confirmed writes that this data lacks; those are lost"))
 }
 
 // viewUndoneSince shows what an undo loses.
@@ -161,15 +162,14 @@ func viewReview(s *render.Screen, r *recover.Review, flags command.Flags) {
 		views.Fact(s, "state of", "%s, by the cluster's clock", render.Time(r.Time))
 	}
 	if r.Foreign {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": check that this backup is from this cluster: it names another certificate authority"})
+		views.Warning(s, warning.Advisory("check that this backup is from this cluster: it names another certificate authority"))
 	}
-	for _, caution := range r.Cautions {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + caution})
-	}
+	views.Warnings(s, r.Cautions)
 	if len(r.Deleting) == 0 {
 		return
 	}
-	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": in this backup, Kubernetes is deleting " + firstNames(r.Deleting) + ", and will go on. To prevent that, restore an earlier state."})
+	views.Warning(s, warning.Advisory("in this backup, Kubernetes is deleting %s, and will go on. To prevent that, restore an earlier state.",
+		firstNames(r.Deleting)))
 	if r.Before > 0 {
 		s.Line(render.Cell{Text: "  " + rerun.Set("--to-revision", rerun.From(&r.Before)).Without("--latest", "--at").With(flags)})
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
@@ -339,7 +340,7 @@ func (o *restoreOptions) checkTargets(found running) error {
 		options.Members = []restore.Target{{Name: o.member, PeerURLs: []string{"https://localhost:2380"}}} // only its directory counts
 	default:
 		if entries, _ := os.ReadDir(o.outDir); len(entries) > 0 { // it need not exist
-			o.NoticeWrapped("warning: %s is not empty, and the restore is refused if it has data under a member's name", o.outDir)
+			o.Warn(warning.Advisory("%s is not empty, and the restore is refused if it has data under a member's name", o.outDir))
 		}
 		return nil
 	}
@@ -385,7 +386,7 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running, space room) []
 	case owned, found.origin.Known(), !contents.Kubernetes, contents.Partial && layout == nil:
 		return nil
 	case facts.LogsApart(found.cluster) && (layout == nil || layout.LogDir == ""):
-		o.NoticeWrapped("warning: no steps are shown, because it is not clear where the nodes keep etcd's --wal-dir; replace the log there with member/wal, too")
+		o.Warn(warning.Advisory("no steps are shown, because it is not clear where the nodes keep etcd's --wal-dir; replace the log there with member/wal, too"))
 		return nil
 	case layout == nil:
 		layout = &restore.StepOptions{}

@@ -2,12 +2,12 @@ package restorecmd
 
 import (
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -29,7 +29,8 @@ func planForStored(file snapshot.File, seats []roster.Seat, options restore.Opti
 	}
 	for i, m := range file.Members {
 		if was := listed[i].PeerURLs; !slices.Equal(m.PeerURLs, was) {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the only member has etcdutl's default address %s: it becomes %s at %s, as in its manifest; nothing to do", was[0], m.Name, m.PeerURLs[0]))
+			plan.Warnings = append(plan.Warnings, warning.Advisory("the only member has etcdutl's default address %s: it becomes %s at %s, as in its manifest; "+
+				"nothing to do", was[0], m.Name, m.PeerURLs[0]))
 		}
 	}
 	var all []restore.Target
@@ -41,7 +42,8 @@ func planForStored(file snapshot.File, seats []roster.Seat, options restore.Opti
 		}
 	}
 	if len(missing) > 0 {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("the backup has an etcd pod but no member for %s; if etcd is to run there, restore with --initial-cluster %s",
+		plan.Warnings = append(plan.Warnings, warning.Advisory("the backup has an etcd pod but no member for %s; if etcd is to run there, "+
+			"restore with --initial-cluster %s",
 			strings.Join(missing, ", "), command.Quote(joinInitialCluster(all))))
 	}
 	return plan, nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -43,22 +44,22 @@ func checkRoom(plan *restore.Plan, quota fit.Quota) room {
 		return r
 	}
 	r.needed = fit.Needed(r.size)
-	var warning string
+	var text string
 	switch {
 	case quota.From == "" && wasFull:
-		warning = "etcd was full when this backup was taken, and the restored data is about as large: if its quota is not well above that, it will refuse writes again"
+		text = "etcd was full when this backup was taken, and the restored data is about as large: if its quota is not well above that, it will refuse writes again"
 	case quota.From == "":
-		warning = "if etcd has its default quota, it will be full or nearly full with this data, and then refuses writes"
+		text = "if etcd has its default quota, it will be full or nearly full with this data, and then refuses writes"
 	case quota.Holds(r.size):
-		warning = "the restored data nearly fills the quota, and a full etcd refuses writes"
+		text = "the restored data nearly fills the quota, and a full etcd refuses writes"
 	default:
-		warning = "the restored data is larger than the quota, so etcd would refuse writes"
+		text = "the restored data is larger than the quota, so etcd would refuse writes"
 	}
-	warning += fmt.Sprintf("; start every member with --quota-backend-bytes=%d", r.needed)
+	text += fmt.Sprintf("; start every member with --quota-backend-bytes=%d", r.needed)
 	if small := restore.DatabaseSize(file, true); !limit.Tight(small) {
-		warning += fmt.Sprintf(", or restore with --bump-revision 1, which leaves out the history and needs %s", etcd.Size(small))
+		text += fmt.Sprintf(", or restore with --bump-revision 1, which leaves out the history and needs %s", etcd.Size(small))
 	}
-	plan.Warnings = append(plan.Warnings, warning)
+	plan.Warnings = append(plan.Warnings, warning.Advisory("%s", text))
 	return r
 }
 

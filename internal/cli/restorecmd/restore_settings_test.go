@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -35,7 +36,7 @@ func TestCheckRoom(t *testing.T) {
 			plan.Snapshot.Alarms = nil
 		}
 		checkRoom(&plan, c.quota)
-		got := strings.Join(plan.Warnings, "")
+		got := strings.Join(warning.Strings(plan.Warnings), "")
 		if !strings.Contains(got, c.warning) || strings.HasSuffix(got, "--quota-backend-bytes=8589934592") != (c.warning != "") {
 			t.Errorf("%+v: %q", c, got)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -34,10 +35,15 @@ func Each[T any](s *render.Screen, items []T, title func(T) string, view func(*r
 func Qualified(namespace, name string) string { return strings.Trim(namespace+"/"+name, "/") }
 
 // Warnings shows a line for each warning.
-func Warnings(s *render.Screen, warnings []string) {
-	for _, warning := range warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning})
+func Warnings(s *render.Screen, warnings []warning.Warning) {
+	for _, w := range warnings {
+		Warning(s, w)
 	}
+}
+
+// Warning shows a warning as a part of a plan or a result.
+func Warning(s *render.Screen, w warning.Warning) {
+	s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + w.Text().Mark(render.Whole)})
 }
 
 // Notes shows a dim line for each note.
@@ -106,11 +112,9 @@ func Dash(text string) string { return cmp.Or(text, "-") }
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
 
 // Refusals shows why a plan can't be carried out, and its warnings.
-func Refusals(s *render.Screen, refusals []maintain.Refusal, warnings []command.Text) {
+func Refusals(s *render.Screen, refusals []maintain.Refusal, warnings []warning.Warning) {
 	for _, r := range refusals {
 		s.Say(2, s.State("refused", render.Bad), render.Cell{Text: ": " + r.Reason})
 	}
-	for _, warning := range warnings {
-		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: ": " + warning.Mark(render.Whole)})
-	}
+	Warnings(s, warnings)
 }

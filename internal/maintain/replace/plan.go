@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
@@ -44,7 +45,7 @@ type Plan struct {
 	Before   maintain.Shape     `json:"before"`
 	After    maintain.Shape     `json:"after"`
 	Refusals []maintain.Refusal `json:"refusals,omitempty"`
-	Warnings []command.Text     `json:"warnings,omitempty"`
+	Warnings []warning.Warning  `json:"warnings,omitempty"`
 
 	roster roster
 	leader etcd.ID

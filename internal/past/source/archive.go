@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -124,6 +125,6 @@ func (a archive) plan(ctx context.Context, m Moment, r *Restorable) (err error) 
 		return err
 	}
 	// Damage after the restore point does not prevent the restore.
-	a.notice("warning: can't list the changes that the restore undoes: %v; the restore itself goes on", err)
+	a.warn(warning.Advisory("can't list the changes that the restore undoes: %v; the restore itself goes on", err))
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -30,7 +31,7 @@ func (l *lineage) at(ctx context.Context, m Moment) (c *store.Contents, err erro
 		return nil, err
 	}
 	if why := l.aside[c]; why != "" {
-		l.spec.notice("warning: that state is in timeline %s, which is %s; check that you mean it: %s", c.Timeline.ID, why, seeTimelines)
+		l.spec.warn(warning.Advisory("that state is in timeline %s, which is %s; check that you mean it: %s", c.Timeline.ID, why, seeTimelines))
 	}
 	return c, l.checkDamage(c)
 }
@@ -57,7 +58,8 @@ func (l *lineage) newest() (*store.Contents, error) {
 		switch why := l.aside[c]; {
 		case why == "":
 			if c != end && slices.Contains(l.line, c) && ended(c).Sub(began(end)) > stillWrites && restored(c, end) {
-				l.spec.notice("warning: timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID)
+				l.spec.warn(warning.Advisory("timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
+					"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 			}
 		case why != givenUp && why != unplaced && (ahead > stillWrites || follows && why != copied && !copies[c.Timeline.ID]):
 			rivals = append(rivals, c)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
@@ -24,7 +25,7 @@ func ReadDatabase(ctx context.Context, s Spec, read func(*snapshot.Database) err
 		return err
 	}
 	if u.Bare {
-		f.notice("warning: %s", f.bareWarning(u))
+		f.warn(f.bareWarning(u))
 	}
 	db, err := snapshot.OpenDatabase(ctx, u, u.Size())
 	if err == nil {
@@ -50,7 +51,7 @@ func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database)
 	if err != nil {
 		return f.failed(err)
 	}
-	d.notice("warning: only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path)
+	d.warn(warning.Advisory("only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path))
 	db, err := snapshot.OpenDatabase(ctx, opened, info.Size())
 	if err == nil {
 		err = read(db)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -41,7 +42,7 @@ func (d dataDir) open(ctx context.Context, m Moment) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.notice("warning: only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path)
+	d.warn(warning.Advisory("only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path))
 	return d.stateOf(ctx, records, records.Close, m)
 }
 

@@ -10,6 +10,7 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -48,6 +49,7 @@ func TestAgeByTheClustersClock(t *testing.T) {
 		var notices strings.Builder
 		open := func(path, text string) (*State, error) {
 			spec := Spec{Path: path, Etcd: &Etcd{Source: past.Live{Client: client}}, Prefix: "/registry/", Notice: func(text command.Text) { notices.WriteString(text.String()) }}
+			spec.Warn = func(w warning.Warning) { notices.WriteString(w.String()) }
 			return Open(t.Context(), spec, parsed(t, text, noon), func(*State) error { return nil })
 		}
 		if state, err := open("", "2m"); err != nil || state.Revision != want || !state.Time.Equal(noon.Add(ahead-2*time.Minute)) {

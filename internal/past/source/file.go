@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -32,7 +33,7 @@ func (f file) open(ctx context.Context, m Moment) (*State, error) {
 		return nil, errors.Join(f.failed(err), u.close())
 	}
 	if u.Bare {
-		f.notice("warning: %s", f.bareWarning(u))
+		f.warn(f.bareWarning(u))
 	}
 	return f.stateOf(ctx, records, u.close, m)
 }
@@ -45,7 +46,7 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 		var end time.Time
 		state.Revision, end, err = s.revisionOrEnd(ctx, state, m.at)
 		if err == nil && m.at.After(end) {
-			s.notice("warning: the backup ends at %s, before %s, so its end is read, revision %d", stamp(end), stamp(m.at), state.Revision)
+			s.warn(warning.Advisory("the backup ends at %s, before %s, so its end is read, revision %d", stamp(end), stamp(m.at), state.Revision))
 			state.Time = end
 		}
 	case m.deleted != "":
@@ -98,7 +99,7 @@ func (s Spec) revisionIn(ctx context.Context, records *past.Records, m Moment, n
 	case err != nil:
 		return 0, fmt.Errorf("find %s in %s: %w", m.text, name, err)
 	case m.at.After(end):
-		s.notice("warning: %s ends at %s, before %s, so the restore goes back to its end, revision %d", name, stamp(end), stamp(m.at), revision)
+		s.warn(warning.Advisory("%s ends at %s, before %s, so the restore goes back to its end, revision %d", name, stamp(end), stamp(m.at), revision))
 	default:
 		s.notice("%s had revision %d at %s", name, revision, stamp(m.at))
 	}

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -136,7 +137,7 @@ func (a archive) announce(segments []store.Segment) {
 	for i, s := range segments {
 		size += s.Size
 		if i > 0 && s.First > segments[i-1].Last+1 {
-			a.notice("warning: revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1)
+			a.warn(warning.Advisory("revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1))
 		}
 	}
 	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))

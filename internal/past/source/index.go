@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -44,7 +45,7 @@ func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []I
 			return all, err
 		}
 		for _, cause := range c.Damaged {
-			s.notice("warning: left out: %v", cause)
+			s.warn(warning.Advisory("left out: %v", cause))
 		}
 		if writer.Signer == nil && isSigned(c) {
 			return all, ErrNoSigner

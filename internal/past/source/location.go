@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -113,7 +114,7 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 // CreateBucket opens the location of s.Archive for a writer, and creates it if it is a folder that doesn't exist.
 func CreateBucket(ctx context.Context, s Spec) (*store.Bucket, error) {
 	s.Archive.access.OnShared = func(err error) {
-		s.notice("warning: %v; check that the options of its mount keep other users from reading the archive", err)
+		s.warn(warning.Advisory("%v; check that the options of its mount keep other users from reading the archive", err))
 	}
 	return s.Archive.openBucket(ctx, true)
 }

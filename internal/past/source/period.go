@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -57,8 +58,8 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 	parts = during(parts)
 	last := parts[len(parts)-1]
 	if len(parts) > 1 && !parts[0].from.IsZero() {
-		l.spec.notice("warning: this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s",
-			last.entry.what(), parts[len(parts)-2].Timeline.ID)
+		l.spec.warn(warning.Advisory("this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s",
+			last.entry.what(), parts[len(parts)-2].Timeline.ID))
 		last.from = AtRevision(last.entry.After)
 	}
 	t := &timeline{l, last.Contents}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -223,7 +224,7 @@ func (p *Plan) WithBase(ctx context.Context, read func() error) error {
 		if !errors.Is(damage, store.ErrDamaged) {
 			return err
 		}
-		p.spec.notice("warning: %v; another full backup is used instead; check the archive: %s", damage, seeDamage)
+		p.spec.warn(warning.Advisory("%v; another full backup is used instead; check the archive: %s", damage, seeDamage))
 		p.Chain, p.Bytes = other.Chain, other.Bytes
 	}
 }

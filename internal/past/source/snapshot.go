@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -86,11 +86,11 @@ func (r *Restorable) createScratch(dir string) (err error) {
 
 // label describes File, which was built from a revision of the backup called name. It keeps the warnings about that
 // backup.
-func (r *Restorable) label(name string, revision int64, warnings []string) {
+func (r *Restorable) label(name string, revision int64, warnings []warning.Warning) {
 	r.Label = fmt.Sprintf("%s, revision %d", name, revision)
-	for _, warning := range warnings {
-		if !slices.Contains(r.File.Warnings, warning) {
-			r.File.Warnings = append(r.File.Warnings, warning)
+	for _, w := range warnings {
+		if !w.In(r.File.Warnings) {
+			r.File.Warnings = append(r.File.Warnings, w)
 		}
 	}
 }

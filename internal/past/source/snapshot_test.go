@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -48,7 +49,8 @@ func TestSnapshotAtATime(t *testing.T) {
 			"4h":  {err: past.ErrForgotten},
 		} {
 			dir, notice := t.TempDir(), ""
-			r, err := Snapshot(t.Context(), Spec{Path: path, Notice: func(text command.Text) { notice = text.String() }}, parsed(t, text, noon), dir)
+			spec := Spec{Path: path, Notice: func(text command.Text) { notice = text.String() }, Warn: func(w warning.Warning) { notice = w.String() }}
+			r, err := Snapshot(t.Context(), spec, parsed(t, text, noon), dir)
 			if !errors.Is(err, want.err) || !strings.HasPrefix(notice, want.notice) {
 				t.Errorf("%s in %s: %v, %q", text, path, err, notice)
 			}

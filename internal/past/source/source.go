@@ -8,7 +8,7 @@
 // forms of a time are in time.go. find.go looks for an archive that the user has not named, and range.go for its part
 // between two moments.
 //
-// The package prints nothing. Its errors are in errors.go, and notices go to Spec.Notice.
+// The package prints nothing. Its errors are in errors.go, and the rest goes to Spec.Notice and Spec.Warn.
 package source
 
 import (
@@ -23,6 +23,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -58,7 +59,8 @@ type Spec struct {
 	Keys       registry.Keys // decrypt what API servers have encrypted in a backup
 	Scratch    string        // as for [ScratchDir]
 
-	Notice func(command.Text) // may be nil
+	Notice func(command.Text)    // may be nil
+	Warn   func(warning.Warning) // may be nil
 	// OnFallback is called before an archive is read in place of Etcd. It may be nil.
 	OnFallback func(Archive)
 }
@@ -158,6 +160,12 @@ func (s Spec) For(moments ...Moment) Spec {
 func (s Spec) notice(format string, values ...any) {
 	if s.Notice != nil {
 		s.Notice(command.Textf(format, values...))
+	}
+}
+
+func (s Spec) warn(w warning.Warning) {
+	if s.Warn != nil {
+		s.Warn(w)
 	}
 }
 

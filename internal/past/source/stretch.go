@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -147,7 +148,7 @@ func (a archive) joinable(parts []part) []part {
 			a.notice("note: what was deleted before %s is left out, because revisions repeat; to read it, add --timeline %s", b.what(), parts[i-1].Timeline.ID)
 			return a.joinable(parts[i:])
 		default:
-			a.notice("warning: the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline)
+			a.warn(warning.Advisory("the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline))
 			parts[i-1].to = endOf(parts[i-1].Contents)
 			return parts[:i]
 		}
@@ -212,7 +213,8 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 		}
 	}
 	if err == nil && !from.IsZero() && stretch.First < floor {
-		a.notice("warning: the archive has the changes only from revision %d on, shortly before %s; what happened earlier is left out", floor, stamp(plan.Chain.Base.Time))
+		a.warn(warning.Advisory("the archive has the changes only from revision %d on, shortly before %s; what happened earlier is left out",
+			floor, stamp(plan.Chain.Base.Time)))
 		stretch.First = floor
 	}
 	return stretch, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -69,7 +70,8 @@ func (l *lineage) genuine(ctx context.Context, listed *store.Contents) (*store.C
 		return nil, err
 	}
 	if planted := len(listed.Segments) - len(c.Segments); planted > 0 {
-		l.spec.notice("warning: ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s", etcd.Count(planted, "segment"), seeDamage)
+		l.spec.warn(warning.Advisory("ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s",
+			etcd.Count(planted, "segment"), seeDamage))
 	}
 	return c, nil
 }
@@ -136,7 +138,7 @@ func (l *lineage) checkDamage(chosen *store.Contents) error {
 		if n > 1 {
 			more = fmt.Sprintf(" (and %d more)", n-1)
 		}
-		a.notice("warning: %v%s; check the archive: %s", chosen.Damaged[0], more, seeDamage)
+		a.warn(warning.Advisory("%v%s; check the archive: %s", chosen.Damaged[0], more, seeDamage))
 	}
 	if a.Archive.Timeline != "" || chosen != l.end() {
 		return nil
@@ -152,7 +154,7 @@ func (l *lineage) checkDamage(chosen *store.Contents) error {
 		if trace, ok := c.Beyond(); ok && trace.Lost && sameCluster && c.Timeline.Damage == nil {
 			return &LostTimelineError{Lost: c.Timeline.ID, Older: chosen.Timeline.ID}
 		}
-		a.notice("warning: timeline %s may be newer, but has no full backup that can be used; check the archive: %s", c.Timeline.ID, seeDamage)
+		a.warn(warning.Advisory("timeline %s may be newer, but has no full backup that can be used; check the archive: %s", c.Timeline.ID, seeDamage))
 	}
 	return nil
 }
@@ -167,7 +169,7 @@ func (a archive) checkNewest(c *store.Contents, m Moment) error {
 	case trace.Lost && m.latest:
 		return &LostStateError{Trace: trace, Readable: latest}
 	default:
-		a.notice("warning: revision %d is not the newest state: %s, but is incomplete or can't be used; check the archive: %s", latest, trace, seeDamage)
+		a.warn(warning.Advisory("revision %d is not the newest state: %s, but is incomplete or can't be used; check the archive: %s", latest, trace, seeDamage))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -38,7 +39,7 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 		}
 		return tmpfile.NewScratch(dir)
 	}, OnUnread: func() {
-		f.notice("warning: %s goes on for very long after its first snapshot, and the rest is not read", f.path)
+		f.warn(warning.Advisory("%s goes on for very long after its first snapshot, and the rest is not read", f.path))
 	}})
 	if err != nil {
 		return nil, f.failed(err)
@@ -77,11 +78,12 @@ func (f file) failed(err error) error {
 }
 
 // bareWarning is for a database without a sha256.
-func (f file) bareWarning(u *unpacked) string {
+func (f file) bareWarning(u *unpacked) warning.Warning {
 	if u.member != "" {
-		return f.path + " has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder"
+		return warning.Advisory("%s has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder", f.path)
 	}
-	return f.path + " is a database without a checksum: a changed value can't be noticed, and the newest writes may be only in its member's write-ahead log"
+	return warning.Advisory("%s is a database without a checksum: a changed value can't be noticed, "+
+		"and the newest writes may be only in its member's write-ahead log", f.path)
 }
 
 // PackedDirError means that a tar or zip file has a data directory, whose write-ahead log can't be read in there.

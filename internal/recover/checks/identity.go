@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -35,11 +36,13 @@ func OtherCA(o Origin, files ...string) []Finding {
 }
 
 // UnknownCA returns a warning if [OtherCA] has nothing to compare.
-func UnknownCA(o Origin) []string {
+func UnknownCA(o Origin) []warning.Warning {
 	if _, err := cert.ParseCertsPEM([]byte(o.CA)); err == nil {
 		return nil
 	}
-	return []string{"check that " + o.name() + " is from this cluster: its CA was not compared, because its ConfigMap kube-root-ca.crt can't be read"}
+	return []warning.Warning{
+		warning.Advisory("check that %s is from this cluster: its CA was not compared, because its ConfigMap kube-root-ca.crt can't be read", o.name()),
+	}
 }
 
 // shareCA compares keys, because a renewed CA has a new certificate. One shared CA is enough, as during a rotation. A root

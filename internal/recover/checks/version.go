@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 )
 
@@ -116,16 +117,19 @@ func (v Versions) Other() (found []Finding, older bool) {
 }
 
 // Warnings returns what a user should know even if [Versions.Other] finds nothing.
-func (v Versions) Warnings() []string {
+func (v Versions) Warnings() []warning.Warning {
 	want, server := minorOf(v.Origin.Version), v.apiServer()
 	if image := v.Host.Image(node.APIServer); want == 0 && image != "" && image != v.then(node.APIServer) { // k3s has no image
-		return []string{fmt.Sprintf("can't tell which version of Kubernetes %s is from; check that it has the minor version of %s", v.Origin.name(), image)}
+		return []warning.Warning{warning.Advisory("can't tell which version of Kubernetes %s is from; check that it has the minor version of %s",
+			v.Origin.name(), image)}
 	}
 	if want != 0 && server == 0 {
-		return []string{fmt.Sprintf("can't tell the version of %s from its image; check that it is %s, as in %s", node.APIServer, want, v.Origin.name())}
+		return []warning.Warning{warning.Advisory("can't tell the version of %s from its image; check that it is %s, as in %s",
+			node.APIServer, want, v.Origin.name())}
 	}
 	if nodes := v.newerKubelets(max(want, server)); nodes != "" && want != 0 {
-		return []string{fmt.Sprintf("the kubelet of %s was last seen with a newer version than %s; after the recovery, downgrade it and restart it", nodes, max(want, server))}
+		return []warning.Warning{warning.Advisory("the kubelet of %s was last seen with a newer version than %s; after the recovery, downgrade it and restart it",
+			nodes, max(want, server))}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -81,7 +82,7 @@ func TestOtherVersion(t *testing.T) {
 		if found, _ := v.Other(); (found == nil) != (c.problem == "") || found != nil && !strings.Contains(found[0].Problem, c.problem) {
 			t.Errorf("%s: found %q", name, found)
 		}
-		if got := strings.Join(v.Warnings(), "\n"); (got == "") != (c.cautions == "") || !strings.Contains(got, c.cautions) {
+		if got := strings.Join(warning.Strings(v.Warnings()), "\n"); (got == "") != (c.cautions == "") || !strings.Contains(got, c.cautions) {
 			t.Errorf("%s: it warns %q", name, got)
 		}
 	}

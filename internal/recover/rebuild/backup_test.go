@@ -45,7 +45,7 @@ func TestPlanWarnsOfDeletions(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.deleting = read.Deleting
-	if warnings := w.mustPlan(t).Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "is deleting namespace/shop, and") {
+	if warnings := w.mustPlan(t).Warnings; len(warnings) != 1 || !strings.Contains(warnings[0].String(), "is deleting namespace/shop, and") {
 		t.Errorf("it warns: %q", warnings)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -40,7 +41,7 @@ type findings struct {
 	Obstacles []recover.Obstacle
 	// Kept are files that the control plane doesn't need, and that are not written because the machine has others.
 	Kept     []string
-	Warnings []string
+	Warnings []warning.Warning
 
 	member string
 }
@@ -74,14 +75,14 @@ func (s site) check(ctx context.Context, o order) (findings, error) {
 }
 
 // warningsOfName warns if the machine can't resolve the endpoint. The old nodes may have had it in /etc/hosts.
-func warningsOfName(ctx context.Context, p Plan, lookUp func(context.Context, string) ([]string, error)) []string {
+func warningsOfName(ctx context.Context, p Plan, lookUp func(context.Context, string) ([]string, error)) []warning.Warning {
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, handshakeLimit))
 	defer cancel()
 	host, _, _ := net.SplitHostPort(p.Endpoint.Address) // chooseIdentity has joined it
 	if _, err := lookUp(ctx, host); err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("the machine could not resolve %s, which its kube-proxy needs; unless DNS is to have that name, "+
+	return []warning.Warning{warning.Advisory("the machine could not resolve %s, which its kube-proxy needs; unless DNS is to have that name, "+
 		"write \"%s %[1]s\" into /etc/hosts there and on every other node", host, cmp.Or(p.Endpoint.Virtual, p.Address))}
 }
 

@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
@@ -52,10 +53,10 @@ type Plan struct {
 	// EncryptsByHand means that only the manifest has the encryption config, so a node that joins would lack it.
 	EncryptsByHand bool `json:"encryptsByHand,omitempty"`
 
-	Images       []string `json:"images"`
-	Socket       string   `json:"criSocket,omitempty"`
-	KubeletFlags []string `json:"kubeletFlags,omitempty"`
-	Warnings     []string `json:"warnings,omitempty"`
+	Images       []string          `json:"images"`
+	Socket       string            `json:"criSocket,omitempty"`
+	KubeletFlags []string          `json:"kubeletFlags,omitempty"`
+	Warnings     []warning.Warning `json:"warnings,omitempty"`
 
 	order          *order
 	encryptedPods  bool
@@ -119,7 +120,7 @@ func (p *Plan) Continues(r Request) bool {
 }
 
 func (p *Plan) warn(format string, values ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, values...))
+	p.Warnings = append(p.Warnings, warning.Advisory(format, values...))
 }
 
 // old is the control plane of the backup.
@@ -219,7 +220,10 @@ func NewPlan(m Survey, b *Backup, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Backup: digest([]byte(r.Backup)), Revision: b.Revision, Version: o.Version, NodeFiles: *b.Fit.Chosen, Warnings: slices.Clone(b.Fit.Caveats), order: &order{}}
+	p := &Plan{Backup: digest([]byte(r.Backup)), Revision: b.Revision, Version: o.Version, NodeFiles: *b.Fit.Chosen, order: &order{}}
+	for _, caveat := range b.Fit.Caveats {
+		p.warn("%s", caveat)
+	}
 	if err := checkVersions(m, o.Version); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
@@ -378,7 +379,7 @@ func TestAnEndpointThatDoesNotResolve(t *testing.T) {
 	p := Plan{Address: "10.0.0.2", Endpoint: Endpoint{Address: "api:6443"}}
 	for _, err := range []error{nil, errors.New("no such host")} {
 		got := warningsOfName(t.Context(), p, func(context.Context, string) ([]string, error) { return nil, err })
-		if strings.Contains(strings.Join(got, ""), `"10.0.0.2 api" into /etc/hosts`) != (err != nil) {
+		if strings.Contains(strings.Join(warning.Strings(got), ""), `"10.0.0.2 api" into /etc/hosts`) != (err != nil) {
 			t.Errorf("%v: %q", err, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -29,10 +30,10 @@ func GiveWay(ctx context.Context, n *recover.Node, notice func(command.Text)) (r
 	job, err := loadJob()
 	if job.running() {
 		err = job.abort(ctx, machineOf(n))
-		notice(command.Textf("warning: a restart by tune --apply was not finished: %s", job.outcome()))
+		notice(command.Textf("%s", warning.AdvisoryLine("a restart by tune --apply was not finished: %s", job.outcome())))
 	}
 	if err != nil {
-		notice(command.Textf("warning: the next tune --apply may fail on this node: %v", err))
+		notice(command.Textf("%s", warning.AdvisoryLine("the next tune --apply may fail on this node: %v", err)))
 	}
 	return release
 }

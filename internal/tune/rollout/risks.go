@@ -1,10 +1,10 @@
 package rollout
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -38,7 +38,7 @@ func (f Flags) settings() tune.Settings {
 }
 
 // Risks returns what tune and health would warn of because of the goal. It has no rules of its own.
-func Risks(nodes []*Node, o etcd.Overview, goal Flags) (risks []string) {
+func Risks(nodes []*Node, o etcd.Overview, goal Flags) (risks []warning.Warning) {
 	for _, n := range nodes {
 		pod, err := parsePod(n.Manifest)
 		if err != nil { // it was refused before
@@ -50,12 +50,12 @@ func Risks(nodes []*Node, o etcd.Overview, goal Flags) (risks []string) {
 		found := tuneRisks(n.Member, o, after, goal)
 		known := accessRisks(before)
 		for _, risk := range accessRisks(after) {
-			if !slices.Contains(known, risk) {
+			if !risk.In(known) {
 				found = append(found, risk)
 			}
 		}
 		for _, risk := range found {
-			if !slices.Contains(risks, risk) {
+			if !risk.In(risks) {
 				risks = append(risks, risk)
 			}
 		}
@@ -64,7 +64,7 @@ func Risks(nodes []*Node, o etcd.Overview, goal Flags) (risks []string) {
 }
 
 // tuneRisks judges the goal's flags on a member that has all of flags.
-func tuneRisks(name string, o etcd.Overview, flags, goal Flags) (risks []string) {
+func tuneRisks(name string, o etcd.Overview, flags, goal Flags) (risks []warning.Warning) {
 	member := tune.Member{Name: name, Settings: flags.settings()}
 	for _, m := range o.Members {
 		if m.Status != nil && m.Name == name {
@@ -73,14 +73,14 @@ func tuneRisks(name string, o etcd.Overview, flags, goal Flags) (risks []string)
 	}
 	for _, item := range tune.Advise(tune.Facts{Members: []tune.Member{member}}, tune.Options{}).Items {
 		if goal.has(item.Flag) && (item.Level == tune.LevelWarning || item.Level == tune.LevelCritical) {
-			risks = append(risks, fmt.Sprintf("tune will rate %s as %s: %s", Flags{item.Flag: goal[item.Flag]}.Describe(), item.Level, item.Reason))
+			risks = append(risks, warning.Advisory("tune will rate %s as %s: %s", Flags{item.Flag: goal[item.Flag]}.Describe(), item.Level, item.Reason))
 		}
 	}
 	return risks
 }
 
 // accessRisks runs health's check of who may connect.
-func accessRisks(flags Flags) (risks []string) {
+func accessRisks(flags Flags) (risks []warning.Warning) {
 	const access = "H46"
 	checks := slices.DeleteFunc(health.Checks(), func(c health.Check) bool { return c.ID != access })
 	member := health.Member{View: etcd.MemberView{Name: "each member"}, Settings: health.Known(map[string]string(flags))}
@@ -89,7 +89,7 @@ func accessRisks(flags Flags) (risks []string) {
 			continue
 		}
 		for _, finding := range append([]string{r.Summary}, r.Evidence...) {
-			risks = append(risks, "health will report: "+finding)
+			risks = append(risks, warning.Advisory("health will report: %s", finding))
 		}
 	}
 	return risks

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -123,7 +124,7 @@ func TestRisks(t *testing.T) {
 		{Flags{quotaFlag: "8589934592", heartbeatFlag: "150", electionFlag: "1500", "log-level": "warn"}, ""},
 		{Flags{"enable-pprof": "", "unsafe-no-fsync": "false"}, ""},
 	} {
-		risks := Risks(r.Nodes, etcd.Overview{}, test.goal)
+		risks := warning.Strings(Risks(r.Nodes, etcd.Overview{}, test.goal))
 		if len(risks) != min(len(test.want), 1) || test.want != "" && !slices.ContainsFunc(risks, func(risk string) bool { return strings.Contains(risk, test.want) }) {
 			t.Errorf("%v: %q", test.goal, risks)
 		}
