@@ -21,8 +21,8 @@
 // # Flags
 //
 // A new flag must be declared, or TestEveryFlagIsDeclared fails. Add its name to the command's Session.Declare, usually
-// in the group's modes.go: to the flags that it always uses, or to each cli.Mode that uses it. Elsewhere the flag then
-// gets a warning, or is refused if the mode Owns it or it is in protecting (internal/cli/modes.go). The help shows the
+// in the group's modes.go: to the flags that it always uses, or to each cli.Mode that uses it. Elsewhere the flag is then
+// refused, or only gets a warning if it is in harmless (internal/cli/modes.go). The help shows the
 // modes, and printed commands leave out the connection flags that they don't use.
 //
 // cli.AddSpelling lets an earlier name keep working. Help, errors and corrected commands show only the current one.
@@ -35,6 +35,11 @@
 // internal/base/rerun/placeholder.go, or rerun.From(&variable) for something that the user typed or the program
 // observed. A string doesn't compile. The program explains each placeholder, and refuses it if it is pasted. A line in
 // which a value was set or left out has no --yes.
+//
+// # Warnings
+//
+// A warning is a value of internal/base/warning, given to Session.Warn or printed in a result. After an Advisory, the result
+// is still all that was asked for. After a Shortfall, the command exits with 1. test/warnings lists them all.
 //
 // # Errors
 //

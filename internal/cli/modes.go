@@ -15,14 +15,14 @@ import (
 )
 
 // A Mode is one way in which a command works, with the flags that it uses then. Several modes may be on at once, such as
-// "with an archive" and "with --follow". A given flag that none of them uses gets a warning, or is refused.
+// "with an archive" and "with --follow". A given flag that none of them uses is refused, unless it is harmless.
 //
 // A list of flags has their names without dashes, with spaces between them. "n" is kubectl's --namespace.
 type Mode struct {
 	Name string          // completes "it works only …"; without one, no message and no help names the mode
 	On   func(Line) bool // nil means always
 	Uses string
-	// Owns is like Uses, but these flags are refused where no mode uses them.
+	// Owns is like Uses, but even the harmless ones among these flags are refused where no mode uses them.
 	Owns string
 	// Enter returns the user's line in this mode, for the hint of a refusal. If it is nil, the hint leaves the flags out.
 	Enter func(Line) rerun.Line
@@ -36,8 +36,13 @@ func (m Mode) Flags() []string { return strings.Fields(m.Uses + " " + m.Owns) }
 // IsOn reports whether a command line is in the mode.
 func (m Mode) IsOn(l Line) bool { return m.On == nil || m.On(l) }
 
-// protecting are the flags that are never ignored, because the user would rely on a protection that is not there.
-var protecting = []string{"recipient", "node-files-recipient", "sign-key", "sign-key-from", "trusted-writer", "cluster-uid"}
+// harmless are the only flags that may be ignored, because the result is the same without them. Any other flag asks for
+// something, and is refused where no mode uses it.
+const harmless = TargetFlags + " " + KubectlFlags + " archive-etcd archive-name identity store-ca" + // the way to something that isn't needed
+	" copy-credentials copy-proxy force no-encryption overrule overwrite shared-folder skip-hash-check" + // consent that isn't needed
+	" flush sample scratch-dir spool-max wait" // the settings of work that isn't done
+
+func isHarmless(flag string) bool { return slices.Contains(strings.Fields(harmless), flag) }
 
 // everywhere are the flags that a command uses unless one of its modes names them. A command that asks nothing obeys --yes.
 var everywhere = []string{"color", "help", "output", "verbose", "yes"}
@@ -136,7 +141,7 @@ func findUnused(modes []Mode, l Line) (found []unused) {
 }
 
 func explainUnused(modes []Mode, name string) unused {
-	u := unused{flags: []string{dashed(name)}, refused: slices.Contains(protecting, name)}
+	u := unused{flags: []string{dashed(name)}, refused: !isHarmless(name)}
 	var where []string
 	for _, m := range modes {
 		if !slices.Contains(m.Flags(), name) {
@@ -161,13 +166,17 @@ func dashed(name string) string {
 	return "--" + name
 }
 
-// checkModes refuses the first flags that must not be ignored, or else warns of all that are.
+// checkModes checks the given flags that no mode uses.
 func (s *Session) checkModes(modes []Mode) error {
 	if modes == nil { // the command only shows a help text
 		return nil
 	}
 	line := s.Line()
-	found := findUnused(modes, line)
+	return s.refuseOrWarn(line, findUnused(modes, line))
+}
+
+// refuseOrWarn refuses the first flags that must not be ignored, or else warns of all that are.
+func (s *Session) refuseOrWarn(line Line, found []unused) error {
 	for _, u := range found {
 		if !u.refused {
 			continue
@@ -184,17 +193,22 @@ func (s *Session) checkModes(modes []Mode) error {
 	return nil
 }
 
-// Leave warns of the given flags of a mode that turns out to be off only while the command runs.
-func (s *Session) Leave(m Mode) {
-	u, line := unused{where: m.Name}, s.Line()
-	for _, name := range m.Flags() {
-		if line.Has(name) {
-			u.flags = append(u.flags, dashed(name))
+// Leave checks the given flags of modes that turn out to be off only while the command runs.
+func (s *Session) Leave(modes ...Mode) error {
+	var found []unused
+	line := s.Line()
+	for _, m := range modes {
+		u := unused{where: m.Name}
+		for _, name := range m.Flags() {
+			if line.Has(name) {
+				u.flags, u.refused = append(u.flags, dashed(name)), u.refused || !isHarmless(name)
+			}
+		}
+		if u.flags != nil {
+			found = append(found, u)
 		}
 	}
-	if u.flags != nil {
-		s.warnOf(u)
-	}
+	return s.refuseOrWarn(line, found)
 }
 
 func (s *Session) warnOf(u unused) {

@@ -143,6 +143,12 @@ func withFlag(f *pflag.Flag) string {
 // protectingFlags must be obeyed or refused.
 var protectingFlags = []string{"cluster-uid", "node-files-recipient", "recipient", "sign-key", "sign-key-from", "trusted-writer"}
 
+// askingFlags ask for something, so a command that ignored one would do less, or something else.
+var askingFlags = []string{
+	"all-namespaces", "bump-revision", "deep", "every", "fail-on", "for-version", "keep-last", "live", "metrics", "namespace", "rate", "schedule", "ssh",
+	"suggest", "target-version", "timeline",
+}
+
 // modeLines has command lines for all modes, each with some flags that it must not accept in silence. Each command is also
 // tried without flags.
 var modeLines = map[string]string{
@@ -283,7 +289,7 @@ func tryFlag(t *testing.T, modes []cli.Mode, line, name string, f *pflag.Flag, r
 		t.Errorf("%s %s: the command has begun: %t\n%s", line, withFlag(f), ran, stderr)
 	case used == (ignored || refused) && (ran || refused):
 		t.Errorf("%s %s: a mode uses it: %t\n%s", line, withFlag(f), used, stderr)
-	case ignored && slices.Contains(protectingFlags, name):
+	case ignored && slices.Contains(slices.Concat(protectingFlags, askingFlags), name):
 		t.Errorf("%s %s is not refused\n%s", line, withFlag(f), stderr)
 	case used && slices.Contains(strings.Fields(modeLines[line]), name):
 		t.Errorf("%s %s gets no message", line, withFlag(f))

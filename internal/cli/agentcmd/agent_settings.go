@@ -37,14 +37,18 @@ func (o *installOptions) settle(site *agentSite) error {
 	if err := o.checkDefrag(o.flags); err != nil {
 		return err
 	}
+	var off []cli.Mode
 	if !o.defrag {
-		o.Leave(withCronJob)
+		off = append(off, withCronJob)
 	}
 	if o.place.Scheme() == "" {
-		o.Leave(withBucket)
+		off = append(off, withBucket)
 	}
 	if o.NoEncryption {
-		o.Leave(withEncryption)
+		off = append(off, withEncryption)
+	}
+	if err := o.Leave(off...); err != nil {
+		return err
 	}
 	return o.chooseKey()
 }

@@ -17,20 +17,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 )
 
-func TestInstallWarnsOfUnusedFlags(t *testing.T) {
+func TestInstallChecksUnusedFlags(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, test := range []struct {
 		flags   string
 		cronJob bool
-		ignored string
+		says    string
 	}{
-		{"--archive s3://b/p --schedule @daily --settle 1m", false, "--schedule and --settle are"},
+		{"--archive s3://b/p --schedule @daily --settle 1m", false, "error: --schedule and --settle can't be used here"},
 		{"--archive s3://b/p --schedule @daily --defrag", false, ""},
 		{"--archive s3://b/p --schedule @daily", true, ""},
-		{"--archive s3://b/p --schedule @daily --defrag=false", true, "--schedule is"},
+		{"--archive s3://b/p --schedule @daily --defrag=false", true, "error: --schedule can't be used here"},
+		{"--archive s3://b/p --defrag=false", true, ""},
 		{"--archive s3://b/p --copy-proxy --identity key", false, ""},
-		{"--archive /mnt --copy-proxy", false, "--copy-proxy is"},
-		{"--archive /mnt --no-encryption --identity key", false, "--identity is"},
+		{"--archive /mnt --copy-proxy", false, "warning: --copy-proxy is ignored"},
+		{"--archive /mnt --no-encryption --identity key", false, "warning: --identity is ignored"},
 	} {
 		s, _, errOut := clitest.NewSession(nil)
 		o, site := &installOptions{agentOptions: newAgentOptions(s)}, &agentSite{freePort: agent.DefaultPort}
@@ -41,7 +42,9 @@ func TestInstallWarnsOfUnusedFlags(t *testing.T) {
 		c := o.command()
 		c.RunE = func(*cobra.Command, []string) error { return o.settle(site) }
 		code := s.Execute(t.Context(), cli.NewRoot(s, c), strings.Fields("install "+test.flags))
-		if ignored, _, _ := strings.Cut(strings.TrimPrefix(errOut.String(), "warning: "), " ignored"); code != cli.ExitOK || ignored != test.ignored {
+		said := errOut.String()
+		wrongText := !strings.HasPrefix(said, test.says) || (said == "") != (test.says == "")
+		if wrongText || (code == cli.ExitOK) == strings.HasPrefix(test.says, "error") {
 			t.Errorf("%s: code %d\n%s", test.flags, code, errOut)
 		}
 	}
