@@ -61,16 +61,15 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = s.Print(render.Object{Kind: "Completion", Name: completionName, Value: completion{path}}, func(screen *render.Screen) {
-				screen.Line(render.Cell{Text: fmt.Sprintf("ok: kubectl completes %q by %s", cli.CommandName, path)})
-			})
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
 				s.Warn(warning.Advisory("kubectl does not find it; add its folder to your PATH: %s",
 					render.Whole("export PATH="+command.Quote(filepath.Dir(path))+`:"$PATH"`)))
 			} else if !input.SameFile(found, path) {
-				s.Warn(warning.Advisory("kubectl uses another file, which comes first on your PATH; delete it: %s", render.Whole("rm "+command.Quote(found))))
+				s.Warn(warning.Shortfall("kubectl uses another file, which comes first on your PATH; delete it: %s", render.Whole("rm "+command.Quote(found))))
 			}
-			return err
+			return s.Print(render.Object{Kind: "Completion", Name: completionName, Value: completion{path}}, func(screen *render.Screen) {
+				screen.Line(render.Cell{Text: fmt.Sprintf("wrote %s, by which kubectl completes %q", path, cli.CommandName)})
+			})
 		},
 	}
 	c.Flags().StringVar(&dir, "dir", "", "`DIR` to write the script to (default next to the plugin)")

@@ -367,6 +367,7 @@ func (o *tuneOptions) finish(ctx context.Context, s *site, plan *applied) error 
 		return ctx.Err()
 	case plan.survivesKubernetes(s):
 		plan.NotKept = etcd.Shorten(err)
+		o.Heed(warning.Shortfall("kubeadm's configuration was not updated: %s", plan.NotKept)) // the result shows it
 		return nil
 	}
 	return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; when that is fixed, run this again: %s", cli.SameAgain)

@@ -6,10 +6,17 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -57,5 +64,19 @@ func TestApplyLeavesTheLockWhileARestartMayGoOn(t *testing.T) {
 		if h, lookErr := lock.Look(t.Context(), members, held.Timeout); !errors.Is(err, test.err) || lookErr != nil || h.Work != test.want {
 			t.Errorf("after %q, the holder is %q, want %q: %v, %v", test.err, h.Work, test.want, err, lookErr)
 		}
+	}
+}
+
+// A full etcd is reopened although no API server works, but an upgrade would then undo the values.
+func TestApplyIsIncompleteWithoutKubeadmsConfiguration(t *testing.T) {
+	api := fake.NewClientset()
+	api.PrependReactor("get", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewForbidden(schema.GroupResource{Resource: "configmaps"}, "kubeadm-config", errors.New("no role"))
+	})
+	s, _, _ := clitest.NewSession(nil)
+	plan := &applied{Disarm: true, saved: rollout.Flags{"snapshot-count": "5000"}}
+	err := (&tuneOptions{Target: cli.NewTarget(s)}).finish(t.Context(), &site{kubernetes: &connect.Kubernetes{Client: api}}, plan)
+	if err != nil || plan.NotKept == "" || len(s.Shortfalls()) != 1 {
+		t.Errorf("error %v, not kept: %q, shortfalls: %v", err, plan.NotKept, s.Shortfalls())
 	}
 }
