@@ -124,7 +124,10 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/discover
               desc: etcd takes a Dial func
         durable-knows-only-files:
+          list-mode: lax
           files: ["**/pkg/durable/**", "!$test"]
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/partial
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd
               desc: durable makes files for anybody
@@ -150,12 +153,13 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
         below-snapshot: # what they import, every user of snapshot imports
           list-mode: strict
-          files: ["**/internal/base/pipeline/**", "**/internal/restore/overlay/**", "**/internal/restore/pages/**", "**/pkg/tmpfile/**", "!$test"]
+          files: ["**/internal/base/partial/**", "**/internal/base/pipeline/**", "**/internal/restore/overlay/**", "**/internal/restore/pages/**", "**/pkg/tmpfile/**", "!$test"]
           allow:
             - $gostd
             - golang.org/x/sync/errgroup
             - golang.org/x/sys
             - github.com/klauspost/compress/s2
+            - github.com/kubectl-etcd/kubectl-etcd/internal/base/partial
             - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile

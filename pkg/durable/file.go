@@ -1,7 +1,8 @@
 // Package durable writes files that survive a power cut.
 //
 // A file gets its name only when it is complete and synced to the disk, and it replaces an
-// existing file only if the caller asks for that.
+// existing file only if the caller asks for that. A process that is killed leaves nothing on Linux.
+// Elsewhere, and on file systems such as NFS, it leaves a hidden file, which the next Create removes.
 package durable
 
 import (
@@ -11,6 +12,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 )
 
 // File is a file that is being written. Until Commit, it is a temporary file in the same
@@ -19,7 +22,7 @@ import (
 type File struct {
 	path      string
 	overwrite bool
-	temp      string   // empty once it is gone
+	temp      string   // its hidden name; empty while it has none
 	file      *os.File // nil once closed
 }
 
@@ -40,8 +43,17 @@ func Create(path string, overwrite bool) (*File, error) {
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	// CreateTemp opens with O_EXCL and 0600.
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.part")
+	partial.Sweep(path)
+	if file, err := partial.UnnamedFor(path); err == nil {
+		WriteBack(file) // it ends when the file is closed
+		return &File{path: path, overwrite: overwrite, file: file}, nil
+	}
+	return createNamed(path, overwrite)
+}
+
+// createNamed is Create where every file needs a name.
+func createNamed(path string, overwrite bool) (*File, error) {
+	file, err := partial.Create(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, cause(err))
 	}
@@ -49,8 +61,17 @@ func Create(path string, overwrite bool) (*File, error) {
 	return &File{path: path, overwrite: overwrite, temp: file.Name(), file: file}, nil
 }
 
-// Temp returns the path of the temporary file.
-func (f *File) Temp() string { return f.temp }
+// Temp returns a path by which this process can open the temporary file, until Commit or Discard.
+func (f *File) Temp() string {
+	if f.temp == "" && f.file != nil {
+		return partial.Path(f.file)
+	}
+	return f.temp
+}
+
+// Handle returns the temporary file itself, to change it in place. Only Commit and Discard may close it. Its Name is in the
+// right folder, but may not exist.
+func (f *File) Handle() *os.File { return f.file }
 
 // Write appends to the temporary file.
 func (f *File) Write(p []byte) (int, error) {
@@ -71,17 +92,47 @@ func (f *File) Rewind() error {
 func (f *File) Commit() error {
 	file := f.file
 	f.file = nil
-	if err := errors.Join(file.Sync(), file.Close()); err != nil {
-		return f.wrap(err)
+	publish := f.publishNamed
+	if f.temp == "" {
+		publish = f.publishUnnamed
 	}
-	publish := f.link
-	if f.overwrite {
-		publish = f.rename
-	}
-	if err := publish(); err != nil {
+	if err := publish(file); err != nil {
 		return f.wrap(err)
 	}
 	return f.wrap(SyncDir(filepath.Dir(f.path)))
+}
+
+func (f *File) publishNamed(file *os.File) error {
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	if f.overwrite {
+		return f.rename()
+	}
+	return f.link()
+}
+
+func (f *File) publishUnnamed(file *os.File) error {
+	defer file.Close() //nolint:errcheck // it is synced
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	name := f.path
+	if f.overwrite { // a link replaces nothing
+		name = file.Name()
+	}
+	if err := partial.Link(file, name); err != nil {
+		return err
+	}
+	err := file.Sync() // the count of its links is not a part of the folder
+	if !f.overwrite {
+		return err
+	}
+	f.temp = name
+	if err != nil {
+		return err
+	}
+	return f.rename()
 }
 
 func (f *File) rename() error {

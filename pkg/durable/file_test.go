@@ -44,6 +44,20 @@ func write(t *testing.T, file *File, text string) {
 }
 
 func TestFile(t *testing.T) {
+	t.Run("as on this system", func(t *testing.T) { testFile(t, Create) })
+	t.Run("with a name", func(t *testing.T) {
+		testFile(t, func(path string, overwrite bool) (*File, error) {
+			file, err := Create(path, overwrite)
+			if err != nil {
+				return nil, err
+			}
+			file.Discard()
+			return createNamed(path, overwrite)
+		})
+	})
+}
+
+func testFile(t *testing.T, create func(path string, overwrite bool) (*File, error)) {
 	for _, test := range []struct {
 		name            string
 		before, late    string // what is at the path before Create, and before Commit
@@ -69,7 +83,7 @@ func TestFile(t *testing.T) {
 				}
 			}
 			put(test.before)
-			file, err := Create(path, test.overwrite)
+			file, err := create(path, test.overwrite)
 			if !errors.Is(err, test.atCreate) {
 				t.Fatalf("Create = %v, want %v", err, test.atCreate)
 			}
@@ -94,7 +108,7 @@ func TestFile(t *testing.T) {
 
 func TestDiscardLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
-	file, err := Create(filepath.Join(dir, "f"), false)
+	file, err := createNamed(filepath.Join(dir, "f"), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +146,7 @@ func TestCreateRefuses(t *testing.T) {
 func TestNoLinks(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "f")
-	file, err := Create(path, false)
+	file, err := createNamed(path, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,5 +169,33 @@ func TestNoLinks(t *testing.T) {
 	}
 	if diff := cmp.Diff(map[string]string{"f": "whole"}, contents(t, dir)); diff != "" {
 		t.Errorf("the folder (-want +got):\n%s", diff)
+	}
+}
+
+func TestCreateRemovesWhatAKilledProcessLeft(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "f")
+	killed, err := createNamed(path, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, killed, "secret")
+	next, err := Create(path, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next.Discard()
+	if len(contents(t, dir)) != 1 {
+		t.Error("the file of a running process is gone")
+	}
+	if err := killed.Handle().Close(); err != nil {
+		t.Fatal(err)
+	}
+	if next, err = Create(path, false); err != nil {
+		t.Fatal(err)
+	}
+	next.Discard()
+	if left := contents(t, dir); len(left) > 0 {
+		t.Errorf("left: %v", left)
 	}
 }

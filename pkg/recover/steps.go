@@ -187,14 +187,9 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err := r.checkKeys(ctx, r.SnapshotPath()); err != nil {
 		return "", err
 	}
-	left, err := filepath.Glob(filepath.Join(r.data(), ".new.restore-*")) // left by a process that was killed
-	if err != nil {
+	restore.Sweep(r.fresh()) // the plan counts the free space
+	if err := os.RemoveAll(r.fresh()); err != nil {
 		return "", err
-	}
-	for _, dir := range append(left, r.fresh()) {
-		if err := os.RemoveAll(dir); err != nil {
-			return "", err
-		}
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,

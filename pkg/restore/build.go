@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/verify"
 	"go.uber.org/zap"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -33,7 +34,7 @@ var identityBuckets = []backend.Bucket{schema.Meta, schema.Members, schema.Membe
 func (b *builder) createLogs(context.Context) error {
 	b.onStep("make the members' logs")
 	for _, w := range b.works {
-		seed := w.dir + ".seed"
+		seed := partial.Name(w.result())
 		err := writeSeed(seed)
 		if err == nil {
 			err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
@@ -261,6 +262,10 @@ func (p *Plan) readBack(ctx context.Context, path string, prove func(*snapshot.D
 		return err
 	}
 	defer file.Close() //nolint:errcheck // only read
+	return p.readBackFile(ctx, file, prove)
+}
+
+func (p *Plan) readBackFile(ctx context.Context, file *os.File, prove func(*snapshot.Database) error) error {
 	info, err := file.Stat()
 	if err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 	"unicode"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 )
 
 // setMembers sets the members of the new cluster from the options, or else from the snapshot.
@@ -150,5 +152,8 @@ func checkVacant(dir string) error {
 // isContent is false for what a new volume has, and for our own temporary files: NFS and Windows show those by name.
 func isContent(e fs.DirEntry) bool {
 	name := e.Name()
+	if partial.IsName(name) { // Run removes it
+		return false
+	}
 	return name != "lost+found" && name != ".snapshot" && !strings.HasPrefix(name, ".nfs") && !strings.HasPrefix(name, ".kubectl-etcd-")
 }

@@ -9,10 +9,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
-// Raise raises the revision in a snapshot itself, for tools that restore it as it is. The file must be open for writing, and
-// have a name. Bump and HighestKnown of the options count. It returns the new revision, after it has read the file back.
+// Raise raises the revision in a snapshot itself, for tools that restore it as it is. The file must be open for
+// writing. Bump and HighestKnown of the options count. It returns the new revision, after it has read the file back.
 // After an error, the caller deletes the file.
 func Raise(ctx context.Context, f *snapshot.File, options Options) (int64, error) {
 	plan := &Plan{Snapshot: *f}
@@ -34,7 +35,7 @@ func (p *Plan) raise(ctx context.Context, f *snapshot.File) error {
 		err = bumpFile(file, p.NewRevision)
 	}
 	if err == nil {
-		err = p.readBack(ctx, file.Name(), func(d *snapshot.Database) error { return p.proveCopied(ctx, d) })
+		err = p.readBackFile(ctx, file, func(d *snapshot.Database) error { return p.proveCopied(ctx, d) })
 	}
 	if err != nil {
 		return err
@@ -43,7 +44,8 @@ func (p *Plan) raise(ctx context.Context, f *snapshot.File) error {
 }
 
 func bumpFile(file *os.File, revision int64) error {
-	db, err := bolt.Open(file.Name(), 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true})
+	again := func(string, int, os.FileMode) (*os.File, error) { return tmpfile.Dup(file) } // it may have no name
+	db, err := bolt.Open(file.Name(), 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true, OpenFile: again})
 	if err != nil {
 		return err
 	}

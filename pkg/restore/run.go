@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
@@ -27,7 +27,8 @@ type Built struct {
 	Command []string `json:"command"` // starts etcd on it, for example to inspect it
 }
 
-// Run carries out the plan. If it fails or ctx ends, it removes everything that it created.
+// Run carries out the plan. If it fails or ctx ends, it removes everything that it created. If it is killed, the next Run
+// for the same targets does that.
 //
 // Each member is built in its own directory next to the target. The database is copied from the
 // snapshot, whose sha256 is checked at the same time. The result is read back, and its HashKV compared with the
@@ -74,6 +75,15 @@ type work struct {
 	dir    string
 	inside bool // dir is inside the target, an existing empty directory, not next to it
 	placed bool
+	unlock func()
+}
+
+// result returns the path that the data gets in the end.
+func (w work) result() string {
+	if w.inside {
+		return filepath.Join(w.target.Dir, "member")
+	}
+	return filepath.Clean(w.target.Dir)
 }
 
 func (w work) member() string { return filepath.Join(w.dir, "member") }
@@ -82,6 +92,9 @@ func (w work) database() string { return filepath.Join(w.member(), "snap", "db")
 
 // prepare checks the targets and the free space again, and creates the working directories.
 func (b *builder) prepare(context.Context) error {
+	for _, target := range b.plan.Build {
+		Sweep(target.Dir)
+	}
 	if err := checkSpace(b.plan); err != nil {
 		return err
 	}
@@ -93,22 +106,24 @@ func (b *builder) prepare(context.Context) error {
 	return nil
 }
 
+// Sweep removes what a killed Run has left next to a target, or in it.
+func Sweep(target string) {
+	partial.Sweep(filepath.Clean(target))
+	partial.Sweep(filepath.Join(target, "member"))
+}
+
 func (b *builder) makeWork(target Target) error {
 	if err := checkVacant(target.Dir); err != nil {
 		return err
 	}
-	w, suffix := work{target: target}, ".restore-"+strings.TrimPrefix(b.plan.Token, "kubectl-etcd-")
-	if _, err := os.Stat(target.Dir); err == nil {
-		w.inside, w.dir = true, filepath.Join(target.Dir, suffix)
-	} else {
-		w.dir = filepath.Join(filepath.Dir(target.Dir), "."+filepath.Base(target.Dir)+suffix)
-	}
-	made, err := makeParents(filepath.Dir(w.dir))
+	_, err := os.Stat(target.Dir)
+	w := work{target: target, inside: err == nil}
+	made, err := makeParents(filepath.Dir(w.result()))
 	b.made = append(b.made, made...)
 	if err != nil {
 		return err
 	}
-	if err := os.Mkdir(w.dir, 0o700); err != nil {
+	if w.dir, w.unlock, err = partial.Mkdir(w.result()); err != nil {
 		return err
 	}
 	b.works = append(b.works, w)
@@ -121,7 +136,9 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 	b.onStep("copy and verify the snapshot")
 	first := b.works[0].database()
 	if b.plan.ScratchDir != "" {
-		b.scratch = filepath.Join(b.plan.ScratchDir, ".restore-"+NewToken()+".db")
+		name := filepath.Join(b.plan.ScratchDir, NewToken()) // the folder may be shared with other restores
+		partial.Sweep(name)
+		b.scratch = partial.Name(name)
 		first = b.scratch
 	}
 	identity, err := readIdentity(b.works[0].database())
@@ -211,9 +228,9 @@ func (b *builder) publish(ctx context.Context) error {
 
 // place renames the data into place. It fails if the target is no longer empty.
 func (w *work) place() error {
-	from, to := w.dir, w.target.Dir
+	from, to := w.dir, w.result()
 	if w.inside {
-		from, to = w.member(), filepath.Join(w.target.Dir, "member")
+		from = w.member()
 	}
 	if _, err := os.Lstat(to); err == nil {
 		return ErrExists
@@ -235,6 +252,9 @@ func (w *work) place() error {
 // any parent directories that were created.
 func (b *builder) cleanUp(done bool) error {
 	var errs []error
+	for _, w := range b.works {
+		defer w.unlock()
+	}
 	if b.scratch != "" {
 		errs = append(errs, removeIfThere(b.scratch))
 	}

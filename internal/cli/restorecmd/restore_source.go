@@ -99,6 +99,7 @@ func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
 	if o.dryRun {
 		return source.Preview(ctx, o.spec, o.moment, dir)
 	}
+	restore.Sweep(o.outDir + o.dataDir) // the plan counts the free space
 	return source.Snapshot(ctx, o.spec, o.moment, dir)
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -55,20 +56,26 @@ func (d dataDir) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err != nil {
 		return err
 	}
-	others, _ := os.ReadDir(dir) // the copy reports a folder that can't be used
-	for _, other := range others {
-		if left, _ := filepath.Match(".kubectl-etcd-*.part", other.Name()); left {
-			d.notice("note: %s is an unencrypted copy of a database; delete it, unless another restore is running", filepath.Join(dir, other.Name()))
-		}
+	name := filepath.Join(dir, "database")
+	partial.Sweep(name)
+	work, unlock, err := partial.Mkdir(name)
+	if err != nil {
+		return err
 	}
-	copied := filepath.Join(dir, ".kubectl-etcd-"+rand.Text()+".part")
+	defer unlock()
+	defer os.RemoveAll(work) //nolint:errcheck // the next Sweep tries again
+	copied := filepath.Join(work, "db")
 	if r.Revision, err = d.restorePoint(ctx, m, copied); err != nil {
 		return err
 	}
 	if r.Salvaged, err = restore.SalvageWithLog(ctx, d.path, d.LogDir, r.Revision, copied); err != nil {
 		return err
 	}
-	if r.scratch, err = tmpfile.Unlink(copied); err != nil {
+	moved := partial.Name(filepath.Join(dir, rand.Text())) // later steps put their files into its folder
+	if err := os.Rename(copied, moved); err != nil {
+		return err
+	}
+	if r.scratch, err = tmpfile.Unlink(moved); err != nil {
 		return err
 	}
 	if r.File, err = snapshot.OpenFile(ctx, r.scratch, ""); err != nil {

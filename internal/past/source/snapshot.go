@@ -109,7 +109,7 @@ func (r *Restorable) Open() (io.ReadCloser, error) {
 	return io.NopCloser(io.NewSectionReader(r.own, 0, r.File.Size)), nil
 }
 
-// Write copies File into an empty file that has a name, and raises its revision by bump, which may be 0. It returns the
+// Write copies File into an empty file, and raises its revision by bump, which may be 0. It returns the
 // raised revision, or 0.
 func (r *Restorable) Write(ctx context.Context, to *os.File, bump int64) (raisedTo int64, err error) {
 	if err := r.File.Copy(ctx, to); err != nil || bump == 0 {
