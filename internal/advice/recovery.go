@@ -32,7 +32,7 @@ func (s Site) insteadOfRecover() Action {
 		return say("%s", system.Regain())
 	case system.RestoresFile(): // its own restore doesn't raise the revision
 		return say("prepare a backup, and get %s's steps to restore it: %s", system.Name(),
-			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(revisionBump), "-f", "raised.db"))
+			command.New(command.Nothing, "export", "--from-file", "FILE", "--bump-revision", strconv.Itoa(revisionBump), "-f", "raised.db", "--no-encryption"))
 	}
 	return say("restore a backup: %s", s.System.Owner().Restore)
 }

@@ -62,7 +62,7 @@ func (f *ArchiveFlags) AddPlace(flags *pflag.FlagSet) {
 func (f *ArchiveFlags) AddWriter(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
 	flags.StringArrayVar(&f.Recipients, "recipient", nil, "encrypt with this public `KEY`, or file of keys; repeat it for several (or "+RecipientEnv+")")
-	flags.BoolVar(&f.NoEncryption, "no-encryption", false, "store the archive unencrypted, including all Secrets")
+	flags.BoolVar(&f.NoEncryption, "no-encryption", false, "write the backup unencrypted, including all Secrets")
 }
 
 // AddReader adds the flags of commands that read an archive.

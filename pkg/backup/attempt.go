@@ -33,7 +33,7 @@ type attempt struct {
 func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer) (*Report, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.catchUp(ctx)
-	meter := &meter{attempt: a, w: to(ctx), began: time.Now()}
+	meter := &meter{attempt: a, w: &throttled{ctx, to(ctx), limiter(a.options.Rate)}, began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
 	for _, w := range a.candidate.warnings {
 		meter.report(Event{Note: warning.AdvisoryLine("%s", w)})

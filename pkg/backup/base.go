@@ -7,8 +7,6 @@ import (
 	"io"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -40,7 +38,7 @@ type base struct {
 // take streams a base into the archive. The base exists once its .info is written.
 func (b *base) take(ctx context.Context) (*BaseNotice, error) {
 	options := b.options.Snapshot
-	options.Path = ""
+	options.Path, options.Rate = "", b.options.Rate
 	options.OnEvent = func(e Event) { b.options.OnNotice(Notice{Time: b.options.Now(), Progress: &e}) }
 	var notice *BaseNotice
 	report, err := run(ctx, b.options.Sources, options, func(ctx context.Context, a *attempt) (*Report, error) {
@@ -83,7 +81,7 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	var report *Report
 	var streamed error
 	size, sum, err := b.options.Archive.PutBase(ctx, b.timeline, mark, func(w io.Writer) error {
-		out := io.MultiWriter(&throttled{ctx, w, limiter(b.options.Rate)}, marked{file})
+		out := io.MultiWriter(toStore{w}, marked{file})
 		report, streamed = a.stream(ctx, func(context.Context) io.Writer { return out })
 		return streamed
 	})
@@ -144,35 +142,13 @@ func (b *base) commit(ctx context.Context, m store.Mark, info store.Info, c *sna
 	return &BaseNotice{Mark: m, Info: info, Timeline: timeline}, nil
 }
 
-// throttled writes to the store at a limited rate.
-type throttled struct {
-	ctx     context.Context
-	w       io.Writer
-	limiter *rate.Limiter // nil means no limit
-}
+// toStore adds errStore to a writer's errors.
+type toStore struct{ io.Writer }
 
-func limiter(perSecond int64) *rate.Limiter {
-	if perSecond <= 0 {
-		return nil
+func (s toStore) Write(p []byte) (int, error) {
+	n, err := s.Writer.Write(p)
+	if err != nil {
+		return n, fmt.Errorf("%w: %w", errStore, err)
 	}
-	return rate.NewLimiter(rate.Limit(perSecond), int(min(perSecond, 1<<20)))
-}
-
-func (l *throttled) Write(p []byte) (written int, err error) {
-	for len(p) > 0 {
-		part := p
-		if l.limiter != nil {
-			part = p[:min(len(p), l.limiter.Burst())]
-			if err := l.limiter.WaitN(l.ctx, len(part)); err != nil {
-				return written, err
-			}
-		}
-		n, err := l.w.Write(part)
-		written += n
-		if err != nil {
-			return written, fmt.Errorf("%w: %w", errStore, err)
-		}
-		p = p[n:]
-	}
-	return written, nil
+	return n, nil
 }

@@ -58,6 +58,8 @@ type Options struct {
 	// Recipients are the public keys that SaveFile and WriteTo encrypt for, with age. No plain text is then written, and
 	// the Report has the size and the SHA-256 of the encrypted bytes.
 	Recipients []age.Recipient
+	// Rate limits how many bytes of the snapshot are read per second; 0 means no limit.
+	Rate int64
 	// From is the name of the only member to use. If it is empty, the best one is chosen; see rank.
 	From string
 	// Unreached are the members that can't be connected to. They are reported with those that fail

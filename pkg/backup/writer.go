@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+
+	"golang.org/x/time/rate"
 )
 
 // marked adds ErrWrite to a writer's errors, because no other member could fix them.
@@ -50,4 +52,37 @@ func (o *cancelableWriter) Write(p []byte) (int, error) {
 	case <-o.ctx.Done():
 		return 0, context.Cause(o.ctx)
 	}
+}
+
+// throttled writes at a limited rate.
+type throttled struct {
+	ctx     context.Context
+	w       io.Writer
+	limiter *rate.Limiter // nil means no limit
+}
+
+func limiter(perSecond int64) *rate.Limiter {
+	if perSecond <= 0 {
+		return nil
+	}
+	return rate.NewLimiter(rate.Limit(perSecond), int(min(perSecond, 1<<20)))
+}
+
+func (l *throttled) Write(p []byte) (written int, err error) {
+	for len(p) > 0 {
+		part := p
+		if l.limiter != nil {
+			part = p[:min(len(p), l.limiter.Burst())]
+			if err := l.limiter.WaitN(l.ctx, len(part)); err != nil {
+				return written, err
+			}
+		}
+		n, err := l.w.Write(part)
+		written += n
+		if err != nil {
+			return written, err
+		}
+		p = p[n:]
+	}
+	return written, nil
 }

@@ -174,7 +174,7 @@ var modeLines = map[string]string{
 	"top s3://b/s.db":                           "timeline",
 	"top on-demand-a-1700000000":                "cacert",
 	"top --since 1h":                            "cacert",
-	"backup -f s.db":                            "rate every flush metrics spool-max scratch-dir store-ca archive-name archive-etcd sign-key follow dry-run",
+	"backup -f s.db":                            "every flush metrics spool-max scratch-dir store-ca archive-name archive-etcd sign-key follow dry-run",
 	"backup -f - --endpoints e":                 "n overwrite",
 	"backup s3://b/p":                           "every metrics spool-max overwrite",
 	"backup --archive a --follow --dry-run":     "",

@@ -95,7 +95,7 @@ func onlyFile(t *testing.T, dir string) (name string, content []byte) {
 	return entries[0].Name(), content
 }
 
-// Wherever a snapshot goes, --recipient encrypts it for each key, and the variable doesn't.
+// Wherever a snapshot goes, --recipient encrypts it for each key, and so does the variable.
 func TestSnapshotIsEncrypted(t *testing.T) {
 	site := startFileSite(t)
 	second, _ := newAgeKey(t)
@@ -134,8 +134,8 @@ func TestSnapshotIsEncrypted(t *testing.T) {
 			}
 		}
 		_, content, said = take(map[string]string{cli.RecipientEnv: keys[1]})
-		if !bytes.Contains(content, []byte(plainSecret)) || !strings.Contains(said, "note: "+cli.RecipientEnv) {
-			t.Errorf("%q: the variable has changed the file, or got no note:\n%s", place, said)
+		if bytes.Contains(content, []byte(plainSecret)) || !strings.Contains(said, "ok: encrypted snapshot") {
+			t.Errorf("%q: the variable has not encrypted the file:\n%s", place, said)
 		}
 	}
 
@@ -290,8 +290,7 @@ func TestBackupKeepsWhatTheRulesSay(t *testing.T) {
 	foreign, _ := take(otherUID, "--keep-last", "1")
 	var own []string
 	for i := range 5 {
-		flags := []string{"--keep-last", "2", "--recipient", site.identity.Recipient().String()}
-		r, _ := take(ownUID, flags[:2+2*(i%2)]...)
+		r, _ := take(ownUID, "--keep-last", "2", []string{"--no-encryption", "--recipient=" + site.identity.Recipient().String()}[i%2])
 		own = append(own, r.Path)
 		if !slices.Equal(r.Pruned.Deleted, own[max(0, i-2):max(0, i-1)]) || r.Warnings != nil || len(r.Pruned.Notes) != 1 {
 			t.Errorf("backup %d: %+v", i, r)

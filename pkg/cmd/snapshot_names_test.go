@@ -18,10 +18,9 @@ func TestMisleadingSnapshotFlags(t *testing.T) {
 		code int
 		says string
 	}{
-		{backup + " -f s.db --overwrite", 0, "not encrypted, unlike the one that it replaces"},
-		{backup + " -f a.age", 0, "not encrypted, despite its name"},
-		{"export s.db -f b.age", 0, "not be encrypted, despite its name"},
 		{"export s.db -f -", 2, "can't write to standard output"},
+		{backup + " --cluster-uid=", 2, "--cluster-uid is empty"},
+		{backup + " --rate banana", 2, "--rate"},
 		{backup + " --keep-last 0", 0, "--keep-last is no rule"},
 		{backup + " cron/ --keep-last 2", 1, "cron/ is a folder"},
 		{backup + " -f .", 1, ". is a folder"},

@@ -1,7 +1,7 @@
-// Package mounted keeps a writer from beginning a new archive in the place of a share that is not mounted.
+// Package mounted keeps backups out of the place of a share that is not mounted.
 //
-// An archive's own folder, LOCATION/NAME/ETCD, shows that the share is there. If that is missing, only something outside
-// of the share can say whether it should be: /etc/fstab, or a file that the writer has left in its scratch folder.
+// Only something outside of the share can say whether it should be there: /etc/fstab, or a file that the writer has left in
+// its scratch folder. A pod can't see the machine's mounts. There, the archive's own folder shows that the share is mounted.
 package mounted
 
 import (
@@ -15,7 +15,10 @@ import (
 	"strings"
 )
 
-// Error means that an archive is missing, and its share is probably not mounted.
+// Consent is the file with which a user allows backups into a folder although its share is not mounted.
+const Consent = ".keep"
+
+// Error means that the share of a folder is probably not mounted.
 type Error struct {
 	Archive string
 	Mount   string // where the share should be; empty if that is not known
@@ -25,7 +28,7 @@ func (e *Error) Error() string {
 	if e.Mount == "" {
 		return fmt.Sprintf("the archive %s was there at the last start, and is gone: its share is probably not mounted", e.Archive)
 	}
-	return fmt.Sprintf("the archive %s would be on the wrong disk: nothing is mounted at %s", e.Archive, e.Mount)
+	return fmt.Sprintf("the folder %s is on the wrong disk: nothing is mounted at %s", filepath.Clean(e.Archive), e.Mount)
 }
 
 // Folder is an archive in a folder.
@@ -37,27 +40,26 @@ type Folder struct {
 	Root  fs.FS // has etc/fstab and proc/self/mounts, on Linux
 }
 
-// Check returns an *Error if the archive is missing, and should be on a share.
+// Check returns an *Error if the folder should be on a share, and is not.
 func (f Folder) Check() error {
-	_, err := os.ReadFile(f.memory())
-	missing := &Error{Archive: f.Archive}
-	if f.InPod && err != nil {
+	if f.InPod {
+		_, unknown := os.ReadFile(f.memory())
+		if _, err := os.Stat(f.Archive); unknown == nil && errors.Is(err, fs.ErrNotExist) {
+			return &Error{Archive: f.Archive}
+		}
 		return nil
 	}
-	if !f.InPod {
-		missing.Mount = f.Unmounted()
-		if missing.Mount == "" {
-			return nil
-		}
+	if _, err := os.Stat(filepath.Join(f.Archive, Consent)); err == nil {
+		return nil
 	}
-	if _, err := os.Stat(f.Archive); errors.Is(err, fs.ErrNotExist) {
-		return missing
+	if point := f.missingMount(); point != "" {
+		return &Error{Archive: f.Archive, Mount: point}
 	}
 	return nil
 }
 
-// Unmounted returns the point above the folder at which a share should be mounted and is not, or "".
-func (f Folder) Unmounted() string {
+// missingMount returns the point above the folder at which a share should be mounted and is not, or "".
+func (f Folder) missingMount() string {
 	before, _ := os.ReadFile(f.memory()) // there is none at first
 	for _, point := range append(f.points("etc/fstab"), string(before)) {
 		if point != "" && f.unmounted(point) {
@@ -65,6 +67,17 @@ func (f Folder) Unmounted() string {
 		}
 	}
 	return ""
+}
+
+// withoutLinks resolves the symbolic links in the part of a path that exists.
+func withoutLinks(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(withoutLinks(parent), filepath.Base(path))
+	}
+	return path
 }
 
 // unmounted reports whether nothing is mounted at a point above the archive. The kernel lists it without symbolic links,
@@ -106,13 +119,14 @@ func (f Folder) memory() string {
 // points returns the mount points above the archive, except for /, from a table in the format of fstab(5).
 func (f Folder) points(table string) (list []string) {
 	content, _ := fs.ReadFile(f.Root, table) // other systems have none
+	resolved := withoutLinks(filepath.Clean(f.Archive)) + "/"
 	for line := range strings.Lines(string(content)) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
 		point := strings.TrimRight(strings.ReplaceAll(fields[1], `\040`, " "), "/")
-		if point != "" && strings.HasPrefix(f.Archive, point+"/") {
+		if point != "" && (strings.HasPrefix(f.Archive, point+"/") || strings.HasPrefix(resolved, point+"/")) {
 			list = append(list, point)
 		}
 	}

@@ -43,8 +43,11 @@ func TestCheck(t *testing.T) {
 		if err := f.Check(); (err != nil) != test.refused {
 			t.Errorf("%s: %v", name, err)
 		}
-		if err := errors.Join(os.MkdirAll(f.Archive, 0o700), f.Check()); err != nil {
+		if err := errors.Join(os.MkdirAll(f.Archive, 0o700), f.Check()); (err != nil) != (test.refused && !test.inPod) {
 			t.Errorf("%s, after mkdir: %v", name, err)
+		}
+		if err := errors.Join(os.WriteFile(filepath.Join(f.Archive, mounted.Consent), nil, 0o600), f.Check()); err != nil {
+			t.Errorf("%s, with consent: %v", name, err)
 		}
 	}
 }
@@ -61,6 +64,23 @@ func TestMountPointIsALink(t *testing.T) {
 	if err := f.Check(); err != nil {
 		t.Errorf("without a list of mounts: %v", err)
 	}
+	for point, refused := range map[string]bool{share: false, "/other": true} {
+		root["proc/self/mounts"] = &fstest.MapFile{Data: []byte("nas:/b " + point + " nfs rw 0 0\n")}
+		if err := f.Check(); (err != nil) != refused {
+			t.Errorf("mounted at %s: %v", point, err)
+		}
+	}
+}
+
+func TestFolderIsALinkIntoAShare(t *testing.T) {
+	needs.Unix(t, "a table of mounts")
+	link := filepath.Join(t.TempDir(), "backups")
+	share, err := filepath.EvalSymlinks(t.TempDir())
+	if err := errors.Join(err, os.Symlink(share, link)); err != nil {
+		t.Fatal(err)
+	}
+	root := fstest.MapFS{"etc/fstab": {Data: []byte("nas:/b " + share + " nfs rw 0 0\n")}}
+	f := mounted.Folder{Archive: filepath.Join(link, "c", "main"), Scratch: t.TempDir(), Root: root}
 	for point, refused := range map[string]bool{share: false, "/other": true} {
 		root["proc/self/mounts"] = &fstest.MapFile{Data: []byte("nas:/b " + point + " nfs rw 0 0\n")}
 		if err := f.Check(); (err != nil) != refused {

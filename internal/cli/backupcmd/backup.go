@@ -59,7 +59,8 @@ const backupLong = `Writes an etcd snapshot to a file, or backs up into an archi
 The snapshot comes from the least busy follower; if that member fails, another one is used. The
 checksum is verified, and the file appears only when it is complete. It is a normal etcd snapshot, so
 etcdutl can restore it as well. With --recipient it is encrypted while it arrives, so that no plain
-text reaches the disk.
+text reaches the disk. A plain file needs --no-encryption if its name ends in .age, or if it takes the
+place of an encrypted one.
 
 Without a client certificate at a terminal, the command offers to use a node's. In scripts choose
 --relay (the key stays on the node) or --helper (the key is read into memory).
@@ -192,10 +193,6 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if err := o.checkOverwrite(ctx, c, sources); err != nil {
 		return err
 	}
-	misplaced, err := o.checkShare()
-	if err != nil {
-		return err
-	}
 	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
 		o.Warn(warning.Advisory("%s; this backup has only the data of this node", err))
@@ -206,7 +203,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 		return explainBackup(ctx, c, err)
 	}
 	warnings, err := o.finishPruning(result.Pruned)
-	result.Warnings, result.Lacks = slices.Concat(result.Warnings, misplaced, warnings), o.filesToSave(ctx, c, result.Member)
+	result.Warnings, result.Lacks = slices.Concat(result.Warnings, warnings), o.filesToSave(ctx, c, result.Member)
 	next := o.NextAfterBackup(c, result.Path)
 	if result.Encrypted {
 		next.Args = append(next.Args, "--identity", "FILE")
@@ -325,6 +322,9 @@ func (o *Options) writeFile(ctx context.Context, c *connect.Cluster, sources []e
 	if o.file == "" && o.Writer.Encrypts() {
 		options.Path += ".age"
 	}
+	if err := o.admitToSeries(options.Path); err != nil {
+		return nil, err
+	}
 	path, err := filepath.Abs(options.Path)
 	if err != nil {
 		return nil, fmt.Errorf("resolve %s: %w", options.Path, err)
@@ -336,7 +336,7 @@ func (o *Options) writeFile(ctx context.Context, c *connect.Cluster, sources []e
 // engineOptions returns the options for a snapshot file, except for its path.
 func (o *Options) engineOptions(c *connect.Cluster, progress *render.Progress) backup.Options {
 	options := o.snapshotOptions(c)
-	options.Overwrite, options.Recipients = o.overwrite, o.Writer.Recipients
+	options.Overwrite, options.Recipients, options.Rate = o.overwrite, o.Writer.Recipients, o.RateBytes
 	options.OnEvent = func(e backup.Event) { showBackupEvent(progress, e) }
 	return options
 }

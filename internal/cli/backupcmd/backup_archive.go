@@ -62,7 +62,8 @@ func (o *Options) completeArchive() (err error) {
 	case given && o.file != "":
 		return cli.AgainWithout(cli.Usagef("-f and --archive can't be combined: use -f for a single snapshot, --archive for an archive"), "--file", o.file)
 	case o.Given("cluster-uid") && o.uid == "" && !o.InPod:
-		o.Warn(warning.Advisory("--cluster-uid is empty, so any cluster is accepted"))
+		return cli.Usagef("--cluster-uid is empty, so any cluster would be accepted").Hint(
+			"pass the UID of the namespace kube-system; or back up any cluster: %s", rerun.Without("--cluster-uid"))
 	}
 	if !o.toArchive() {
 		return o.completeFile()
@@ -94,13 +95,20 @@ func (o *Options) CompleteSchedule() (err error) {
 	if o.SpoolBytes, err = input.ParseBytes(o.SpoolMax); err != nil {
 		return cli.RunThis(cli.Usagef("--spool-max: %w", err), rerun.Set("--spool-max", rerun.Size))
 	}
-	if o.RateBytes, err = input.ParseSpeed(o.Rate); err != nil {
-		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
+	if err := o.completeRate(); err != nil {
+		return err
 	}
 	if o.writes {
 		return o.Keep.completeRunning(o.Session)
 	}
 	return o.Keep.complete()
+}
+
+func (o *Options) completeRate() (err error) {
+	if o.RateBytes, err = input.ParseSpeed(o.Rate); err != nil {
+		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
+	}
+	return nil
 }
 
 // runArchive takes one full backup, or follows all changes.
@@ -201,8 +209,8 @@ func (o *Options) checkArchive(ctx context.Context, etcdName string, k *connect.
 		return id, "", "", cli.BadArchiveName(err)
 	}
 	if folder, isFolder := o.localFolder(id, scratch); isFolder {
-		if err := folder.Check(); err != nil {
-			return id, "", "", cli.WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
+		if err := cli.CheckMounted(folder); err != nil {
+			return id, "", "", err
 		}
 	}
 	return id, uid, scratch, nil
@@ -239,7 +247,7 @@ func (o *Options) ArchiveIdentity(ctx context.Context, etcdName string, k *conne
 		return id, "", cli.WithHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err), "choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 	case err != nil:
 		o.Noticef("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
-		return id, "", nil
+		return id, o.uid, nil
 	case id.Name == "":
 		id.Name = archiveFolder(kubeClusterName(o.Session), uid)
 	}

@@ -94,8 +94,8 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 	if !id.NoNamespace {
 		return o.checkSameCluster(ctx, id.KubeSystemUID)
 	}
-	named, _ := series.ClusterUIDs(ctx, o.file)                         // a damaged file may be replaced
-	lost := isEncrypted(o.file) && (len(named) > 0 || id.Revision <= 1) // all that can be known without its key
+	named, _ := series.ClusterUIDs(ctx, o.file)                                 // a damaged file may be replaced
+	lost := agefile.IsEncrypted(o.file) && (len(named) > 0 || id.Revision <= 1) // all that can be known without its key
 	if old, err := snapshot.Open(ctx, o.file); err == nil {
 		lost = old.Contents.Kubernetes && !old.Contents.Partial
 	}
@@ -135,14 +135,4 @@ func (o *Options) recipientsOfFile(ctx context.Context, sources []etcd.Source) [
 		keys[0] = agefile.WithCluster(keys[0], id.KubeSystemUID)
 	}
 	return keys
-}
-
-func isEncrypted(path string) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer file.Close() //nolint:errcheck // only read
-	_, err = age.ExtractHeader(file)
-	return err == nil
 }

@@ -4,19 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/mounted"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
-// completeFile checks the flags for a snapshot file. The variables are for archives: a job that has them set must go on
-// writing files that etcdutl reads.
+// completeFile checks the flags for a snapshot file.
 func (o *Options) completeFile() (err error) {
 	if err := o.Keep.completeRunning(o.Session); err != nil {
 		return err
@@ -32,53 +27,22 @@ func (o *Options) completeFile() (err error) {
 	if o.Getenv(cli.SignKeyEnv) != "" {
 		o.Noticef("note: %s is only for archives, so this snapshot is not signed", cli.SignKeyEnv)
 	}
-	if len(o.Recipients) > 0 {
-		o.Writer.Recipients, err = o.WriterRecipients(o.ArchiveFlags)
+	if err := o.completeRate(); err != nil {
 		return err
 	}
-	if why := o.looksEncrypted(); why != "" && !o.NoEncryption {
-		o.Warn(warning.Advisory("this snapshot is not encrypted, %s; to encrypt it: %s", why, rerun.Set("--recipient", rerun.Key)))
+	file := cli.SecretFile{Path: o.file}
+	if o.overwrite && !o.toStdout() {
+		file.Replaces = []string{o.file}
 	}
-	if o.Getenv(cli.RecipientEnv) != "" && !o.NoEncryption {
-		o.Noticef("note: %s is only for archives, so this snapshot is not encrypted; to encrypt it: %s",
-			cli.RecipientEnv, rerun.Set("--recipient", rerun.Key).With(o.HintFlags))
-	}
-	return nil
+	o.Writer.Recipients, err = o.AdmitFile(o.ArchiveFlags, file)
+	return err
 }
 
-// looksEncrypted says why the user may expect an encrypted file, or is empty.
-func (o *Options) looksEncrypted() string {
-	if info, err := os.Stat(o.file); err == nil && info.Mode().IsRegular() && o.overwrite && isEncrypted(o.file) {
-		return "unlike the one that it replaces"
+// admitToSeries checks a plain file again, once its name shows which files the rules will delete because of it.
+func (o *Options) admitToSeries(path string) error {
+	if o.file != "" || o.Writer.Encrypts() {
+		return nil
 	}
-	if filepath.Ext(o.file) == ".age" {
-		return "despite its name"
-	}
-	return ""
-}
-
-// checkShare refuses to write the first file into the place of a share that is not mounted, as for an archive. If that folder
-// is in use all the same, it returns a warning.
-func (o *Options) checkShare() (warnings []warning.Warning, err error) {
-	if o.toStdout() {
-		return nil, nil
-	}
-	dir, err := filepath.Abs(filepath.Dir(o.file))
-	if err != nil {
-		return nil, fmt.Errorf("find the current folder: %w", err)
-	}
-	scratch, noMemory := source.ScratchDir("") // without it, only /etc/fstab says where a share should be
-	folder := mounted.Folder{Archive: dir + "/", Scratch: scratch, Root: os.DirFS("/")}
-	if point := folder.Unmounted(); point != "" {
-		cause := fmt.Errorf("the folder %s is on the wrong disk: nothing is mounted at %s", dir, point)
-		if files, _ := os.ReadDir(dir); len(files) == 0 { // it may not exist
-			return nil, cli.WithHint(cause, "nothing was saved. Mount the share; or, to use this disk: touch %s", command.Quote(filepath.Join(dir, ".keep")))
-		}
-		o.Warn(warning.Advisory("%v", cause))
-		warnings = append(warnings, warning.Advisory("%v", cause))
-	}
-	if noMemory == nil {
-		_ = folder.Remember() // a backup must not depend on the cache folder
-	}
-	return warnings, nil
+	_, err := o.AdmitFile(o.ArchiveFlags, cli.SecretFile{Replaces: series.Siblings(path)})
+	return err
 }

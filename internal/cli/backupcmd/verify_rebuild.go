@@ -62,7 +62,11 @@ func (o *verifyOptions) givenFiles() ([]fitting.Candidate, error) {
 		return nil, fmt.Errorf("read --node-files: %w", err)
 	}
 	defer file.Close() //nolint:errcheck // only read
-	set, err := nodefiles.ReadTar(file)
+	plain, err := o.Decrypted(o.ArchiveFlags, file)
+	if err != nil {
+		return nil, err
+	}
+	set, err := nodefiles.ReadTar(plain)
 	if err != nil {
 		return nil, cli.WithHint(fmt.Errorf("read --node-files %s: %w", o.nodeFiles, err), makeTar, saveForPods("", nil).Command)
 	}

@@ -8,16 +8,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"filippo.io/age"
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 const exportExample = `  # Write the newest captured state as a plain snapshot
@@ -26,10 +24,10 @@ const exportExample = `  # Write the newest captured state as a plain snapshot
   # Write the state of 15 minutes ago
   kubectl etcd export --archive archive --identity archive-key.txt --at 15m -f snapshot.db`
 
-const exportLong = `Writes any captured state from an archive to a plain etcd snapshot, which etcdutl accepts.
+const exportLong = `Writes any captured state from an archive to a normal etcd snapshot, which etcdutl accepts.
 
 The report says how far the result was proven to be identical to the cluster. The file contains every
-Secret unencrypted. It appears only when it is complete.
+Secret, in plain text unless you pass --recipient. It appears only when it is complete.
 
 Add --bump-revision 1000000000 if k3s, RKE2 or Talos will restore the file. They let the revision go
 back, and Kubernetes' clients then trust their old caches.
@@ -53,13 +51,21 @@ type exportOptions struct {
 	node     string
 	bump     int64
 	now      func() time.Time
+
+	encryptFor []age.Recipient
+}
+
+// exported is the result of an export from an archive.
+type exported struct {
+	source.Written
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // NewExportCommand builds "kubectl etcd export".
 func NewExportCommand(s *cli.Session) *cobra.Command {
 	o := &exportOptions{Session: s, now: time.Now}
 	c := &cobra.Command{
-		Use: "export [FILE | LOCATION]", Short: "Write any captured state to a plain snapshot file",
+		Use: "export [FILE | LOCATION]", Short: "Write any captured state to a snapshot file",
 		Long: exportLong, Example: exportExample,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.RefuseNamespace("export", o.ReadAgain()); err != nil {
@@ -80,8 +86,8 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 			if o.file == "-" {
 				return cli.RunThis(cli.Usagef("export can't write to standard output: name a file"), rerun.Set("--file", rerun.File))
 			}
-			if filepath.Ext(o.file) == ".age" {
-				o.Warn(warning.Advisory("%s will not be encrypted, despite its name; export writes only plain snapshots", o.file))
+			if err := o.admit(o.file); err != nil {
+				return err
 			}
 			moment, err := o.parseMoment(o.Session, o.now())
 			if err != nil {
@@ -105,6 +111,9 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	c.Flags().Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise the revision by, above the highest in the archive")
 	c.Flags().StringVar(&o.tar, "node-files-out", "", "write a node's keys and manifests to this tar `FILE`, and no snapshot; it must not exist")
 	c.Flags().StringVar(&o.node, "node", "", "with --node-files-out: `NAME` of the node (default the one whose files are the newest)")
+	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
+	c.Flags().BoolVar(&o.NoEncryption, "no-encryption", false, "write plain text, even if the name ends in .age or "+cli.RecipientEnv+" is set")
+	c.Flags().StringVar(&o.ScratchDir, "scratch-dir", "", "`DIR` in which a snapshot is built before it is encrypted (default the user's cache)")
 	cli.AddSpelling(c.Flags(), "node-files-out", "node-files")
 	cli.TakeArgumentAs(c, func(arg string) string { return exportFlagFor(arg, c.Flags().Changed) })
 	declareExport(s, c)
@@ -137,23 +146,12 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 		return err
 	}
 	defer func() { err = errors.Join(err, plan.Close()) }()
-	file, err := durable.Create(o.file, false)
-	if err != nil {
+	m := exported{Encrypted: o.encrypts()}
+	err = o.writeSnapshot(ctx, func(database *os.File) (err error) {
+		m.Written, err = plan.Write(ctx, database, o.bump)
 		return err
-	}
-	defer file.Discard()
-	database, err := os.OpenFile(file.Temp(), os.O_RDWR, 0) // the changes are applied in place
+	})
 	if err != nil {
-		return err
-	}
-	m, err := plan.Write(ctx, database, o.bump)
-	if err = errors.Join(err, database.Close()); errors.Is(err, restore.ErrNoSpace) { // --scratch-dir doesn't help
-		return cli.WithHint(err, "nothing was written; choose a file on a disk with more space: %s", rerun.Set("--file", rerun.File))
-	}
-	if err != nil {
-		return err
-	}
-	if err := file.Commit(); err != nil {
 		return err
 	}
 	archive := spec.Archive.AsGiven()
@@ -161,16 +159,20 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 	again := append(cli.ArchiveArgs(archive), "--to-revision", fmt.Sprint(m.Moment.Revision))
 	system, steps := exportedSteps(ctx, o.file, m.RaisedTo != 0, again, o.now())
 	return o.Print(render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m}, func(s *render.Screen) {
-		o.view(s, plan, m)
+		o.view(s, plan, m.Written)
 		if !viewExportedSteps(s, system, steps) && m.RaisedTo == 0 { // or else it is meant for another tool
+			next := cli.RestoreCommand(o.file)
+			if m.Encrypted {
+				next.Args = append(next.Args, "--identity", "FILE")
+			}
 			s.Line()
-			s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.RestoreCommand(o.file).String(), Tone: render.Strong})
+			s.Line(render.Cell{Text: "next: "}, render.Cell{Text: next.String(), Tone: render.Strong})
 		}
 	})
 }
 
 func (o *exportOptions) view(s *render.Screen, plan *source.Plan, m source.Written) {
-	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": snapshot of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
+	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + o.kind() + " of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
 	viewMoment(s, plan, o.now())
 	viewMade(s, m.Made)
 	if m.RaisedTo != 0 {

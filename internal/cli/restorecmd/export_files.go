@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,15 +26,16 @@ import (
 
 // exportedFiles is the result of export --node-files.
 type exportedFiles struct {
-	Path     string               `json:"path"`
-	Node     string               `json:"node"`
-	Stored   time.Time            `json:"stored"`
-	Object   string               `json:"object"`
-	Files    []string             `json:"files"`
-	Size     int64                `json:"size"` // of the files, in bytes
-	LeftOut  []nodefiles.Omission `json:"leftOut,omitempty"`
-	Origin   store.Origin         `json:"origin"`
-	Warnings []warning.Warning    `json:"warnings,omitempty"`
+	Path      string               `json:"path"`
+	Node      string               `json:"node"`
+	Stored    time.Time            `json:"stored"`
+	Object    string               `json:"object"`
+	Files     []string             `json:"files"`
+	Size      int64                `json:"size"` // of the files, in bytes
+	LeftOut   []nodefiles.Omission `json:"leftOut,omitempty"`
+	Origin    store.Origin         `json:"origin"`
+	Encrypted bool                 `json:"encrypted,omitempty"`
+	Warnings  []warning.Warning    `json:"warnings,omitempty"`
 }
 
 // filesMoment checks the flags of export --node-files-out, and returns the time of --at; zero for the newest.
@@ -57,6 +59,9 @@ func (o *exportOptions) filesMoment() (time.Time, error) {
 func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	at, err := o.filesMoment()
 	if err != nil {
+		return err
+	}
+	if err := o.admit(o.tar); err != nil {
 		return err
 	}
 	file, err := durable.Create(o.tar, false)
@@ -84,15 +89,17 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := writeTar(file, set, strings.HasSuffix(o.tar, "gz")); err != nil {
+	compress := strings.HasSuffix(strings.TrimSuffix(o.tar, ".age"), "gz")
+	if err := o.commit(ctx, file, func(w io.Writer) error { return writeTar(w, set, compress) }); err != nil {
 		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
 	r := exportedFiles{Path: o.tar, Node: from.Node, Stored: nodefiles.When(from), Object: from.String(), Size: set.Size(), LeftOut: set.LeftOut, Origin: a.Origin()}
+	r.Encrypted = o.encrypts()
 	for _, f := range set.Files {
 		r.Files = append(r.Files, f.Path)
 	}
 	if len(passed) > 0 {
-		r.Warnings = append(r.Warnings, warning.Advisory("skipped %s: %v", etcd.Count(len(passed), "newer version"), passed[0]))
+		r.Warnings = append(r.Warnings, warning.Shortfall("skipped %s: %v", etcd.Count(len(passed), "newer version"), passed[0]))
 	}
 	for _, lacking := range set.Lacks() {
 		r.Warnings = append(r.Warnings, warning.Advisory("a rebuild also needs %s", lacking.String()))
@@ -125,17 +132,12 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	return all, nil
 }
 
-func writeTar(file *durable.File, set *nodefiles.Set, compress bool) (err error) {
-	if compress {
-		packed := gzip.NewWriter(file)
-		err = errors.Join(set.WriteTar(packed), packed.Close())
-	} else {
-		err = set.WriteTar(file)
+func writeTar(w io.Writer, set *nodefiles.Set, compress bool) error {
+	if !compress {
+		return set.WriteTar(w)
 	}
-	if err != nil {
-		return err
-	}
-	return file.Commit()
+	packed := gzip.NewWriter(w)
+	return errors.Join(set.WriteTar(packed), packed.Close())
 }
 
 func (r exportedFiles) view(s *render.Screen) {
@@ -151,6 +153,10 @@ func (r exportedFiles) view(s *render.Screen) {
 		if !o.Irreplaceable {
 			views.Fact(s, "left out", "%s", o)
 		}
+	}
+	if r.Encrypted {
+		views.Fact(s, "note", "the tar is encrypted: --node-files reads it with --identity, and so does age -d")
+		return
 	}
 	views.Fact(s, "note", "the tar is not encrypted, and its keys give full access to the cluster")
 }

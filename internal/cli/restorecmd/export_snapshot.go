@@ -12,17 +12,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // exportedSnapshot is the result of export --from-file.
 type exportedSnapshot struct {
-	From     string            `json:"from"`
-	Revision int64             `json:"revision"`
-	RaisedTo int64             `json:"raisedTo,omitempty"`
-	Warnings []warning.Warning `json:"warnings,omitempty"`
+	From      string            `json:"from"`
+	Revision  int64             `json:"revision"`
+	RaisedTo  int64             `json:"raisedTo,omitempty"`
+	Encrypted bool              `json:"encrypted,omitempty"`
+	Warnings  []warning.Warning `json:"warnings,omitempty"`
 }
 
 // exportSnapshot writes a state of another snapshot, which may be packed, or be one that k3s or RKE2 has.
@@ -37,26 +37,21 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 	if err != nil {
 		return err
 	}
-	from, err := source.Snapshot(ctx, spec, moment, filepath.Dir(o.file))
+	dir, err := o.plainDir()
+	if err != nil {
+		return err
+	}
+	from, err := source.Snapshot(ctx, spec, moment, dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	file, err := durable.Create(o.file, false)
+	result := exportedSnapshot{From: o.fromFile, Revision: from.File.Contents.Revision, Encrypted: o.encrypts(), Warnings: from.File.Warnings}
+	err = o.writeSnapshot(ctx, func(database *os.File) (err error) {
+		result.RaisedTo, err = from.Write(ctx, database, o.bump)
+		return err
+	})
 	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	database, err := os.OpenFile(file.Temp(), os.O_RDWR, 0) // the revision is raised in place
-	if err != nil {
-		return err
-	}
-	result := exportedSnapshot{From: o.fromFile, Revision: from.File.Contents.Revision, Warnings: from.File.Warnings}
-	result.RaisedTo, err = from.Write(ctx, database, o.bump)
-	if err := errors.Join(err, database.Close()); err != nil {
-		return err
-	}
-	if err := file.Commit(); err != nil {
 		return err
 	}
 	if result.RaisedTo != 0 && result.RaisedTo < safeBump(o.now().Add(-time.Hour)) { // a printed step is run some time later
@@ -65,7 +60,7 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 	}
 	system, steps := exportedSteps(ctx, o.file, result.RaisedTo != 0, []string{"--from-file", o.file}, o.now())
 	return o.Print(render.Object{Kind: "SnapshotExport", Name: filepath.Base(o.file), Value: result}, func(s *render.Screen) {
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": snapshot of revision %d in %s", result.Revision, o.file), Tone: render.Strong})
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": %s of revision %d in %s", o.kind(), result.Revision, o.file), Tone: render.Strong})
 		views.Fact(s, "from", "%s", result.From)
 		if result.RaisedTo != 0 {
 			views.Fact(s, "raised to", "revision %d; earlier ones count as compacted", result.RaisedTo)

@@ -92,8 +92,9 @@ func declareRecover(s *cli.Session, c *cobra.Command) {
 }
 
 func declareExport(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "archive at bump-revision file from-file identity latest node-files-out to-revision", append([]cli.Mode{
+	s.Declare(c, "archive at bump-revision file from-file identity latest no-encryption node-files-out recipient to-revision", append([]cli.Mode{
 		{Refuses: "n"},
+		{Name: "with -f", On: cli.Without("node-files-out"), Uses: "scratch-dir"},
 		{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name store-ca etcd trusted-writer"},
 		{Name: "without --from-file and --node-files-out", On: cli.Without("from-file node-files-out"), Uses: "timeline"},
 		{

@@ -115,7 +115,11 @@ func (o *recoverOptions) givenFiles() ([]fitting.Candidate, error) {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // only read
-	set, err := nodefiles.ReadTar(file)
+	plain, err := o.Decrypted(o.source.ArchiveFlags, file)
+	if err != nil {
+		return nil, err
+	}
+	set, err := nodefiles.ReadTar(plain)
 	if err != nil {
 		return nil, cli.WithHint(fmt.Errorf("%w: read %s: %w", recover.ErrRefused, o.rebuild.files, err),
 			"pass a tar file of an old node's /etc/kubernetes, without tmp and recover: %s", rerun.Set("--node-files", rerun.File))

@@ -34,7 +34,7 @@ func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []s
 	if _, err := os.Lstat(file); err == nil { // export overwrites nothing
 		file = "raised-" + strconv.FormatInt(now.Unix(), 10) + ".db"
 	}
-	export := slices.Concat([]string{"export"}, sourceArgs, []string{"--bump-revision", strconv.FormatInt(bump, 10), "-f", file})
+	export := slices.Concat([]string{"export"}, sourceArgs, []string{"--bump-revision", strconv.FormatInt(bump, 10), "-f", file, "--no-encryption"})
 	return system.RestoreSteps(distro.Restore{Machines: machines, File: file, Export: command.New(command.Nothing, export...).String(), At: now})
 }
 
