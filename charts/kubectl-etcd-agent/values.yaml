@@ -5,6 +5,9 @@
 archive: ""
 # Required: the public keys (age or SSH) to encrypt for. Create one with: kubectl etcd keygen -f archive-key.txt
 recipients: []
+# Keys that you have removed from recipients or nodeFiles.recipients. helm upgrade refuses to lose any other. Keep their
+# private keys: the earlier backups still need them.
+droppedRecipients: []
 # Store everything as plain text, including every Secret, instead of using recipients.
 noEncryption: false
 
@@ -13,7 +16,7 @@ noEncryption: false
 # an administrator of the cluster, and the agents can read the CA keys.
 nodeFiles:
   # true or false. By default, helm install turns it on for kubeadm's main etcd, unless noEncryption is set, and helm
-  # upgrade keeps what the release has. helm template and Argo CD can't tell new agents from old ones, and leave it off.
+  # upgrade keeps what the release has. helm template and Argo CD can't tell new agents from old ones, so they need this value.
   enabled: null
   # Public keys to encrypt these files for, instead of recipients.
   recipients: []
@@ -47,22 +50,22 @@ spoolMax: 1GiB
 # Maximum speed of a full backup, in bytes per second, such as 20MB. 0 means no limit.
 rate: 0
 
-# What to keep. If you set none of these, the default is within: 48h and daily: 14.
-# If you set any, only those apply.
+# What to keep. The rules add up, also to the defaults within: 48h and daily: 14, and only 0 ends one. maxSize alone keeps
+# everything that fits.
 keep:
   # Every change for this time, in hours or days, such as 48h or 14d.
-  within: ""
+  within: null
   # The last N full backups, and every change since.
-  last: 0
+  last: null
   # One full backup per hour, day, week or month, for N of them.
-  hourly: 0
-  daily: 0
-  weekly: 0
-  monthly: 0
+  hourly: null
+  daily: null
+  weekly: null
+  monthly: null
   # Delete the oldest backups once the archive exceeds this size, such as 100GiB.
   maxSize: ""
-  # Delete nothing.
-  all: false
+  # true deletes nothing. Only false ends that.
+  all: null
 
 # An existing Secret with the store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 existingSecret: ""

@@ -69,7 +69,8 @@ func kubeconfig(t *testing.T, cluster, name string, edits ...string) string {
 	})
 	for namespace, args := range map[string]string{
 		"storing": `"--node-files=true"`, "refusing": `"--node-files=false"`, "older": `"run"`,
-		"apart": `"--node-files=true", "--node-files-recipient", "` + recipient + `"`,
+		"protected": `"--archive", "` + location + `", "--archive-name", "prod", "--recipient", "` + recipient + `", "--keep-monthly", "12", "--sign-key", "/key"`,
+		"apart":     `"--node-files=true", "--node-files-recipient", "` + recipient + `"`,
 	} {
 		mux.HandleFunc("GET /apis/apps/v1/namespaces/"+namespace+"/daemonsets/"+release, func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = fmt.Fprintf(w, `{"apiVersion": "apps/v1", "kind": "DaemonSet", "spec": {"template": {"spec": {"containers": [{"args": [%s]}]}}}}`, args)

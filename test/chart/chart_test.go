@@ -32,6 +32,9 @@ const sshKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1Oxf
 // ipv4 is where the members of kubeadm's test cluster listen. The chart can't look, and takes localhost.
 const ipv4 = "https://127.0.0.1:2379"
 
+// undecided takes nodeFiles.enabled out of the required values.
+const undecided = "--set=nodeFiles.enabled=null"
+
 // The values that README.md gives for other distributions.
 const (
 	k3sValues = `etcd: {ca: /var/lib/rancher/k3s/server/tls/etcd/server-ca.crt, cert: /var/lib/rancher/k3s/server/tls/etcd/client.crt,
@@ -108,6 +111,9 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			flags: strings.Fields("--keep-within=14d --keep-last=1 --keep-hourly=2 --keep-daily=3 --keep-weekly=4 --keep-monthly=5 --max-size=100GiB"),
 		},
 		{name: "one keep rule", helmArgs: []string{"--set=keep.weekly=8"}, flags: []string{"--keep-weekly=8"}},
+		{name: "no default rule", values: "keep: {within: 0, daily: 0, last: 3}", flags: strings.Fields("--keep-within=0 --keep-daily=0 --keep-last=3")},
+		{name: "only a size", values: "keep: {maxSize: 1GiB}", flags: []string{"--max-size=1GiB"}},
+		{name: "the reused values of an earlier chart", values: "keep: {within: '', daily: 0, monthly: 12, all: false}", flags: []string{"--keep-monthly=12"}},
 		{name: "keep all", values: "keep: {all: true}", flags: []string{"--keep-all"}},
 		{
 			name: "two recipients", values: fmt.Sprintf("recipients: [%s, %q]", recipient, sshKey+` "me": #1 $(HOME) {{ . }}`),
@@ -160,8 +166,11 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			config := kubeconfig(t, cmp.Or(c.cluster, "kubeadm"), cmp.Or(c.call, "kubernetes"), c.edits...)
 			plugin := manifest(t, config, slices.Concat([]string{"--archive", archive}, c.keys, c.flags)...)
 			values := []string{"--set-literal=archive=" + archive, "--set-literal=etcd.endpoint=" + cmp.Or(c.endpoint, ipv4)}
-			if bytes.Contains(plugin, []byte("--node-files=true")) && !slices.ContainsFunc(c.flags, func(flag string) bool { return strings.HasPrefix(flag, "--node-files") }) {
+			switch named := slices.ContainsFunc(c.flags, func(flag string) bool { return strings.HasPrefix(flag, "--node-files") }); {
+			case !named && bytes.Contains(plugin, []byte("--node-files=true")):
 				values = append(values, "--set=nodeFiles.enabled=true") // the chart's default needs a cluster
+			case !slices.Contains(c.flags, "--node-files=false"):
+				values = append(values, undecided)
 			}
 			chart := render(t, c.values, append(c.helmArgs, values...)...)
 			compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
@@ -212,34 +221,55 @@ func TestToolClusterUIDIsReadFromTheCluster(t *testing.T) {
 func TestToolNodeFilesAreOnOnlyForNewAgents(t *testing.T) {
 	t.Parallel()
 	cluster := []string{"--dry-run=server", "--disable-openapi-validation", "--kubeconfig", kubeconfig(t, "kubeadm", "kubernetes")}
-	for _, c := range []struct {
-		values, args, want string
-		blind              bool // as with Argo CD
-	}{
+	for _, c := range []struct{ values, args, want string }{
 		{want: "true"},
 		{values: "nodeFiles: null", want: "true"},
 		{values: "etcd: {ca: /etc/kubernetes/ssl/kube-ca.pem}"},
 		{values: "etcd: {endpoint: 'https://10.9.0.1:2379', cert: /etc/kubernetes/pki/apiserver-etcd-client.crt}"},
-		{blind: true},
 		{args: "--is-upgrade"},
 		{args: "--take-ownership --namespace=older"},
 		{args: "--is-upgrade --namespace=older"},
 		{args: "--is-upgrade --namespace=storing", want: "true"},
 		{args: "--is-upgrade --namespace=refusing", want: "false"},
-		{args: "--is-upgrade --namespace=apart", values: "nodeFiles: {enabled: true}", want: "true"},
+		{args: "--is-upgrade --namespace=apart", values: "nodeFiles: {enabled: true}\ndroppedRecipients: [" + recipient + "]", want: "true"},
 	} {
-		args := strings.Fields(c.args)
-		if !c.blind {
-			args = append(args, cluster...)
+		args := append(strings.Fields(c.args), cluster...)
+		if !strings.HasPrefix(c.values, "nodeFiles") {
+			args = append(args, undecided)
 		}
 		pod := find[appsv1.DaemonSet](t, render(t, c.values, args...), "DaemonSet").Spec.Template.Spec
 		if got := agent.Flag(pod, "--node-files"); got != c.want || (len(pod.Volumes) > 4) != (c.want == "true") {
 			t.Errorf("%+v: --node-files is %q, with %d volumes", c, got, len(pod.Volumes))
 		}
 	}
-	_, err := template(t, "", append(cluster, "--is-upgrade", "--namespace=apart")...)
+	_, err := template(t, "", append(cluster, undecided, "--is-upgrade", "--namespace=apart")...)
 	if err == nil || !strings.Contains(err.Error(), "nodeFiles.recipients is missing") {
 		t.Errorf("an upgrade that forgets the key for the node files: %v", err)
+	}
+	if _, err := template(t, "", undecided); err == nil || !strings.Contains(err.Error(), "nodeFiles.enabled is missing") {
+		t.Errorf("without a cluster, as with Argo CD: %v", err)
+	}
+}
+
+func TestToolUpgradeDropsNothingInPassing(t *testing.T) {
+	t.Parallel()
+	cluster := []string{
+		"--dry-run=server", "--disable-openapi-validation", "--kubeconfig", kubeconfig(t, "kubeadm", "kubernetes"), "--is-upgrade", "--namespace=protected",
+		"--values", write(t, "{archiveName: prod, signKeySecret: sign, keep: {monthly: 12}}"),
+	}
+	for set, want := range map[string]string{
+		"":                        "",
+		"keep.monthly=null":       "keep.monthly is missing",
+		"keep.monthly=0":          "",
+		"recipients[0]=" + sshKey: "droppedRecipients",
+		"recipients[0]=" + sshKey + ",droppedRecipients[0]=" + recipient: "",
+		"recipients=null,noEncryption=true":                              "needs a new archive",
+		"signKeySecret=":                                                 "signKeySecret is missing",
+		"signKeySecret=,archiveName=new":                                 "",
+	} {
+		if _, err := template(t, "", append(slices.Clip(cluster), "--set="+set)...); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", set, err, want)
+		}
 	}
 }
 
@@ -269,7 +299,7 @@ func TestToolDefaultEndpointIsThatForUnknownMembers(t *testing.T) {
 	const tls = "/var/lib/rancher/rke2/server/tls/etcd/"
 	plugin := manifest(t, kubeconfig(t, "rke2", "kubernetes"), "--archive", location, "--recipient", recipient)
 	chart := render(t, `{etcd: {ca: `+tls+`server-ca.crt, cert: `+tls+`client.crt, key: `+tls+`client.key}, affinity: {nodeAffinity: {
-  requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/etcd, operator: Exists}]}]}}}}`)
+  requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/etcd, operator: Exists}]}]}}}}`, undecided)
 	compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
 }
 
@@ -382,6 +412,7 @@ func TestToolWrongValues(t *testing.T) {
 		"keep: {within: 1y}":          "not a number of hours or days",
 		"keep: {within: 0h}":          "not a number of hours or days",
 		"keep: {daily: -1}":           "daily",
+		"keep: {within: 0, daily: 0}": "no rule is left",
 		"keep: {dayly: 7}":            "dayly",
 		"keep: {all: true, daily: 7}": "keep.all keeps everything",
 		"every: 4m59s":                "use at least 5m",

@@ -82,7 +82,11 @@ if the cluster is seen to have no such agents yet. Without a cluster, lookup ret
     {{- end }}
     {{- range $args }}{{ if hasPrefix "--node-files=" . }}{{ trimPrefix "--node-files=" . }}{{ end }}{{ end }}
   {{- end }}
-  {{- if and (not $installed) .Release.IsInstall (lookup "apps/v1" "DaemonSet" .Release.Namespace "") }}
+  {{- if not (lookup "apps/v1" "DaemonSet" .Release.Namespace "") }}
+    {{- if include "agent.mayStoreFiles" . }}
+      {{- fail "nodeFiles.enabled is missing, and helm template and Argo CD can't see what the agents do now: set it to true, so that the backup can rebuild lost machines (whoever has the bucket and the private key is then an administrator of the cluster), or to false" }}
+    {{- end }}
+  {{- else if and (not $installed) .Release.IsInstall }}
     {{- include "agent.mayStoreFiles" . }}
   {{- end }}
 {{- end }}
@@ -142,13 +146,16 @@ app.kubernetes.io/component: backup
   {{- fail "storeCA is not a certificate in PEM: use --set-file storeCA=FILE" }}
 {{- end }}
 
-{{- $keep := $v.keep }}
-{{- if regexMatch "^[0-9.]+m$" $keep.within }}
+{{- $keep := include "agent.keep" . | fromYaml }}
+{{- $within := $keep.within | default "" }}
+{{- if regexMatch "^[0-9.]+m$" $within }}
   {{- fail (printf "keep.within %s would mean minutes, not months: use hours or days, such as 48h or 180d" $keep.within) }}
-{{- else if not (regexMatch "^([1-9][0-9]*[hd])?$" $keep.within) }}
-  {{- fail (printf "keep.within %q is not a number of hours or days, such as 48h or 14d" $keep.within) }}
+{{- else if not (regexMatch "^([1-9][0-9]*[hd])?$" $within) }}
+  {{- fail (printf "keep.within %q is not a number of hours or days, such as 48h or 14d" $within) }}
 {{- else if and $keep.all (omit $keep "all" | values | compact) }}
   {{- fail "keep.all keeps everything: leave out the other values of keep" }}
+{{- else if not (values $keep | compact) }}
+  {{- fail "no rule is left that says which backups to keep: set one, or keep.all=true" }}
 {{- end }}
 
 {{- $proveEvery := include "agent.seconds" $v.proveEvery | atoi }}

@@ -20,7 +20,7 @@
 {{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
 {{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
 {{- if $metrics }}{{ $args = concat $args (list "--metrics" (printf ":%d" (int $v.metrics.port))) }}{{ end }}
-{{- $keep := values $v.keep | compact | empty | ternary (dict "daily" 14 "within" "48h") $v.keep }}
+{{- $keep := include "agent.keep" . | fromYaml }}
 {{- range $rule := list "last" "hourly" "daily" "weekly" "monthly" "within" }}
   {{- with get $keep $rule }}{{ $args = concat $args (list (print "--keep-" $rule) .) }}{{ end }}
 {{- end }}
@@ -30,6 +30,7 @@
 {{- range ($v.nodeFiles | default dict).recipients }}{{ $args = concat $args (list "--node-files-recipient" (trim .)) }}{{ end }}
 {{- if $nodePaths }}{{ $args = concat $args (list "--node-files-root" "/node") }}{{ end }}
 {{- if $v.signKeySecret }}{{ $args = concat $args (list "--sign-key" "/writer-key/sign-key") }}{{ end }}
+{{- include "agent.checkUpgrade" (dict "root" . "args" $args) }}
 {{- if $v.storeCA }}{{ $args = concat $args (list "--ca-file" "/store-ca/ca.crt") }}{{ end -}}
 
 apiVersion: apps/v1
